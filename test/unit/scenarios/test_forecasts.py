@@ -33,6 +33,11 @@ CASES = {
         ("core.placement.standby_forecast.StandbyForecast._place_without", Mock(return_value={})),
         "disagreement",
     ),
+    "a hanging check ends the promise": (
+        ("after", [(faults.hanging_check, "n2", "db")], "cut_power"),
+        ("daemon.standby_readiness._summarize", Mock(return_value={})),
+        "disagreement",
+    ),
     "an unchecked node is the last resort": (
         ("after", [(faults.slow_check, "n2", "db")], "cut_power"),
         ("core.placement.constraints.assume_last_resort", lambda group, nodes: nodes),

@@ -3,7 +3,6 @@
 Each fault is a context whose end repairs it. It changes both what a check finds and what a start does.
 """
 
-import asyncio
 from contextlib import asynccontextmanager
 from pathlib import Path
 from unittest.mock import patch
@@ -35,7 +34,6 @@ async def link_down(cluster, standby, group):
 async def slow_check(cluster, standby, group):
     """The check's commands time out. A start would succeed, but nobody can know that."""
     standby.smf.pools_answer.clear()
-    await asyncio.sleep(20)
     yield
     standby.smf.pools_answer.set()
 
@@ -46,7 +44,6 @@ async def hanging_check(cluster, standby, group):
     standby.smf.pools_answer.clear()
     stuck = patch.object(standby.resource(group, "app"), "during_start", standby.smf.pools_answer.wait)
     with stuck, patch.object(standby, "check_timeout_s", None):
-        await asyncio.sleep(65)
         yield
     standby.smf.pools_answer.set()
 
@@ -157,13 +154,23 @@ OF_FENCING = (dead_fence_device, distrusted_fence_device, unreachable_fence_devi
 OF_QUORUM = (lost_quorum_device, unreachable_quorum_device)
 #: These may begin or end just before a move, so that no periodic check has seen that.
 SUDDEN = (missing_program, link_down)
+#: The faults that show only after a timeout, with the seconds until every node must know of them.
+DETECTION_S = {slow_check: 12, powered_off: 13, **dict.fromkeys(OF_QUORUM, 19), lagging_replica: 33, hanging_check: 70}
 
 
 def list_faults(config, random):
     """Return the faults that apply to a cluster, in an order in which they can be planted."""
     has_scsi = any(level.type == "scsi" for level in config.fence.get("n1", ()))
     return [
-        *(old_configuration, old_secret, drained, suspended, missing_program, link_down, random.choice(OF_CHECKS)),
+        *(
+            old_configuration,
+            old_secret,
+            drained,
+            suspended,
+            missing_program,
+            link_down,
+            *random.choices(OF_CHECKS, (3, 1)),
+        ),
         *([refused_reservation] if has_scsi else ()),
         *([lagging_replica] if config.groups["db"].replica else ()),
         *(OF_FENCING if config.fence else ()),

@@ -8,7 +8,7 @@ from sundog.errors import SundogError
 from sundog.kinds import Problem
 from sundog.resource.parts import preflight
 
-_COMMAND_TIMEOUT_S = 10.0
+_COMMAND_TIMEOUT_S = 1.0
 
 
 def use_runner(machine):

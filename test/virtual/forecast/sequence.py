@@ -3,15 +3,20 @@
 import asyncio
 import random
 from collections import Counter
+from unittest.mock import patch
 
 from virtual.cluster import run_cluster
 from virtual.forecast import faults, hooks, outputs
 from virtual.forecast.outputs import GROUPS
 from virtual.forecast.shapes import SHAPES, create_cluster
 
-#: The interval of the standbys' checks, and the time for their results to spread.
-_CHECKS_S = 36.0
+#: Frequent checks of the standbys keep a sequence short.
+_CHECK_INTERVAL_S = 5.0
+#: The time for a check, and for its result to spread.
+_CHECKS_S = 8.0
 _FAILOVER_S = 45.0
+#: A failover that was not promised is awaited only for this time.
+_DENIED_FAILOVER_S = 16.0
 
 
 class ForecastSequence:
@@ -33,7 +38,8 @@ class ForecastSequence:
         self._planted = {}
 
     def run(self, folder):
-        with hooks.replace_hooks():
+        interval_s = 30.0 if self.action == "fail_back" else _CHECK_INTERVAL_S
+        with hooks.replace_hooks(), patch("sundog.daemon.standby_readiness.PREFLIGHT_INTERVAL_S", interval_s):
             run_cluster(folder, SHAPES[self.shape], self._play, seed=self.seed, boots=False, kind=create_cluster)
 
     def format_trace(self):
@@ -46,11 +52,11 @@ class ForecastSequence:
             hooks.use_runner(machine)
         cluster.boot()
         await self._await_start()
-        if self.random.random() < 0.5:  # so that the owner is not always the leader
+        if self.random.random() < 0.3:  # so that the owner is not always the leader
             cluster["n1"].coordinator.stop()
             await asyncio.sleep(5)
             cluster["n1"].kill()
-            await asyncio.sleep(5)
+            await asyncio.sleep(2)
             await self._await_start()
         if self.action != "fail_back":
             await self._prepare_faults()
@@ -74,10 +80,10 @@ class ForecastSequence:
         ]
         for step in plan if self._plan is None else self._plan:
             await self._plant(*step)
-        await self._let_checks_run()
+        await self._let_checks_run(self._planted)
         if plan and self._plan is None and self.random.random() < 0.25:
             await self._repair(plan[-1])
-            await self._let_checks_run()
+            await self._let_checks_run(plan[-1:])
 
     async def _plant(self, fault, node, group):
         self.cluster.note(node, f"* {fault.__name__} ({group})")
@@ -88,10 +94,10 @@ class ForecastSequence:
         self.cluster.note(step[1], f"* repair of {step[0].__name__}")
         await self._planted.pop(step).__aexit__(None, None, None)
 
-    async def _let_checks_run(self):
+    async def _let_checks_run(self, steps):
         if self.cluster.config.fence:  # in place of the hourly test
             await asyncio.gather(*(one.sundog("fence", "test") for one in self.cluster.machines if one.is_on))
-        await asyncio.sleep(_CHECKS_S)
+        await asyncio.sleep(max([_CHECKS_S, *(faults.DETECTION_S.get(step[0], 0) for step in steps)]))
 
     async def _make_late_change(self, node, group):
         if self.late == "fault":
@@ -135,8 +141,10 @@ class ForecastSequence:
     async def cut_power(self):
         promised = await self._compare_outputs()
         self.cluster["n1"].power_off()
-        ends_at = self.cluster.scheduler.now + _FAILOVER_S
-        while len(self._find_moved()) < len(GROUPS) and self.cluster.scheduler.now < ends_at:
+        for second in range(int(_FAILOVER_S)):
+            awaited = GROUPS if second < _DENIED_FAILOVER_S else promised
+            if set(awaited) <= set(self._find_moved()):
+                break
             await asyncio.sleep(1)
         moved = self._find_moved()
         assert promised.items() <= moved.items(), f"broken promise: {promised} was forecast, and {moved} happened"
@@ -178,7 +186,7 @@ class ForecastSequence:
         stops = self._count_stops()
         ran = await self._any_node().sundog(*words, *options)
         self.cluster.note("operator", f"{words}: {ran.out}{ran.err}")
-        await asyncio.sleep(5)
+        await asyncio.sleep(2)
         moved = self._find_moved()
         assert promised in (None, moved), f"broken promise: {promised} was forecast for {words}, and {moved} happened"
         stopped = {name for name, count in self._count_stops().items() if count > stops[name]}
