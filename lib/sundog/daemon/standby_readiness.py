@@ -87,6 +87,8 @@ class Readiness:
         self._started_at = self.loop.time()
         self._standby = StandbyWarnings(daemon.log)
         self._has_checked = False
+        self._checking_since: list[float] = []  # for each periodic check that has not ended
+        self._progressed_at = self._started_at
         self._checked: FindingsByGroup = {}
         self._advisory: FindingsByGroup = {}
         self._network: FindingsByGroup = {}  # these last until a check that began later has ended
@@ -157,12 +159,14 @@ class Readiness:
         return (*self.daemon.health_tracker.failed_host_monitors, *probes)
 
     async def _run_preflight(self) -> None:
+        self._checking_since.append(self.loop.time())
         self.daemon.failfast_settings.configure(self.daemon.rollout.cluster.protection)
         self._report_identity_problems(
             await self.loop.run_in_executor(self.slow_pool, self.identity.problems, self.daemon.rollout.cluster)
         )
         identities = self._resource_identities()
         await self._check_resources(self._plan_checks(), tidies=True)
+        self._checking_since.pop(0)
         self._has_checked = True
         self._standby.record_check(self.not_ready, self.daemon.rollout.cluster.groups)
         if self._preflight_timer is not None:
@@ -215,6 +219,7 @@ class Readiness:
             return self.host.check_readiness(cluster, self.name, checks)
 
         found = await self.loop.run_in_executor(self.slow_pool, run)
+        self._progressed_at = self.loop.time()
         await self.daemon.secrets.check_files()
         for group in (one.group for one in checks):
             secrets = node_findings.find_lost_secrets(self.daemon.secrets, group, cluster.files)
@@ -336,6 +341,10 @@ class Readiness:
             of_node.append(Finding("host-unhealthy", "", ERROR, daemon.host_health.unready_reason))
         if self.is_failfast_silent():
             of_node.append(node_findings.FAILFAST_DOWN)
+        limit_s = host_speed.scale(2 * PREFLIGHT_INTERVAL_S)
+        if self._checking_since and self.loop.time() > max(self._checking_since[0], self._progressed_at) + limit_s:
+            text = msg("the checks on {node} did not finish within {seconds:g} s", node=self.name, seconds=limit_s)
+            of_node.append(readiness.not_checked(text, msg("check whether 'zpool import' hangs there")))
         if daemon.rollout.version is None:
             of_node.append(node_findings.CONFIG_OUTDATED._replace(severity=WARNING))
         found = _merge(

@@ -155,7 +155,7 @@ OF_QUORUM = (lost_quorum_device, unreachable_quorum_device)
 #: These may begin or end just before a move, so that no periodic check has seen that.
 SUDDEN = (missing_program, link_down)
 #: The faults that show only after a timeout, with the seconds until every node must know of them.
-DETECTION_S = {slow_check: 12, powered_off: 13, **dict.fromkeys(OF_QUORUM, 19), lagging_replica: 33, hanging_check: 70}
+DETECTION_S = {slow_check: 12, powered_off: 13, **dict.fromkeys(OF_QUORUM, 19), lagging_replica: 33, hanging_check: 20}
 
 
 def list_faults(config, random):

@@ -39,7 +39,8 @@ class ForecastSequence:
 
     def run(self, folder):
         interval_s = 30.0 if self.action == "fail_back" else _CHECK_INTERVAL_S
-        with hooks.replace_hooks(), patch("sundog.daemon.standby_readiness.PREFLIGHT_INTERVAL_S", interval_s):
+        limit = patch("sundog.daemon.config_changes.node_checks.CHECK_TIMEOUT_S", 2 * interval_s)
+        with hooks.replace_hooks(), limit, patch("sundog.daemon.standby_readiness.PREFLIGHT_INTERVAL_S", interval_s):
             run_cluster(folder, SHAPES[self.shape], self._play, seed=self.seed, boots=False, kind=create_cluster)
 
     def format_trace(self):
@@ -51,6 +52,7 @@ class ForecastSequence:
         for machine in cluster.machines:
             hooks.use_runner(machine)
         cluster.boot()
+        await asyncio.sleep(6)
         await self._await_start()
         if self.random.random() < 0.3:  # so that the owner is not always the leader
             cluster["n1"].coordinator.stop()
@@ -206,6 +208,7 @@ class ForecastSequence:
         """n1 returns, and may break at the moment when the leader decides on the failback."""
         cluster = self.cluster
         cluster["n1"].power_off()
+        await asyncio.sleep(cluster.config.timing.timeout_s)
         await cluster.until(lambda: cluster.is_online("web", "n2"), _FAILOVER_S)
         cluster["n1"].boot()
         await asyncio.sleep(10 * cluster.config.timing.timeout_s - 2)

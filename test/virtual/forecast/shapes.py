@@ -11,7 +11,8 @@ _REPLICA = "copy: {type: zfs-replica, dataset: local/db, max_loss: 30s}"
 
 def _build(size, quorum="", has_fencing=False, web="", db="", storage=""):
     nodes = ", ".join(f"n{number}" for number in range(1, size + 1))
-    return f"""{build_nodes(size, quorum, has_fencing, NEW_CLUSTER_TIMEOUT_S)}
+    head = build_nodes(size, quorum, has_fencing, NEW_CLUSTER_TIMEOUT_S).replace("ipmi,", "ipmi, timeout: 5s,")
+    return f"""{head}
 groups:
   db:
     nodes: [{nodes}]
@@ -44,7 +45,7 @@ SHAPES = {
         _build(3, web="uses: {cpu: 1}", db="uses: {cpu: 1}"), *(f"capacity: {{cpu: {count}}}" for count in (2, 1, 1))
     ),
     "reservations": _build(2, WITNESS, has_fencing=True).replace(
-        "/bmc}]", "/bmc}, {type: scsi, disks: [/dev/rdsk/c0t1d0s0]}]"
+        "/bmc}]", "/bmc}, {type: scsi, timeout: 5s, disks: [/dev/rdsk/c0t1d0s0]}]"
     ),
     "after a replica": _build(2, WITNESS, web="after: [db]", storage=_REPLICA),
     "failback": _build(2, DISK, web="failback: automatic"),

@@ -414,8 +414,10 @@ class ConfigRollout:
                 # The group runs, and its next stop would wait for instances that do not exist.
                 raise make_setup_error(refused)
             await self._pauses.wait_for_stops(paused)
-        except BaseException:
+        except BaseException as failure:
             self._units.hold_groups()
+            if isinstance(failure, (SundogError, OSError)):
+                self._set_outdated_groups(change.changed)
             raise
         return bundle, new, change, refused
 
