@@ -3,7 +3,6 @@
 core/placement/constraints.py has the constraints, and core/placement/ranking.py ranks the nodes that satisfy them.
 """
 
-from dataclasses import replace
 from typing import Iterable, Mapping, Optional
 
 from sundog.config.model import Cluster, Group
