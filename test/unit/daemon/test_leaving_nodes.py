@@ -21,6 +21,7 @@ from sundog.core.replica.data_placement import data_objection
 from sundog.daemon.operations import placement_forecasts
 from sundog.daemon.status import drain_progress
 from sundog.daemon.status.silent_nodes import find_silent_nodes
+from sundog.health.evidence import Evidence
 from unit.core.instant_cluster import CLUSTER
 from unit.core.test_maintenance import PATCHING, Site, effects_of
 
@@ -140,6 +141,9 @@ def test_the_vote_of_a_node_that_has_just_died_does_not_count(monkeypatch, dead,
         node=site.nodes["n1"],
         loop=SimpleNamespace(time=lambda: site.now),
         request=request,
+        assess_health=lambda: SimpleNamespace(
+            evidence=Evidence(NETWORKED, site.nodes["n1"].ledger, "n1", True, None, {})
+        ),
     )
     site.nodes.pop(dead, None)
     reply = asyncio.run(placement_forecasts.get_drain_status(SimpleNamespace(daemon=daemon), "n2"))

@@ -60,10 +60,15 @@ async def old_secret(cluster, standby, group):
         await run_command(standby, "secret", "set", SECRET, "--file", given)
         values.append(file.read_text())
     file.write_text(values[0])
+
+    def log_in():
+        if file.read_text() != values[1]:
+            raise SundogError("wrong password")
+
     failing = patch.object(standby.run.daemon.secrets.store, "_write", side_effect=SundogError("read-only file system"))
     with (
         failing,
-        patch.object(standby.resource("db", "app"), "during_start", side_effect=SundogError("wrong password")),
+        patch.object(standby.resource("db", "app"), "during_start", log_in),
     ):
         yield
     file.write_text(values[1])

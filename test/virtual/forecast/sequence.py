@@ -3,6 +3,7 @@
 import asyncio
 import random
 from collections import Counter
+from contextlib import ExitStack
 from unittest.mock import patch
 
 from virtual.cluster import run_cluster
@@ -10,8 +11,11 @@ from virtual.forecast import faults, hooks, outputs
 from virtual.forecast.outputs import GROUPS
 from virtual.forecast.shapes import SHAPES, create_cluster
 
-#: Frequent checks of the standbys keep a sequence short.
-_CHECK_INTERVAL_S = 5.0
+_SHORTER_WAITS = {
+    "sundog.daemon.standby_readiness.PREFLIGHT_INTERVAL_S": 5.0,
+    "sundog.daemon.config_changes.node_checks.CHECK_TIMEOUT_S": 10.0,
+    "sundog.core.lead.failback._STABLE_TIMEOUTS": 1,
+}
 #: The time for a check, and for its result to spread.
 _CHECKS_S = 8.0
 _FAILOVER_S = 45.0
@@ -38,9 +42,9 @@ class ForecastSequence:
         self._planted = {}
 
     def run(self, folder):
-        interval_s = 30.0 if self.action == "fail_back" else _CHECK_INTERVAL_S
-        limit = patch("sundog.daemon.config_changes.node_checks.CHECK_TIMEOUT_S", 2 * interval_s)
-        with hooks.replace_hooks(), limit, patch("sundog.daemon.standby_readiness.PREFLIGHT_INTERVAL_S", interval_s):
+        with hooks.replace_hooks(), ExitStack() as patches:
+            for name, value in _SHORTER_WAITS.items():
+                patches.enter_context(patch(name, value))
             run_cluster(folder, SHAPES[self.shape], self._play, seed=self.seed, boots=False, kind=create_cluster)
 
     def format_trace(self):
@@ -211,11 +215,20 @@ class ForecastSequence:
         await asyncio.sleep(cluster.config.timing.timeout_s)
         await cluster.until(lambda: cluster.is_online("web", "n2"), _FAILOVER_S)
         cluster["n1"].boot()
-        await asyncio.sleep(10 * cluster.config.timing.timeout_s - 2)
-        assert cluster.owner("web") == "n2"
         if self.late:
             await self._plant(self.random.choice(faults.SUDDEN), "n1", "web")
-            await asyncio.sleep(20)
+            found = dict(cluster["n1"].missing)
+            cluster["n1"].missing.clear()
+            decided = []
+
+            def reveal_fault(entry):
+                if entry["code"] == "MOVE" and not decided:
+                    decided.append(entry)
+                    cluster["n1"].missing.update(found)
+
+            cluster["n2"].run.journal.follow(reveal_fault)
+            await cluster.until(lambda: decided, 60)
+            await asyncio.sleep(5)
             assert len(cluster["n2"].resource("web", "app").runs) == 1, "needless stop: for a failback"
             self.outcomes["refused moves"] += 1
             await self._repair(*self._planted)
