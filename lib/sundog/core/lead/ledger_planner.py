@@ -7,7 +7,7 @@ version. This module keeps no state.
 """
 
 from dataclasses import replace
-from typing import Mapping
+from typing import Mapping, Optional
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -46,7 +46,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOP
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.member import join, lease_expiry
 from sundog.core.messages.effects import Effect, JournalMessage, Send
-from sundog.core.messages.frames import Refused, Told
+from sundog.core.messages.frames import SWITCHOVER_PREFIX, Refused, Told
 from sundog.core.messages.query_replies import Findings
 from sundog.core.messages.requests import RequestEnvelope
 from sundog.core.placement import (
@@ -57,6 +57,7 @@ from sundog.core.placement import (
     manual_start,
     pending_restart_marks,
     pool_ties,
+    standby_forecast,
     state_transitions,
 )
 from sundog.core.placement.node_load import LoadIndex
@@ -159,7 +160,7 @@ def answer_standby_query(view: LeaderView, ledger: Ledger, envelope: RequestEnve
 
     Every `sundog status` asks this, so the reply uses the chosen ledger without a plan.
     """
-    alone = group_placement.groups_without_standby(
+    alone = standby_forecast.groups_without_standby(
         view.cluster.groups.values(), node_availability(view, ledger), ledger
     )
     outcome = operator_requests.answer_query(envelope.request, ledger, Findings(alone))
@@ -463,6 +464,19 @@ def _evict_silent_nodes(view: LeaderView, draft: PlanDraft) -> None:
         draft.ledger = draft.ledger.with_member(node, replace(member, joined=False))
 
 
+def _is_unready(view: LeaderView, ledger: Ledger, name: str, target: Optional[str]) -> bool:
+    """Return whether the target of a move has turned out not to be ready. Placement avoids it, so no pause is due."""
+    peer = view.peers.peers.get(target or "")
+    groups = view.cluster.groups
+    if peer is None or peer.beat is None or name not in groups:
+        return False
+    tied = (name, *pool_ties.list_tied_groups(groups[name], groups))
+    owner = ledger.groups[name].owner
+    entries = {one: ledger.groups.get(one, NEW_ENTRY) for one in tied}
+    moving = [one for one, entry in entries.items() if entry.state != OFFLINE and entry.owner == owner]
+    return any(prefix + one in peer.beat.unfit for one in moving for prefix in ("", SWITCHOVER_PREFIX))
+
+
 def _record_reports(view: LeaderView, draft: PlanDraft) -> None:
     """Update each active group from its owner's newest heartbeat."""
     for group, entry in draft.ledger.groups.items():
@@ -475,7 +489,11 @@ def _record_reports(view: LeaderView, draft: PlanDraft) -> None:
             entry = pool_device_records.record_devices(entry, report, draft.ledger) if report.devices else entry
             resets = state_transitions.should_self_fence(view.cluster.recovery.on_stop_failed)
             draft.put(group, state_transitions.apply_report(entry, report, current, resets))
-            if entry.state == STOPPING and draft.entry(group).state == ONLINE:
+            if (
+                entry.state == STOPPING
+                and draft.entry(group).state == ONLINE
+                and not _is_unready(view, draft.ledger, group, entry.target)
+            ):
                 draft.stop_aborted.add(group)
             if (report.state, report.epoch) == ("online", entry.epoch):
                 draft.put(group, exclusive_resources.without_released(group, peer.beat, view.cluster, draft.ledger))
