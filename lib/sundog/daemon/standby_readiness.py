@@ -26,6 +26,7 @@ from sundog.core.lead import vote_handover
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.core.messages.events import PreflightChecked
 from sundog.core.messages.frames import DOUBT_PREFIX, SWITCHOVER_PREFIX
+from sundog.daemon import node_findings
 from sundog.daemon.config.node_name_and_key import NodeIdentity
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.fencing import Fencer
@@ -34,7 +35,6 @@ from sundog.daemon.groups.failure_rechecks import FailureRechecker
 from sundog.daemon.groups.host_operations import HostOperations
 from sundog.daemon.groups.readiness_queries import Identities, list_standby_groups
 from sundog.daemon.groups.standby_warnings import StandbyWarnings
-from sundog.daemon.health_reports import node_findings
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth

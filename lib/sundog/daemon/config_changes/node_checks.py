@@ -24,7 +24,7 @@ from sundog.daemon.config_changes.impact import changed_resources, owner
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine_types import with_dependents
-from sundog.daemon.health_reports.node_findings import find_lost_secrets
+from sundog.daemon.node_findings import find_lost_secrets
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError
 from sundog.fence.parts.required_files import check_fence_files

@@ -22,9 +22,9 @@ from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.health_reports import disk_space
-from sundog.daemon.health_reports.node_findings import HostFindingsContext, list_host_findings
 from sundog.daemon.health_reports.pool_data_errors import DataErrorMonitor
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
+from sundog.daemon.node_findings import HostFindingsContext, list_host_findings
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.quorum.pinger import Pinger

@@ -13,7 +13,7 @@ from sundog.core.placement.forecast import stable_ledger
 from sundog.daemon.config_changes import group_request_preview
 from sundog.daemon.config_changes.impact import forecast_impacts
 from sundog.daemon.config_changes.plan import make_plan
-from sundog.daemon.health_reports.node_findings import find_unfenceable_nodes
+from sundog.daemon.node_findings import find_unfenceable_nodes
 from sundog.errors import ConfigProblem
 from unit.daemon.config_changes.test_impact import OLD, cluster
 
