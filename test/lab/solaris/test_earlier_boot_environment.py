@@ -42,7 +42,8 @@ def test_outdated_standby_repairs_itself_and_takes_over(tmp_path: Path) -> None:
         etc = lab.path(standby, "/etc")
         archive = tmp_path / "environment.tar"
         subprocess.run(["tar", "cf", archive, "sundog", "svc"], cwd=etc, check=True)
-        set_version(site, template, "new")
+        assert "timeout: 10s" in template
+        set_version(site, template.replace("timeout: 10s", "timeout: 11s"), "new")
 
         lab.kill(standby)
         subprocess.run(["tar", "xf", archive, "--recursive-unlink"], cwd=etc, check=True)
@@ -64,3 +65,10 @@ def test_outdated_standby_repairs_itself_and_takes_over(tmp_path: Path) -> None:
         site.sh(standby, f"cp -r /etc/sundog /tmp/next && sed -i 's/type: exec,/{defaults}/' /tmp/next/cluster.yaml")
         site.sh(standby, "sundog apply --yes /tmp/next/cluster.yaml && grep -q 60s /etc/sundog/cluster.yaml")
         assert site.sh(standby, "pgrep -f '^/usr/bin/sleep 100000'") == server
+
+        lab.boot(owner)
+        lab.wait_booted(owner, WITHIN_S)
+        site.until("the old owner is back", lambda: site.status(owner).get("lease_s"), WITHIN_S)
+        site.sh("n3", "svcadm disable -s sundog/coordinator && cp -r /etc/sundog /tmp/next")
+        site.sh("n3", "sundog apply /tmp/next/cluster.yaml && sed -i s/11s/12s/ /tmp/next/cluster.yaml")
+        assert site.sh("n3", "sundog apply /tmp/next/cluster.yaml; echo $?").strip() == "3"
