@@ -156,6 +156,7 @@ def test_refused_commands_stop_nothing(tmp_path):
             for node in ("n2", "n3"):
                 patches.setattr(cluster[node].smf, "problems", {"web": "/opt/web is missing"})
             assert await refusal("switchover", "west") == "site-blocked"
+        await cluster["n1"].ask(op="preflight")  # so that the plan is made before n2 is known to lag
         cluster.unreached.add("n2")
         assert await refusal("switchover", "west") == "site-blocked"
         assert [len(cluster["n1"].resource(name, "app").runs) for name in MOVING] == [1, 1, 1]
