@@ -28,9 +28,9 @@ _UNIT_ATTENTION = 6
 _INVALID_OPCODE = 9
 _FILE_ERROR = 15
 _CONFLICT = 24
-#: The statuses of a failing disk or path: not ready (2), medium or hardware error (3, 18), aborted (11, 29),
-#: busy (26, 27), timeout (33), and other errors of the disk or the transport (98, 99).
-_DISK_FAULTS = (2, 3, 11, 18, 26, 27, 29, 33, 98, 99)
+#: The statuses of a failing disk or path: not ready (2, 12, 13, 16), medium or hardware error (3, 18),
+#: aborted (11, 29), busy (26, 27), timeout (33), and other errors of the disk or the transport (35, 98, 99).
+_DISK_FAULTS = (2, 3, 11, 12, 13, 16, 18, 26, 27, 29, 33, 35, 98, 99)
 #: An error of the host is reported as 50 plus its errno. Older versions report 15.
 _ERRNO = range(51, 97)
 #: illumos returns EACCES if a reservation command meets a conflict (sd.c).

@@ -257,7 +257,7 @@ def test_unreachable_disk_blocks_no_start_but_foreign_key_does() -> None:
     run(scenario)
 
 
-@pytest.mark.parametrize("status", [2, 3, 5, 11, 99], ids=["not-ready", "hardware", "deleted", "aborted", "transport"])
+@pytest.mark.parametrize("status", [2, 3, 5, 11, 12, 13, 16, 35, 99])
 def test_dead_disk_blocks_no_start_and_proves_no_fencing(status: int) -> None:
     async def scenario() -> None:
         one = await start_web(world)
