@@ -69,3 +69,23 @@ def test_after_a_power_cut_the_source_waits_for_the_report_of_a_standby_that_has
     world.boot("n1").boot("n2").boot("n3").run(8).replication.hung.clear()
     world.run(until=lambda: world.entry("db").epoch > epoch)
     assert record(world).received >= (reached,)
+
+
+def test_a_source_starts_again_without_a_snapshot_that_never_reached_its_stalled_disks():
+    world = in_step().run(5)
+    on_disk = image_of(world, "n1")
+    world.replication.full.add("n1")  # no further round is taken or sent
+    world.run(5).replication.take_snapshot(world.machines["n1"], DATASET)
+    world.run(130).power_off("n1").replication.full.clear()
+    imported = world.replication.copy("n1", DATASET)
+    imported.round, imported.timelines = on_disk.round, on_disk.timelines
+    assert not losses(await_online(world.run(20).boot("n1"), "n1", 60))
+
+
+def test_a_source_that_went_back_to_before_its_last_start_needs_consent_although_no_round_was_sent():
+    world = stop(in_step()).power_off("n2").run(15)
+    image = image_of(world, "n1")
+    world.ask("online", "db")
+    stop(await_online(world, "n1").run(5)).replication.put_copy("n1", DATASET, image)
+    world.ask("online", "db")
+    assert world.run(30).online("db") is None

@@ -1,7 +1,7 @@
 """Records how far each copy of a replicated dataset has come, so that a rewind of its pool is noticed (rule 18).
 
 A pool that goes back in time takes Sundog's records in it along, and the other copies may be down. Only the ledger then
-knows that the copy had later rounds. Each position is its own node's report, so a delayed report never looks like a
+knows that the copy had later rounds. No position exceeds its own node's report, so a delayed report never looks like a
 rewind. The node compares its copy with the position, and so does the start method.
 """
 
@@ -52,13 +52,22 @@ def _with_positions(view: LeaderView, name: str, entry: GroupEntry, record: Repl
             record = replace(record, timeline=source.history[0][0], reached={})
         if entry.state == ONLINE and record.is_original and not record.accepted:
             record = replace(record, is_original=False)  # the consent does not cover a later rewind
-    reached = {}
-    for node in sorted(record.trusted_nodes):
-        txgs = [txg for timeline, txg in _last_copy(view, name, entry, node).history[:1] if timeline == record.timeline]
-        if node in record.reached:
-            txgs.append(record.reached[node])
-        if txgs:
-            reached[node] = max(txgs)
+    group = view.cluster.groups.get(name)
+    copies = {node: _last_copy(view, name, entry, node) for node in (group.nodes if group else ())}
+    reported = {
+        node: txg for node, copy in copies.items() for timeline, txg in copy.history[:1] if timeline == record.timeline
+    }
+    if record.source in reported and copies[record.source].was_source:
+        # ZFS lists a snapshot before its txg is on disk (dsl_pool_sync), so a crash after a stall of the disks may
+        # lose it. Only the start and the rounds that a standby has received are known to be durable.
+        sent = (txg for node, txg in reported.items() if node != record.source)
+        durable = max([copies[record.source].started_txg + 1, *sent])
+        reported[record.source] = min(reported[record.source], durable)
+    reached = {
+        node: max(reported.get(node, 0), record.reached.get(node, 0))
+        for node in sorted(record.trusted_nodes)
+        if node in reported or node in record.reached
+    }
     return replace(record, reached=reached)
 
 
