@@ -5,7 +5,7 @@ from typing import Iterator, Mapping, Protocol, Sequence
 from sundog import platforms
 from sundog.config.model import Cluster, Group
 from sundog.control.replies.common import FenceDeviceStatus
-from sundog.core.group.readiness import CANNOT_FENCE, ERROR, FAILOVER, WARNING, Finding
+from sundog.core.group.readiness import CANNOT_FENCE, ERROR, FAILOVER, SECRET_OUTDATED, WARNING, Finding
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.config.unit_setup import MAX_REASON
@@ -58,7 +58,7 @@ def _describe_secret(name: str, state: str, severity: str) -> Finding:
         text = msg("secret {name} differs from the cluster's value", name=name)
         return Finding("secret-modified", "", severity, text, msg("run 'sundog secret set {name}'", name=name))
     remedy = msg("start a node that has it, or run 'sundog secret set {name}'", name=name)
-    return Finding("secret-outdated", "", severity, msg("secret {name} is missing or outdated", name=name), remedy)
+    return Finding(SECRET_OUTDATED, "", severity, msg("secret {name} is missing or outdated", name=name), remedy)
 
 
 def find_config_faults(rollout: ConfigRollout) -> dict[str, list[Finding]]:

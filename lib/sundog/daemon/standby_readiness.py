@@ -362,7 +362,11 @@ class Readiness:
     def warnings(self) -> list[Problem]:
         """Return, as problems of the cluster's health, what this node lacks although it could take over."""
         by_resource: dict[tuple[str, str], list[kinds.Problem]] = {}
-        for name, findings in self._advisory.items():
+        latent = {
+            name: [one for one in findings if one.resource and one.severity == WARNING]
+            for name, findings in self._checked.items()
+        }
+        for name, findings in _merge(latent, self._advisory).items():
             for one in findings:
                 by_resource.setdefault((name, one.resource), []).append(kinds.Problem(one.text, one.remedy))
         return [describe_standby_warning(*key, self.name, problems) for key, problems in by_resource.items()]
@@ -402,7 +406,8 @@ def _merge(*sources: FindingsByGroup) -> FindingsByGroup:
 def _summarize(found: FindingsByGroup) -> dict[str, str]:
     entries = describe_obstacles(found)
     for name, findings in found.items():
-        if any(one.prevents() for one in findings):
+        # The start may not read a secret, or the old value may still be valid. That is worth a try as the last resort.
+        if any(one.prevents() and one.code != readiness.SECRET_OUTDATED for one in findings):
             continue
         if name in entries:
             entries[DOUBT_PREFIX + name] = ""

@@ -610,8 +610,9 @@ def listing_problems(params: Params, listed: Sequence[zpool.ImportablePool], gui
 def mountpoint_problems(host: Host, params: Params, guid: str) -> list[Problem]:
     """Check that the mount points that the pool last had on this host are free."""
     mountpoints = pool_disk_cache.recorded_mounts(guid)
-    problems = mount_conflicts.find_mount_conflicts(host.run, params.pool, mountpoints)
-    if problems:
+    rivals = mount_conflicts.find_mount_conflicts(host.run, params.pool, mountpoints)
+    problems: list[Problem] = [*rivals]
+    if not all(one.is_latent for one in rivals):
         return problems
     for mountpoint in mountpoints:
         try:

@@ -101,3 +101,27 @@ def test_a_deleted_instance_is_found_without_a_request_and_forgotten_when_it_ret
         await cluster.until(lambda: "web" not in cluster["n2"].run.node.not_ready, 5)
 
     run_on_three_nodes(tmp_path, scene)
+
+
+def test_an_outdated_secret_is_tried_if_no_other_node_is_ready(tmp_path):
+    async def scene(cluster):
+        await settle(cluster)
+        outdated = LOST._replace(code="secret-outdated", resource="")
+        for node, findings in (("n2", [outdated, LOST]), ("n3", [outdated])):
+            cluster[node].smf.problems = {"web": findings}
+            await cluster[node].ask(op="preflight", groups=["web"], here=True)
+            assert "web" in cluster[node].run.node.not_ready
+        cluster["n1"].kill()
+        await cluster.until(lambda: cluster.entry("n3").owner == "n3", 60)
+
+    run_on_three_nodes(tmp_path, scene)
+
+
+def test_health_reports_the_warning_of_a_resource(tmp_path):
+    async def scene(cluster):
+        daemon = await settle(cluster)
+        cluster["n2"].smf.problems = {"web": [LOST._replace(severity=WARNING)]}
+        await check_node(daemon, "n2", ["web"])
+        assert [one.remedy for one in cluster["n2"].run.readiness.warnings()] == [LOST.remedy]
+
+    run_on_three_nodes(tmp_path, scene)

@@ -4,6 +4,7 @@ takeover.
 
 import pytest
 
+from sundog.config.model import Resource
 from sundog.config.replica_fields import ReplicatedDataset
 from sundog.errors import ConfigProblem, NotPermitted
 from sundog.kinds import RESET, Condition, Permit
@@ -11,6 +12,7 @@ from sundog.replication import damage
 from sundog.replication.receive_guard import ReceiveGuard
 from sundog.resource import zfs_replica
 from sundog.resource.parts import mount_operations
+from sundog.resource.parts.preflight import run_hook
 from sundog.solaris.storage.zpool import PoolSuspended
 from unit.scripted import host
 
@@ -175,24 +177,26 @@ def test_a_pool_with_other_data_stays_in_the_cache_file_and_is_reported():
 
 
 @pytest.mark.parametrize(
-    ("other", "is_ready"),
+    ("other", "severity"),
     [
-        ("tank/shop-old no on off /shop", False),
-        ("tank/shop-old yes on off /shop", False),
-        ("tank/shop-old no on off /shop/logs", False),
-        ("tank/shop-old no on off /shop-old", True),
-        ("tank/shop-old no noauto off /shop", True),
-        ("tank/shop-old yes on on /shop", True),
-        ("tank/shop.sundog/kept no on off /shop", True),
+        ("tank/shop-old no on off /shop", "warning"),
+        ("tank/shop-old yes on off /shop", "error"),
+        ("tank/shop-old no on off /shop/logs", "warning"),
+        ("tank/shop-old no on off /shop-old", None),
+        ("tank/shop-old no noauto off /shop", None),
+        ("tank/shop-old yes on on /shop", None),
+        ("tank/shop.sundog/kept no on off /shop", None),
     ],
 )
-def test_a_standby_is_not_ready_while_another_dataset_would_take_a_mount_point(other, is_ready):
+def test_another_dataset_with_the_mount_point_prevents_a_start_only_once_it_is_mounted(other, severity):
     listing = "zfs list -H -r -t filesystem -o name,mounted,canmount,zoned,mountpoint"
     own = "tank/shop\tno\ton\toff\t/shop\n"
     everything = own + other.replace(" ", "\t")
     here, _ = scripted({f"{listing} tank/shop": (0, own, ""), f"{listing} tank": (0, everything, "")})
-    remedies = [problem.remedy for problem in zfs_replica.preflight(here, SHOP)]
-    assert remedies == ([] if is_ready else ["zfs set mountpoint=none tank/shop-old"])
+    found = [
+        (one.severity, one.remedy) for one in run_hook(here, Resource("data", "zfs-replica", (), SHOP), "preflight")
+    ]
+    assert found == ([(severity, "zfs set mountpoint=none tank/shop-old")] if severity else [])
 
 
 def test_preflight_reports_files_in_the_mount_point(tmp_path):

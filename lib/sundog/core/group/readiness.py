@@ -26,6 +26,7 @@ CONFLICT = "conflict"
 DATA_MISSING = "data-missing"
 LINK_DOWN = "link-down"
 NOT_CHECKED = "not-checked"
+SECRET_OUTDATED = "secret-outdated"
 UNSPECIFIED = "unspecified"
 
 

@@ -2,7 +2,6 @@
 
 from typing import Sequence
 
-from sundog.kinds import Problem
 from sundog.messages import msg
 from sundog.replication.store import is_in_copy, store_name
 from sundog.resource.parts.pool_mounting import MAX_LISTED
@@ -13,7 +12,7 @@ from sundog.solaris.storage.pool_disk_cache import is_below
 from sundog.system.run import CommandFailed, Run
 
 
-def find_mount_conflicts(run: Run, pool: str, mountpoints: Sequence[str]) -> list[Problem]:
+def find_mount_conflicts(run: Run, pool: str, mountpoints: Sequence[str]) -> list[CodedProblem]:
     """Report the other datasets that are mounted on these mount points, or that a boot would mount on or below them.
 
     The copy of another replica is mounted only by its group. pool_mounting.py reports what is already mounted below.
@@ -21,7 +20,7 @@ def find_mount_conflicts(run: Run, pool: str, mountpoints: Sequence[str]) -> lis
     systems = _list_host_file_systems(run) if mountpoints else []
     names = {system.name for system in systems}
     copies = [name for name in names if store_name(name) in names]
-    problems: list[Problem] = []
+    problems = []
     for other in systems:
         if other.mounted:
             is_in_the_way = other.mountpoint in mountpoints
@@ -35,8 +34,9 @@ def find_mount_conflicts(run: Run, pool: str, mountpoints: Sequence[str]) -> lis
                 mountpoint=other.mountpoint,
                 tree=describe_tree(pool),
             )
-            problems.append(CodedProblem("mountpoint-in-use", what, f"zfs set mountpoint=none {other.name}"))
-    return problems[:MAX_LISTED]
+            remedy = f"zfs set mountpoint=none {other.name}"
+            problems.append(CodedProblem("mountpoint-in-use", what, remedy, is_latent=not other.mounted))
+    return sorted(problems, key=lambda problem: problem.is_latent)[:MAX_LISTED]
 
 
 def _list_host_file_systems(run: Run) -> list[zfs.ZfsFileSystem]:

@@ -149,6 +149,8 @@ def _read_problem(config: Resource, name: str, problem: object) -> Finding:
     if not isinstance(problem, CodedProblem) or hook.code in (readiness.CONFLICT, readiness.DATA_MISSING):
         return finding
     finding = finding._replace(code=problem.code)
+    if problem.is_latent:
+        return finding._replace(severity=WARNING)
     if name in ADVISORY and resource.trait(config.type, "MAY_FINISH_LATER") and not config.watch.on:
         # Only a health check finishes what a start has left pending, so this start tolerates nothing.
         return finding._replace(severity=ERROR if problem.fails_switchover else UNKNOWN)

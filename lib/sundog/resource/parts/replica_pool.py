@@ -149,8 +149,9 @@ def mountpoint_problems(host: Host, dataset: str) -> list[Problem]:
         if system.wanted or (system.name == dataset and system.noauto and system.mountpoint.startswith("/"))
     ]
     places = [system.mountpoint for system in systems]
-    problems = mount_conflicts.find_mount_conflicts(host.run, dataset, places)
-    if problems:
+    rivals = mount_conflicts.find_mount_conflicts(host.run, dataset, places)
+    problems: list[Problem] = [*rivals]
+    if not all(one.is_latent for one in rivals):
         return problems
     for system in systems:
         is_nested = any(place != system.mountpoint and is_below(system.mountpoint, place) for place in places)
