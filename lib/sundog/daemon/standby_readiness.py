@@ -363,8 +363,7 @@ class Readiness:
         """Return, as problems of the cluster's health, what this node lacks although it could take over."""
         by_resource: dict[tuple[str, str], list[kinds.Problem]] = {}
         latent = {
-            name: [one for one in findings if one.resource and one.severity == WARNING]
-            for name, findings in self._checked.items()
+            name: [one for one in findings if one.is_resource_warning] for name, findings in self._checked.items()
         }
         for name, findings in _merge(latent, self._advisory).items():
             for one in findings:

@@ -230,8 +230,15 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check only that the mount point is free. Everything else is in the pool, which is imported elsewhere."""
-    mount = mount_operations.find_mount(host, params.mountpoint) if params.mountpoint is not None else None
+    if params.mountpoint is None:
+        return []
+    mount = mount_operations.find_mount(host, params.mountpoint)
     if mount is None:
+        descendants = [one.place for one in list_mounts(host, params)]
+        try:
+            pool_mounting.refuse_occupied(host.run, params.dataset.pool, params.mountpoint, descendants)
+        except pool_mounting.MountpointNotEmpty as error:
+            return [CodedProblem("mountpoint-in-use", error.what, error.remedy, may_be_supplied=True)]
         return []
     return [
         CodedProblem(

@@ -697,12 +697,15 @@ def second_look(host: Host, params: Params) -> State:
 
 
 def known(host: Host, params: Params) -> dict[str, str]:
-    """Return where the commands' programs are stored, and what a start command of 0.1.0 has left."""
+    """Return where the commands' programs are stored, the user's ID, and what a start command of 0.1.0 has left."""
     from sundog.resource.parts import exec_legacy, exec_program_checks
 
     if params.zone:
         return {}
     locations = exec_program_checks.program_locations(host, (params.start, params.stop, params.probe))
+    if params.user is not None:
+        with contextlib.suppress(ConfigProblem):
+            locations[_uid_key(params.user)] = str(look_up_user(params.user).pw_uid)
     if newer_keys(params):
         return locations
     return {**locations, **exec_legacy.read_identities(host.run, host.fmri, params.start)}
@@ -725,11 +728,41 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     if params.zone:  # both move with the zone
         return []
     problems = exec_program_checks.program_problems((params.start, params.stop, params.probe), known)
+    problems += exec_program_checks.find_unusable_programs(params.start, (params.stop, params.probe), known)
+    return problems + (_check_user(params.user, known) if params.user is not None else [])
+
+
+def lacks(params: Params, files: Mapping[str, str]) -> list[Problem]:
+    from sundog.resource.parts import exec_program_checks
+
+    if params.zone:
+        return []
+    return exec_program_checks.find_unusable_scripts(params.start, (params.stop, params.probe), files)
+
+
+def _uid_key(user: str) -> str:
+    from sundog.core.group.readiness import hint_key  # imported late: most starts do not need it
+
+    return hint_key(f"uid {user}")
+
+
+def _check_user(user: str, known: Mapping[str, str]) -> list[Problem]:
+    """Another ID is only a warning, because the user may own nothing on the group's storage."""
     try:
-        look_up_user(params.user)
+        uid = str(look_up_user(user).pw_uid)
     except ConfigProblem as error:
-        problems.append(CodedProblem("user-missing", error.what, error.remedy))
-    return problems
+        return [CodedProblem("user-missing", error.what, error.remedy)]
+    owner_uid = known.get(_uid_key(user), uid)
+    if uid == owner_uid or not any(key.startswith(("pool ", "dataset ")) for key in known):
+        return []
+    what = msg(
+        "user {user} has ID {uid} on this host, but {owner_uid} where the group last ran",
+        user=user,
+        uid=uid,
+        owner_uid=owner_uid,
+    )
+    remedy = msg("give the user the ID that owns the group's files on every node")
+    return [CodedProblem("installation-differs", what, remedy, is_latent=True)]
 
 
 def run_command(

@@ -377,6 +377,7 @@ def link_problems(host: Host, params: Params, known: Mapping[str, str]) -> list[
                 address=params.address,
             ),
             msg("list them with 'ipadm show-if' and 'dladm show-link'"),
+            may_be_supplied=True,
         )
     ]
 
@@ -451,7 +452,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
         name, _ = choose_interface(params, addresses, host.run)
     except ConfigProblem as error:
         return [*problems, CodedProblem("link-missing", error.what, error.remedy)]
-    problems += interface_problems(host, name, params)
+    problems += interface_problems(host, name, params) + link_problems(host, params, known)
     if (
         params.zone is not None
         and ":" not in params.address

@@ -347,7 +347,7 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
-    """Check that COMSTAR and its iSCSI target service are installed, and that the names are free."""
+    """Check that COMSTAR and its iSCSI target service could start, and that the names are free."""
     installed = smf.read_states(host.run, *SERVICES)
     missing: list[Problem] = [
         CodedProblem(
@@ -358,7 +358,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
         for fmri in SERVICES
         if fmri not in installed
     ]
-    return missing or (group_membership_problems(host, params) if is_comstar_running(host) else [])
+    failed = [service.describe_maintenance(fmri) for fmri, one in installed.items() if one.state == smf.MAINTENANCE]
+    return missing or failed or (group_membership_problems(host, params) if is_comstar_running(host) else [])
 
 
 def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:

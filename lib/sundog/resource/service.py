@@ -5,7 +5,7 @@ This file handles SMF's services, and linux/host_unit.py handles systemd's units
 
 import contextlib
 import time
-from typing import Annotated, Mapping, NamedTuple, Optional
+from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
 
 from sundog import platforms
 from sundog.config.application_fields import ZoneKey
@@ -259,14 +259,15 @@ def wait_for_state(host: Host, params: Params, *states: str) -> None:
             )
         if smf.ONLINE in states and is_settled(instance, smf.OFFLINE) and time.monotonic() >= check_at:
             check_at = time.monotonic() + DEPENDENCY_CHECK_S * host.stretch
-            _check_dependencies(host, params)
+            for problem in find_dependency_problems(host, params):
+                raise ConfigProblem(*problem)
         time.sleep(POLL_INTERVALS_S[min(polls, len(POLL_INTERVALS_S) - 1)])
         polls += 1
         instance = read_state(host, params)
 
 
-def _check_dependencies(host: Host, params: Params) -> None:
-    """Raise ConfigProblem if the service requires one that neither SMF nor another resource will start."""
+def find_dependency_problems(host: Host, params: Params, enables_them: bool = False) -> Iterator[Problem]:
+    """Yield a problem for each required service that neither SMF nor another resource will start."""
     try:
         graph = DependencyGraph(_smf_of(host, params), [params.service])
         managed = smf.read_property_of_instances(host.run, "sundog/fmri", SERVICE_INSTANCES).values()
@@ -275,8 +276,11 @@ def _check_dependencies(host: Host, params: Params) -> None:
     expected = {name for fmri in (*managed, *STARTED_BY_OTHER_TYPES) for name in (fmri, fmri.rpartition(":")[0])}
     for blocker in graph.list_blockers(params.service) if params.service in graph.instances else ():
         is_foreign = blocker.fmri.startswith("svc:") and not blocker.fmri.startswith("svc:/system/sundog/")
+        if enables_them and blocker.state == smf.DISABLED:
+            continue
         if is_foreign and not blocker.is_starting and blocker.fmri not in expected:
-            raise ConfigProblem(
+            yield CodedProblem(
+                "host-service-blocked",
                 msg(
                     "service {service} cannot start, because the state of {blocker} is {state}",
                     service=params.service,
@@ -284,7 +288,15 @@ def _check_dependencies(host: Host, params: Params) -> None:
                     state=blocker.state,
                 ),
                 f"{_svcs(params)} -x {params.service}",
+                # A share that starts at the same time enables the dependencies of its server.
+                is_doubtful=blocker.state == smf.DISABLED,
+                may_be_supplied=True,
             )
+
+
+def describe_maintenance(server: str) -> Problem:
+    what = msg("{server} is in maintenance on this host", server=server)
+    return CodedProblem("host-service-failed", what, f"svcs -x {server}")
 
 
 def probe(host: Host, params: Params) -> State:
@@ -390,7 +402,7 @@ def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
-    """Check that the service exists, and that the host does not start it at boot."""
+    """Check that the service exists and could start, and that the host does not start it at boot."""
     if params.unit:
         return host_unit.preflight(host.run, params.service)
     if params.zone:  # the service moves with its zone
@@ -415,4 +427,4 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
                 f"svcadm disable {params.service}",
             )
         ]
-    return []
+    return [] if instance.state in RUNNING_STATES else list(find_dependency_problems(host, params))

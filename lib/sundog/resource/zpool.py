@@ -57,6 +57,7 @@ READ_TIMEOUT_S = 5.0
 TRUE = "/usr/bin/true"
 #: On a host that needs longer for a command that does nothing, a read's timeout says nothing about the disk.
 RESPONSIVE_WITHIN_S = READ_TIMEOUT_S / 5
+MAX_HINT_LENGTH = 200  # characters of mount points in the ledger
 MAX_DISKS_READ = 4  # disks of a pool that are read directly when ZFS does not respond
 
 
@@ -423,7 +424,23 @@ def known(host: Host, params: Params) -> dict[str, str]:
                 if file_system.wanted
             ],
         )
-    return {identity_key(params): imported.guid, **pool_keys.key_file_identities(host, params.pool)}
+    return {
+        identity_key(params): imported.guid,
+        **pool_keys.key_file_identities(host, params.pool),
+        **_describe_mounts(params, imported.guid),
+    }
+
+
+def _mounts_key(params: Params) -> str:
+    from sundog.core.group.readiness import hint_key  # imported late: most starts do not need it
+
+    return hint_key(f"mounts {params.pool}")
+
+
+def _describe_mounts(params: Params, guid: str) -> dict[str, str]:
+    """Return as many mount points as fit into a hint for the standbys."""
+    lines = "".join(f"{mountpoint}\n" for mountpoint in pool_disk_cache.recorded_mounts(guid))
+    return {_mounts_key(params): lines[:MAX_HINT_LENGTH].rpartition("\n")[0]} if lines else {}
 
 
 def is_other(host: Host, params: Params, known: Mapping[str, str]) -> bool:
@@ -501,6 +518,10 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
             )
         )
     if zpool.read_health(host.run, params.pool) is not None:
+        if is_other(host, params, known):
+            what = msg("another pool named {pool} is imported on this host", pool=params.pool)
+            remedy = msg("export or rename it; if it replaces the group's pool: {command}", command=accept())
+            return [*problems, CodedProblem("storage-mismatch", what, remedy)]
         return [
             *problems,
             CodedProblem(
@@ -517,7 +538,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     try:
         if check is not None and check.select_devices().has_outsiders:
             # A listing would show the pool as a former device remembers it.
-            return [*problems, *mountpoint_problems(host, params, known.get(identity_key(params), ""))]
+            return [*problems, *_check_all_mountpoints(host, params, known)]
     except ConfigProblem as refused:
         return [*problems, CodedProblem("storage-unusable", refused.what, refused.remedy)]
     try:
@@ -531,7 +552,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     return [
         *problems,
         *listing_problems(params, listed, known.get(identity_key(params), "")),
-        *mountpoint_problems(host, params, known.get(identity_key(params), "")),
+        *_check_all_mountpoints(host, params, known),
     ]
 
 
@@ -607,11 +628,24 @@ def listing_problems(params: Params, listed: Sequence[zpool.ImportablePool], gui
     return []
 
 
+def _check_all_mountpoints(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
+    """The owner's mount points may have changed since its report, so they leave this host as a last resort."""
+    guid = known.get(identity_key(params), "")
+    reported = set(known.get(_mounts_key(params), "").splitlines()).difference(pool_disk_cache.recorded_mounts(guid))
+    return mountpoint_problems(host, params, guid) + [
+        CodedProblem(one.code, one.what, one.remedy, is_latent=one.is_latent, is_doubtful=True)
+        for one in _find_occupied(host, params, sorted(reported))
+    ]
+
+
 def mountpoint_problems(host: Host, params: Params, guid: str) -> list[Problem]:
     """Check that the mount points that the pool last had on this host are free."""
-    mountpoints = pool_disk_cache.recorded_mounts(guid)
+    return [*_find_occupied(host, params, pool_disk_cache.recorded_mounts(guid))]
+
+
+def _find_occupied(host: Host, params: Params, mountpoints: Sequence[str]) -> list[CodedProblem]:
     rivals = mount_conflicts.find_mount_conflicts(host.run, params.pool, mountpoints)
-    problems: list[Problem] = [*rivals]
+    problems = [*rivals]
     if not all(one.is_latent for one in rivals):
         return problems
     for mountpoint in mountpoints:

@@ -5,7 +5,7 @@ from typing import Mapping
 
 from sundog.config.fields import PoolName, ZoneName
 from sundog.config.model import Group, Resource
-from sundog.core.group import exclusive_resources
+from sundog.core.group import exclusive_resources, readiness
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.messages.effects import Activate, AnswerRequest, Deactivate, JournalMessage
 from sundog.core.messages.events import Activated, Deactivated, IdentitiesFound, Requested
@@ -93,3 +93,12 @@ def test_identity_follows_a_pool_to_another_group() -> None:
     )
     after = exclusive_resources.follow_configuration(cluster, before, True).groups
     assert (after["old"].identities, after["web"].identities) == ({}, TANK)
+
+
+def test_hints_reach_the_standbys_only_while_the_ledger_has_room(monkeypatch) -> None:
+    hint = {readiness.hint_key("mounts tank"): "/shop"}
+    site = Site().settled()
+    for limit, expected in ((0, TANK), (1, {**TANK, **hint})):
+        monkeypatch.setattr(readiness, "MAX_GROUPS_WITH_HINTS", limit)
+        site.submit("n1", IdentitiesFound("web", {**TANK, **hint}))
+        assert site.run(0.5).known() == expected

@@ -242,6 +242,7 @@ def test_zone_cannot_have_the_first_address_of_an_interface(monkeypatch: pytest.
         "ipadm show-if": NOTHING,
     }
     assert floating_ip.preflight(here, INSIDE) == []
+    script.answers["dladm show-link"] = (0, "net3\n", "")
     bare = INSIDE._replace(interface=floating_ip.InterfaceName("net3"))
     assert "its first address cannot belong to a zone" in str(floating_ip.preflight(here, bare)[0])
 

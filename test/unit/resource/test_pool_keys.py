@@ -80,6 +80,6 @@ def test_preflight_reports_a_missing_key_file(tmp_path: Path) -> None:
     assert [one.what for one in pool_keys.key_file_problems("tank", known)] == [
         f"this host has no {key}, an encryption key of pool tank"
     ]
-    key.touch()
+    key.write_bytes(bytes(32))
     assert not list(pool_keys.key_file_problems("tank", known))
     assert pool_keys.key_file_identities(host()[0], "tank") == {}

@@ -19,6 +19,7 @@ from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import NO_CAUSE, Cause
 from sundog.core.cause.truncation import truncate_details
 from sundog.core.group import dependencies, permits, pool_device_records
+from sundog.core.group.readiness import limit_hints
 from sundog.core.group.service_verdict import FAILED, SERVING
 from sundog.core.ledger import failure_causes, formats, lease
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
@@ -326,6 +327,7 @@ class GroupAgent:
 
     def handle_identities(self, event: IdentitiesFound) -> list[Effect]:
         """Record the identities of a group's resources, and log each pool whose GUID has changed."""
+        event = IdentitiesFound(event.group, limit_hints(event.identities, len(self._cluster.groups)))
         record = self.local.get(event.group)
         if (
             record is None

@@ -29,6 +29,11 @@ NOT_CHECKED = "not-checked"
 SECRET_OUTDATED = "secret-outdated"
 UNSPECIFIED = "unspecified"
 
+#: Hints are resource identities that serve only the standbys' checks. For a "program", the latest report counts.
+_HINT_PREFIX = "program hint "
+#: The ledger of a larger cluster has no room for hints.
+MAX_GROUPS_WITH_HINTS = 100
+
 
 class Finding(NamedTuple):
     """One result of a readiness check. `resource` is empty if it concerns the node or the whole group."""
@@ -48,6 +53,10 @@ class Finding(NamedTuple):
     def is_obstacle(self) -> bool:
         """Whether every start would fail, or might. The node is then not ready."""
         return self.severity in (ERROR, UNKNOWN) and self.applies_to == ANY_START
+
+    @property
+    def is_resource_warning(self) -> bool:
+        return self.severity == WARNING and bool(self.resource)
 
     @property
     def advice(self) -> str:
@@ -74,6 +83,17 @@ def without_repeats(findings: Iterable[Finding]) -> list[Finding]:
     for one in findings:
         first.setdefault((one.resource, one.advice), one)
     return list(first.values())
+
+
+def hint_key(subject: str) -> str:
+    return _HINT_PREFIX + subject
+
+
+def limit_hints(identities: Mapping[str, str], group_count: int) -> Mapping[str, str]:
+    """Return the identities for which the ledger has room."""
+    if group_count <= MAX_GROUPS_WITH_HINTS:
+        return identities
+    return {key: value for key, value in identities.items() if not key.startswith(_HINT_PREFIX)}
 
 
 def not_checked(reason: str, remedy: str = "") -> Finding:

@@ -123,12 +123,14 @@ def _add_findings(result: NodeCheckResult, group: str, findings: Sequence[Findin
     """Sort a group's findings into errors and warnings. Missing data counts only if every node lacks it."""
     result["findings"][group] = [one._asdict() for one in findings]
     adoptable = {one.resource: one for one in findings if one.code == readiness.ADOPTABLE}
-    if not adoptable and any(one.code != readiness.DATA_MISSING for one in findings):
+    if not adoptable and any(one.code != readiness.DATA_MISSING and not one.is_resource_warning for one in findings):
         result["unfit"].append(group)
     for one in (one for one in findings if one.code != readiness.ADOPTABLE):
         text = msg("group {group}: {text}", group=group, text=str(one))
         if one.code == readiness.DATA_MISSING:
             result.setdefault("missing_data", {})[group] = str(one)
+        elif one.is_resource_warning:
+            result["warnings"].append(text)
         elif is_active or one.code == readiness.CONFLICT:
             result["errors"].append(text)
         else:

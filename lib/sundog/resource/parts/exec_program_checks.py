@@ -5,10 +5,11 @@ therefore records where each program is stored. Programs in system directories s
 """
 
 import os
+import re
 import shlex
 from typing import Iterable, Mapping, Optional
 
-from sundog.config.script_files import is_script
+from sundog.config.script_files import is_script, script_of
 from sundog.errors import ConfigProblem
 from sundog.kinds import Problem
 from sundog.messages import msg
@@ -21,6 +22,8 @@ ON_HOST = "host"
 ON_SHARED_STORAGE = "pool"
 #: The shell expands a word that contains one of these.
 _EXPANDED = frozenset("$`*?[")
+_INTERPRETER = re.compile(r"#![ \t]*([^ \t\n\0]+)")
+_MAX_FIRST_LINE = 1024
 
 
 def identity_key(program: str) -> str:
@@ -65,10 +68,38 @@ def require_executable(command: str) -> None:
         if not os.path.exists(program):
             missing = _missing_program(program)
             raise ConfigProblem(missing.what, missing.remedy)
-        if os.path.isdir(program) or not os.access(program, os.X_OK):
-            raise ConfigProblem(
-                msg("{program}, which the resource runs, is not executable", program=program), f"ls -ld {program}"
-            )
+        defect = _check_mode(program)
+        if defect is not None:
+            raise ConfigProblem(*defect)
+
+
+def _check_mode(program: str) -> Optional[Problem]:
+    if os.path.isfile(program) and os.access(program, os.X_OK):
+        return None
+    return Problem(msg("{program}, which the resource runs, is not executable", program=program), f"ls -ld {program}")
+
+
+def _check_interpreter(program: str, text: str) -> Optional[Problem]:
+    """An interpreter outside the system directories may come with the group's storage."""
+    named = _INTERPRETER.match(text)
+    if named is None or not named[1].startswith(SYSTEM_DIRECTORIES) or os.path.exists(named[1]):
+        return None
+    return Problem(
+        msg("this host has no {path}, the interpreter of {program}", path=repr(named[1]), program=program),
+        msg("install it, or correct its name"),
+    )
+
+
+def _read_beginning(program: str) -> str:
+    try:
+        with open(program, "rb") as file:
+            return os.fsdecode(file.readline(_MAX_FIRST_LINE))
+    except OSError:
+        return ""
+
+
+def _is_local(program: str, known: Mapping[str, str]) -> bool:
+    return program.startswith(SYSTEM_DIRECTORIES) or known.get(identity_key(program)) == ON_HOST
 
 
 def _missing_program(program: str) -> Problem:
@@ -84,6 +115,31 @@ def program_problems(commands: Iterable[Optional[str]], known: Mapping[str, str]
     return [
         _missing_program(program)
         for program in find_programs(commands)
-        if (program.startswith(SYSTEM_DIRECTORIES) or known.get(identity_key(program)) == ON_HOST)
-        and not os.path.exists(program)
+        if _is_local(program, known) and not os.path.exists(program)
     ]
+
+
+def find_unusable_programs(start: str, others: Iterable[Optional[str]], known: Mapping[str, str]) -> list[Problem]:
+    """Return a problem for each local program that exists, but cannot be run."""
+    return [
+        _rate_defect(defect, start, program)
+        for program in find_programs([start, *others])
+        if _is_local(program, known) and os.path.exists(program)
+        if (defect := _check_mode(program) or _check_interpreter(program, _read_beginning(program)))
+    ]
+
+
+def find_unusable_scripts(start: str, others: Iterable[Optional[str]], files: Mapping[str, str]) -> list[Problem]:
+    """Return a problem for each distributed script whose interpreter is missing."""
+    return [
+        _rate_defect(defect, start, script)
+        for script in dict.fromkeys(map(script_of, filter(None, [start, *others])))
+        if (defect := _check_interpreter(script, files.get(script, "")))
+    ]
+
+
+def _rate_defect(defect: Problem, start: str, program: str) -> Problem:
+    """Only the start command's program fails a start, and only if the shell goes on to no other command."""
+    has_more_commands = re.search(r"[;|\n]|(?<![&>])&(?!&)\s*\S", start.strip())
+    is_fatal = program == _first_program(start) and not has_more_commands
+    return CodedProblem("software-missing", defect.what, defect.remedy, is_latent=not is_fatal)

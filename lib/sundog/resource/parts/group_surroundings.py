@@ -49,6 +49,11 @@ def describe_surroundings(
     )
 
 
+def may_be_prepared(group: "Group", resource: "Resource") -> bool:
+    """Return whether the resource needs one that runs commands or enables services."""
+    return any(one.type not in _PASSIVE_TYPES for one in _list_needed(group, resource)[1:])
+
+
 def _list_storage(resources: Sequence["Resource"]) -> list[str]:
     kinds = ("pool", "dataset", "mountpoint")
     return [name.rstrip("/") for one in resources for kind in kinds for name in one.exclusive_names(kind)]

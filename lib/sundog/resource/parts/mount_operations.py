@@ -224,6 +224,10 @@ def mountpoint_problems(host: Host, source: str, mountpoint: str) -> list[Proble
             refuse_symlink(mountpoint)
         except ConfigProblem as error:
             return [CodedProblem("mountpoint-in-use", error.what, error.remedy)]
+        if os.path.isfile(mountpoint):
+            what = msg("the mount point {mountpoint} is a file on this host", mountpoint=mountpoint)
+            remedy = msg("inspect it and move it away: ls -la {mountpoint}", mountpoint=mountpoint)
+            return [CodedProblem("mountpoint-in-use", what, remedy, may_be_supplied=True)]
         return []
     if current.source == source:
         return [

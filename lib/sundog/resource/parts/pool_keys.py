@@ -52,11 +52,13 @@ def key_file_identities(host: Host, pool: str) -> dict[str, str]:
 
 
 def key_file_problems(pool: str, known: Mapping[str, str]) -> Iterator[Problem]:
-    """Yield a problem for each recorded key file that is missing on this host."""
+    """Yield a problem for each recorded key file that is missing or empty on this host."""
     for path in known.get(identity_key(pool), "").split():
         if not os.path.exists(path):
-            yield CodedProblem(
-                "key-unusable",
-                msg("this host has no {path}, an encryption key of {tree}", path=path, tree=describe_tree(pool)),
-                msg("copy it from the host that has the pool, and make it readable only by root"),
-            )
+            what = msg("this host has no {path}, an encryption key of {tree}", path=path, tree=describe_tree(pool))
+        elif os.path.isfile(path) and not os.path.getsize(path):
+            what = msg("{path}, an encryption key of {tree}, is empty", path=path, tree=describe_tree(pool))
+        else:
+            continue
+        remedy = msg("copy it from the host that has the pool, and make it readable only by root")
+        yield CodedProblem("key-unusable", what, remedy)

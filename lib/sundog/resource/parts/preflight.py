@@ -16,7 +16,7 @@ from sundog.core.group.readiness import ERROR, NOTICE, UNKNOWN, WARNING, Finding
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Problem, defect
 from sundog.messages import edit, msg, strerror
-from sundog.resource.parts import activity_checks
+from sundog.resource.parts import activity_checks, group_surroundings
 from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.system.log import log
@@ -100,7 +100,7 @@ def run_check(host: Host, check: GroupCheck, files: Mapping[str, str] = {}) -> l
         if "activity" in check.hooks:
             findings += _find_adoptable(host, config)
         for name in filter(_HOOKS.__contains__, check.hooks):
-            findings += run_hook(host, config, name, known, files)
+            findings += run_hook(host, config, name, known, files, group)
     if "monitors" in check.hooks and group.monitors:
         findings += _check_monitors(group)
     return readiness.without_repeats(
@@ -110,18 +110,31 @@ def run_check(host: Host, check: GroupCheck, files: Mapping[str, str] = {}) -> l
 
 
 def run_hook(
-    host: Host, config: Resource, name: str, known: Mapping[str, str] = {}, files: Mapping[str, str] = {}
+    host: Host,
+    config: Resource,
+    name: str,
+    known: Mapping[str, str] = {},
+    files: Mapping[str, str] = {},
+    group: Optional[Group] = None,
 ) -> list[Finding]:
     """Call one hook, if the resource's type has it. Raises nothing."""
     arguments = {"host": host, "params": config.params, "known": known, "files": files}
     try:
-        return [_read_problem(config, name, one) for one in _call_hook(config, name, arguments)]
+        problems = _call_hook(config, name, arguments)
+        return [_read_problem(config, name, one) for one in problems if not _may_be_supplied(one, config, group)]
     except Exception as error:  # noqa: BLE001  # a bug in one type must not abort the checks of all groups
         finding = _read_error(config.name, config.type, error)
         is_refusal = name == "check_start" and isinstance(error, SundogError) and not isinstance(error, CommandFailed)
         if is_refusal or isinstance(error, ConfigProblem):
             finding = finding._replace(code=_HOOKS[name].code, severity=ERROR)
         return [finding._replace(severity=NOTICE) if name in ADVISORY else finding]
+
+
+def _may_be_supplied(problem: object, config: Resource, group: Optional[Group]) -> bool:
+    if group is None or not (isinstance(problem, CodedProblem) and problem.may_be_supplied):
+        return False
+    rules = group.rules
+    return bool(rules.uses or rules.together or rules.after) or group_surroundings.may_be_prepared(group, config)
 
 
 def _call_hook(config: Resource, name: str, arguments: Mapping[str, Any]) -> Iterator[object]:
@@ -148,7 +161,7 @@ def _read_problem(config: Resource, name: str, problem: object) -> Finding:
     finding = Finding(hook.code, config.name, hook.severity, str(text), str(remedy or ""))
     if not isinstance(problem, CodedProblem) or hook.code in (readiness.CONFLICT, readiness.DATA_MISSING):
         return finding
-    finding = finding._replace(code=problem.code)
+    finding = finding._replace(code=problem.code, severity=UNKNOWN if problem.is_doubtful else hook.severity)
     if problem.is_latent:
         return finding._replace(severity=WARNING)
     if name in ADVISORY and resource.trait(config.type, "MAY_FINISH_LATER") and not config.watch.on:

@@ -79,20 +79,14 @@ def check_share(host: Host, kind: str, server: str, path: str, name: str = "") -
 
 
 def server_problems(host: Host, server: str, package: str) -> list[Problem]:
-    """Check that the server is installed and not in maintenance. It need not run, because the start enables it."""
+    """Check that the server is installed and could start. It need not run, because the start enables it."""
     instance = smf.read_states(host.run, server).get(server)
     if instance is None:
         return [
             CodedProblem("software-missing", msg("this host has no {server}", server=server), f"pkg install {package}")
         ]
-    return (
-        [
-            CodedProblem(
-                "host-service-failed",
-                msg("{server} is in maintenance on this host", server=server),
-                f"svcs -x {server}",
-            )
-        ]
-        if instance.state == smf.MAINTENANCE
-        else []
-    )
+    if instance.state == smf.MAINTENANCE:
+        return [service.describe_maintenance(server)]
+    if instance.state in service.RUNNING_STATES:
+        return []
+    return list(service.find_dependency_problems(host, service.Params(Fmri(server)), enables_them=True))

@@ -161,3 +161,9 @@ def test_sentences_of_an_earlier_release_become_findings(fields: dict) -> None:
     reply = {"warnings": ["group db: data: this host has no pool tank"], **fields}
     (finding,) = node_checks._read_findings(reply, cluster(OLD).groups["db"])
     assert finding == Finding("unspecified", "data", ERROR, "this host has no pool tank")
+
+
+def test_a_warning_about_a_resource_refuses_no_change() -> None:
+    result = {"errors": [], "warnings": [], "lacks": {}, "unfit": [], "findings": {}}
+    node_checks._add_findings(result, "web", [Finding("installation-differs", "app", "warning", "another ID")], True)
+    assert (result["errors"], result["unfit"], len(result["warnings"])) == ([], [], 1)

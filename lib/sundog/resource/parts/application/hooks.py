@@ -81,9 +81,11 @@ class ApplicationHooks:
         return any(known.get(key) != text for key, text in latest_record(self._server(host, params)).items())
 
     def standby_warnings(self, host: Host, params: Any, known: Mapping[str, str]) -> list[Problem]:
+        from sundog.resource.parts.application.standby import find_taken_ports
         from sundog.resource.parts.application.survey.host_paths import find_missing
 
-        return find_missing(self._server(host, params, STANDBY_WARNINGS_S), known, is_essential=False)
+        server = self._server(host, params, STANDBY_WARNINGS_S)
+        return find_missing(server, known, is_essential=False) + find_taken_ports(server, known)
 
     def preflight(self, host: Host, params: Any, known: Mapping[str, str] = {}) -> list[Problem]:
         from sundog.resource.parts.application.standby import check_standby

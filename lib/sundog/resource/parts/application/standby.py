@@ -3,6 +3,8 @@
 A server in a zone is not compared, because its programs and users move with the zone.
 """
 
+import json
+import socket
 from typing import Mapping, NamedTuple, Optional
 
 from sundog.errors import ConfigProblem
@@ -12,9 +14,11 @@ from sundog.resource.parts import zone_requirements
 from sundog.resource.parts.application import discovery, supervisor
 from sundog.resource.parts.application.processes import list_processes
 from sundog.resource.parts.application.server import Application, Installation
-from sundog.resource.parts.application.survey.host_paths import find_missing
+from sundog.resource.parts.application.survey.host_paths import find_missing, record_key
 from sundog.resource.parts.exec_program_checks import ON_HOST, ON_SHARED_STORAGE
 from sundog.resource.parts.problems import CodedProblem
+
+_CONNECT_TIMEOUT_S = 1.0
 
 
 class ServerRequirements(NamedTuple):
@@ -74,6 +78,29 @@ def check_standby(server: Application, known: Mapping[str, str]) -> list[Problem
     except ConfigProblem as error:
         problems.append(CodedProblem("installation-differs", error.what, error.remedy))
     return problems + find_missing(server, known, is_essential=True)
+
+
+def find_taken_ports(server: Application, known: Mapping[str, str]) -> list[Problem]:
+    """Find other servers on the owner's ports. This host's configuration may name another port, so they only warn."""
+    ports = json.loads(known.get(record_key(server), "{}")).get("ports", ())
+    taken = [] if server.shell.zone else list(filter(_has_listener, ports))
+    if not taken or find_stray(server) is not None:
+        return []
+    return [
+        CodedProblem(
+            "port-in-use",
+            msg("{title} needs port {port}, which another server on this host uses", title=server.title, port=port),
+            msg("stop that server, or let each listen only at its own address"),
+        )
+        for port in taken
+    ]
+
+
+def _has_listener(port: int) -> bool:
+    """Connect instead of binding, which could take the port from a server that is starting."""
+    with socket.socket() as connection:
+        connection.settimeout(_CONNECT_TIMEOUT_S)
+        return connection.connect_ex(("127.0.0.1", port)) == 0
 
 
 def _check_user_and_programs(server: Application, required: Optional[ServerRequirements]) -> None:

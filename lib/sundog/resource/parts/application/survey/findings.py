@@ -80,7 +80,9 @@ def _survey(host: Host, server: Application, setup: ServerSetup, surroundings: G
             warnings += _find_outside_data(server, data, places, bool(surroundings.storage))
         # A standby cannot look into a zone that it does not run.
         if surroundings.may_record and not server.shell.zone:
-            text = host_paths.build_record(server.subject, paths, traces, places, surroundings.follows_script)
+            text = host_paths.build_record(
+                server.subject, paths, traces, places, surroundings.follows_script, facts.listeners
+            )
             record = {host_paths.record_key(server): text}
     return ServerSurvey(join("; ", filter(None, dict.fromkeys(warnings))), record, unavailable=unavailable)
 

@@ -11,7 +11,7 @@ from typing import Collection, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.kinds import Problem, accept
 from sundog.messages import msg
-from sundog.resource.parts.application.facts import PathRole, ServerPath
+from sundog.resource.parts.application.facts import PathRole, ServerListener, ServerPath
 from sundog.resource.parts.application.server import Application
 from sundog.resource.parts.application.survey.files import PathTrace
 from sundog.resource.parts.application.survey.storage import StorageMap, StoragePlace
@@ -19,6 +19,7 @@ from sundog.resource.parts.problems import CodedProblem
 
 #: The record is part of the ledger. The least important paths are left out of a longer one.
 MAX_RECORD_LENGTH = 1000
+MAX_PORTS = 8
 _FIND_MISSING = (
     'while [ $# -gt 0 ]; do [ -e "$1" ] || { [ $2 = 1 ] && [ -h "$1" ]; } || printf "%s\\n" "$1"; shift 2; done'
 )
@@ -44,6 +45,7 @@ def build_record(
     traces: Mapping[str, PathTrace],
     storage: StorageMap,
     follows_script: bool,
+    listeners: Sequence[ServerListener] = (),
 ) -> str:
     data_links = {link for one in paths if one.role is PathRole.DATA for link, _ in traces[one.path].links}
     needed = []
@@ -56,15 +58,19 @@ def build_record(
             is_certain = is_named_everywhere and is_local and not follows_script
             if not storage.is_created_by_mount(found.path):
                 needed.append(found if is_certain else found._replace(role=max(role, PathRole.CONTENT)))
+    ports = sorted({one.port for one in listeners if one.host in ("*", "0.0.0.0") and one.may_connect})[:MAX_PORTS]
     kept: dict[str, HostPath] = {}
     for one in sorted(needed):
-        if one.path not in kept and len(_encode([*kept.values(), one])) <= MAX_RECORD_LENGTH:
+        if one.path not in kept and len(_encode([*kept.values(), one], ports)) <= MAX_RECORD_LENGTH:
             kept[one.path] = one
-    return _encode(list(kept.values()))
+    return _encode(list(kept.values()), ports)
 
 
-def _encode(paths: Sequence[HostPath]) -> str:
-    return json.dumps({"host": read_host_name(), "paths": paths} if paths else {}, separators=(",", ":"))
+def _encode(paths: Sequence[HostPath], ports: Sequence[int]) -> str:
+    record: dict[str, object] = {"host": read_host_name(), "paths": paths} if paths else {}
+    if ports:
+        record["ports"] = ports
+    return json.dumps(record, separators=(",", ":"))
 
 
 def _is_same_everywhere(trace: Optional[PathTrace], data_links: Collection[str], storage: StorageMap) -> bool:
