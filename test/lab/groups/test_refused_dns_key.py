@@ -1,4 +1,4 @@
-"""The name server has a new key. The standby warns, a site takeover succeeds, and the advice repairs the name."""
+"""The name server has a new key. A switchover is refused, a takeover succeeds, and the advice repairs both."""
 
 import json
 import os
@@ -18,6 +18,7 @@ from sunlab.lab import Lab
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 
 ADDRESSES = {"n1": "10.0.0.1", "n2": "10.0.0.2"}
+ADVICE = re.compile(r"'(sundog secret set [^']+)'")
 SERVE = "/usr/bin/socat -U TCP-LISTEN:7,fork,reuseaddr SYSTEM:'echo $SUNDOG_SITE'"
 RESOURCES = {
     "name": {"type": "hostname", "name": NAME, "server": SERVER, "key_file": KEY},
@@ -70,7 +71,12 @@ def site(tmp_path: Path) -> Iterator[Site]:
 
 
 def find_advice(site: Site) -> list[str]:
-    return re.findall(r"'(sundog secret set [^']+)'", site.sh("n2", "sleep 5; sundog health --json || :"))
+    return ADVICE.findall(site.sh("n2", "sleep 5; sundog health --json || :"))
+
+
+def follow_advice(site: Site, node: str, advice: str, key: str) -> None:
+    line = "cat > /tmp/new.key && " + advice.replace("FILE", "/tmp/new.key")
+    site.lab.exec(node, ["/bin/sh", "-c", line], input=key, timeout=WITHIN_S)
 
 
 def test_refused_key_is_reported_and_keeps_no_group_down(site: Site, tmp_path: Path, capfd) -> None:
@@ -93,8 +99,41 @@ def test_refused_key_is_reported_and_keeps_no_group_down(site: Site, tmp_path: P
         assert site.owner("n2") == "n2"
         site.until("the new owner gives the same advice", lambda: advice in find_advice(site), WITHIN_S)
 
-        line = "cat > /tmp/new.key && " + advice.replace("FILE", "/tmp/new.key")
-        site.lab.exec("n2", ["/bin/sh", "-c", line], input=key, timeout=WITHIN_S)
+        follow_advice(site, "n2", advice, key)
         site.until("the name leads to n2", lambda: resolve(site, NAME) == ADDRESSES["n2"], WITHIN_S)
         assert site.sh("dns", f"socat -u TCP:{ADDRESSES['n2']}:7,connect-timeout=5 -") == "west\n"
         site.until("the warning has ended", lambda: not find_advice(site), WITHIN_S)
+
+
+def test_switchover_is_refused_before_anything_stops(site: Site, tmp_path: Path) -> None:
+    def list_server_processes() -> str:
+        return site.sh("n1", "svcs -Hp -o state web,app")
+
+    with name_server(site.lab, tmp_path):
+        site.start()
+        site.until("the name leads to n1", lambda: resolve(site, NAME) == ADDRESSES["n1"], WITHIN_S)
+        site.until_owner("n2", "n1")
+        site.until("n2 is ready", lambda: json.loads(site.sh("n1", "sundog preflight --json || :"))["ok"], WITHIN_S)
+    processes = list_server_processes()
+    assert "socat" in processes
+
+    key = create_key(tmp_path)
+    with name_server(site.lab, tmp_path):
+        site.until("the name server answers", lambda: resolve(site, NAME) == ADDRESSES["n1"], WITHIN_S)
+        # The real move comes first, so that it cannot rely on the check of a dry run.
+        for line in (
+            "group move web --node n2",
+            "group move web --node n2 --dry-run",
+            "site switchover west --yes",
+            "preflight",
+        ):
+            refused = site.lab.exec("n1", ["sundog", *line.split()], check=False, timeout=WITHIN_S)
+            output = refused.stdout + refused.stderr
+            advice = ADVICE.findall(output)
+            assert refused.returncode == 1 and len(advice) == 1, (line, output)
+            assert list_server_processes() == processes, line
+
+        follow_advice(site, "n1", advice[0], key)
+        site.sh("n1", "sundog group move web --node n2")
+        site.until("the name leads to n2", lambda: resolve(site, NAME) == ADDRESSES["n2"], WITHIN_S)
+        assert site.sh("dns", f"socat -u TCP:{ADDRESSES['n2']}:7,connect-timeout=5 -") == "west\n"
