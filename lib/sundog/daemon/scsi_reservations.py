@@ -108,12 +108,15 @@ class ScsiReservations:
         if self._had_lease and not had_lease:
             self._wake.set()
 
+    async def check_now(self) -> None:
+        disks = scsi_fencing.all_fence_disks(self.cluster(), self.name)
+        if disks and self.has_lease:
+            await self._check_disks(disks)
+
     async def check_periodically(self) -> None:
         """Check the disks until the task is cancelled."""
         while True:
-            disks = scsi_fencing.all_fence_disks(self.cluster(), self.name)
-            if disks and self.has_lease:
-                await self._check_disks(disks)
+            await self.check_now()
             has_open_disk = any(state == OPEN for state, _ in self._states.values())
             try:
                 await wait_for(self._wake.wait(), RECHECK_S if has_open_disk and self.has_lease else CHECK_INTERVAL_S)

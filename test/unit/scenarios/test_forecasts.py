@@ -4,8 +4,13 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
+from sundog.core.group.readiness import ERROR, SWITCHOVER, Finding, not_checked
+from sundog.monitord.health_state import BAD, ProbeResult
+from virtual import shapes
+from virtual.cluster import run_cluster
 from virtual.forecast import faults
 from virtual.forecast.sequence import ForecastSequence
+from virtual.two_sites import run_on_sites
 
 pytestmark = pytest.mark.slow
 
@@ -44,7 +49,7 @@ CASES = {
         "kept down",
     ),
     "a move meets a new fault before the stop": (
-        ("after", [], "move", "fault"),
+        ("reservations", [], "move", "fault"),
         (CHECKS + "check_before_request", AsyncMock()),
         "needless stop|broken promise",
     ),
@@ -77,3 +82,58 @@ def test_defective_product_fails_the_judge(tmp_path, monkeypatch, claim):
     monkeypatch.setattr(f"sundog.{name}", replacement)
     with pytest.raises(AssertionError, match=finding):
         ForecastSequence(0, *arguments).run(tmp_path)
+
+
+def run_on_pair(tmp_path, finding, scene):
+    """Run a scene in which web runs on n1, and n2 has this finding."""
+
+    async def play(cluster):
+        cluster["n2"].smf.problems["web"] = [finding]
+        await cluster.until(lambda: cluster.is_online("web", "n1"))
+        await scene(cluster)
+
+    run_cluster(tmp_path, shapes.SHAPES["two nodes and a witness"], play)
+
+
+def test_finding_about_switchovers_prevents_no_failover(tmp_path):
+    async def scene(cluster):
+        for options in (["--dry-run"], []):
+            ran = await cluster["n1"].sundog("group", "move", "web", *options)
+            assert ran.status == 1 and "BADSIG" in ran.out + ran.err
+        assert "GROUP-STOPPING" not in cluster["n1"].codes()
+        cluster["n1"].power_off()
+        await cluster.until(lambda: cluster.is_online("web", "n2"))
+
+    run_on_pair(tmp_path, Finding("dns-update-refused", "ip", ERROR, "BADSIG", "", SWITCHOVER), scene)
+
+
+def test_dead_service_moves_to_an_unchecked_node(tmp_path):
+    async def scene(cluster):
+        cluster["n1"].check_results.update(
+            dict.fromkeys(("web.data", "web.app", "web.page"), ProbeResult(BAD, "it is gone"))
+        )
+        await cluster.until(lambda: cluster.is_online("web", "n2"), 200)
+
+    run_on_pair(tmp_path, not_checked("timed out"), scene)
+
+
+def test_diff_promises_no_start_on_an_unready_node(tmp_path):
+    async def scene(cluster):
+        cluster["n1"].power_off()
+        await cluster.until(lambda: cluster.entry("n2").state == "offline")
+        source = cluster.source.replace("[n1, n2]", "[n2]")
+        reply = await cluster["n2"].ask(op="diff", source=source, files={})
+        assert [(row["group"], row["to"]) for row in reply["diff"]["groups"]] == [("web", None)]
+
+    run_on_pair(tmp_path, Finding("storage-missing", "data", ERROR, "no such pool"), scene)
+
+
+def test_unchecked_site_can_take_over(tmp_path):
+    async def scene(cluster):
+        cluster["n3"].smf.problems.update(dict.fromkeys(("db", "web"), [not_checked("timed out")]))
+        assert (await cluster["n3"].sundog("preflight")).status == 1
+        cluster.lose_east()
+        await cluster.site("takeover", "west", "--yes")
+        assert cluster.owners() == ["n3", "n3"]
+
+    run_on_sites(tmp_path, scene)

@@ -158,9 +158,16 @@ OF_CHECKS = (slow_check, hanging_check)
 OF_FENCING = (dead_fence_device, distrusted_fence_device, unreachable_fence_device)
 OF_QUORUM = (lost_quorum_device, unreachable_quorum_device)
 #: These may begin or end just before a move, so that no periodic check has seen that.
-SUDDEN = (missing_program, link_down)
+SUDDEN = (missing_program, link_down, refused_reservation)
 #: The faults that show only after a timeout, with the seconds until every node must know of them.
-DETECTION_S = {slow_check: 12, powered_off: 13, **dict.fromkeys(OF_QUORUM, 19), lagging_replica: 33, hanging_check: 20}
+DETECTION_S = {
+    slow_check: 12,
+    refused_reservation: 13,
+    powered_off: 13,
+    **dict.fromkeys(OF_QUORUM, 19),
+    lagging_replica: 33,
+    hanging_check: 20,
+}
 
 
 def list_faults(config, random):

@@ -107,7 +107,8 @@ class ForecastSequence:
 
     async def _make_late_change(self, node, group):
         if self.late == "fault":
-            fault = self.random.choice(faults.SUDDEN) if group == "web" else faults.missing_program
+            fault = self.random.choice([faults.missing_program, *([faults.link_down] if group == "web" else ())])
+            fault = faults.refused_reservation if self.shape == "reservations" else fault
             if not any(step[:2] == (fault, node) for step in self._planted):
                 await self._plant(fault, node, group)
         if self.late == "repair":
@@ -216,7 +217,7 @@ class ForecastSequence:
         await cluster.until(lambda: cluster.is_online("web", "n2"), _FAILOVER_S)
         cluster["n1"].boot()
         if self.late:
-            await self._plant(self.random.choice(faults.SUDDEN), "n1", "web")
+            await self._plant(faults.missing_program, "n1", "web")
             found = dict(cluster["n1"].missing)
             cluster["n1"].missing.clear()
             decided = []

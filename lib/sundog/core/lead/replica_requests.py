@@ -12,7 +12,7 @@ from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
 from sundog.core.messages.replicas import FOREIGN, INCOMPLETE, MISSING
 from sundog.core.messages.requests import AcceptDataLoss, PauseReplica
-from sundog.core.placement import group_placement, manual_standbys
+from sundog.core.placement import constraints, group_placement, manual_standbys
 from sundog.core.recovery import failure_records
 from sundog.core.replica import data_placement
 from sundog.messages import msg
@@ -59,7 +59,7 @@ def accept_replica_loss(
     wanted = replace(failure_records.clear_failures(entry, node), replica=consented, wanted=ONLINE, target=node)
     wanted = manual_standbys.with_request(group, wanted, node)
     accepted = ledger.with_group(name, wanted.with_causes(Cause(codes.ONLINE_REQUESTED)))
-    objection = group_placement.objection(group, node, nodes, accepted)
+    objection = group_placement.objection(group, node, constraints.assume_last_resort(group, nodes), accepted)
     if objection is None and copy is not None and copy.state in (MISSING, INCOMPLETE):
         objection = msg("it has no complete replica of {dataset}", dataset=record.dataset)
     if objection is None and copy is None and node in nodes.newcomers:

@@ -73,8 +73,8 @@ def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional
         nodes = replace(nodes, down={node: reason for node, reason in nodes.down.items() if node != entry.owner})
     if entry.target is not None and entry.target in order:
         order = [entry.target, *order]
-        if entry.state == OFFLINE and entry.cause.code == codes.ONLINE_REQUESTED:
-            nodes = constraints.assume_last_resort(group, nodes)  # an operator has named the node
+        if entry.state == OFFLINE and entry.cause.code in (codes.ONLINE_REQUESTED, codes.FAILOVER):
+            nodes = constraints.assume_last_resort(group, nodes)  # an operator or a retry has chosen the node
     order = data_placement.rank_by_history(entry, order, nodes.copies.get(group.name, {}))
     if group.pool_group:
         order = pool_ties.rank_by_pool(group, order, ledger)

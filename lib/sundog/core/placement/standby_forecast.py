@@ -22,6 +22,9 @@ from sundog.core.replica import data_placement
 from sundog.json_types import Plain
 from sundog.messages import msg
 
+#: The leader's event loop computes this. Beyond so many nodes times groups, that would take too much of its lease.
+_MAX_JOINT_SIZE = 4000
+
 
 class StandbyForecast:
     """Runs the scheduler at most once for each owner."""
@@ -30,6 +33,7 @@ class StandbyForecast:
         self._nodes = replace(nodes, tries_unchecked=False)
         self._ledger = ledger
         self._decisions: dict[str, dict[str, scheduler.PlacementDecision]] = {}  # by lost owner and group
+        self._lacks_room: dict[str, bool] = {}  # by group
 
     def find_objection(self, group: Group, node: str) -> Optional[str]:
         """Return why the node is no ready standby of the group, or None."""
@@ -40,8 +44,11 @@ class StandbyForecast:
             return reason
         if manual_standbys.is_manual_standby(group, entry, node):
             return reason
+        cluster = self._nodes.load.cluster
+        if len(cluster.nodes) * len(cluster.groups) > _MAX_JOINT_SIZE and not (reason and self._may_displace(group)):
+            return reason
         if entry.owner not in self._decisions:
-            self._decisions[entry.owner] = self._place_without(self._nodes.load.cluster, entry.owner)
+            self._decisions[entry.owner] = self._place_without(cluster, entry.owner)
         decision = self._decisions[entry.owner].get(group.name)
         if decision is None:
             return reason
@@ -58,6 +65,14 @@ class StandbyForecast:
             "ready": [node for node, reason in reasons.items() if not reason],
             "not_ready": {node: one_line(reason) for node, reason in reasons.items() if reason},
         }
+
+    def _may_displace(self, group: Group) -> bool:
+        if group.rules.priority and group.name not in self._lacks_room:
+            self._lacks_room[group.name] = all(
+                constraints.standby_objection(group, node, self._nodes, self._ledger)
+                for node in expected_standbys(group, self._ledger.groups[group.name])
+            )
+        return self._lacks_room.get(group.name, False)
 
     def _place_without(self, cluster: Cluster, owner: str) -> dict[str, scheduler.PlacementDecision]:
         released = {}

@@ -70,6 +70,7 @@ def forecast_impacts(
     ledger: Ledger,
     extended: Collection[str],
     times: Mapping[str, GroupDurations],
+    not_ready: Mapping[str, Mapping[str, str]] = {},
 ) -> list[ImpactForecast]:
     """Return the impact on each affected group, the most disruptive first."""
     stopped = groups_to_stop(change, ledger, extended)
@@ -93,9 +94,16 @@ def forecast_impacts(
         for name in change.changed
         if name in entries and name not in extended
     )
-    unchanged, _ = run_forecast(old, _node_states(old, ledger), ledger)
+    unchanged, _ = run_forecast(old, _node_states(old, ledger, not_ready), ledger)
+    # A change may repair its group, and node_checks.py reports what the new resources lack.
+    still_not_ready = {
+        node: {name: reason for name, reason in reasons.items() if name not in change.changed}
+        for node, reasons in not_ready.items()
+    }
     later, stop_reasons, placement_reasons = run_forecast_with_stops(
-        _with_former_sites(old, new, displaced), _node_states(new, ledger), replace(ledger, groups={**entries, **freed})
+        _with_former_sites(old, new, displaced),
+        _node_states(new, ledger, still_not_ready),
+        replace(ledger, groups={**entries, **freed}),
     )
 
     def impact(name: str) -> ImpactForecast:
@@ -180,7 +188,7 @@ def _with_former_sites(old: Cluster, new: Cluster, displaced: Collection[str]) -
     return replace(new, groups={**new.groups, **groups})
 
 
-def _node_states(cluster: Cluster, ledger: Ledger) -> NodeConditions:
+def _node_states(cluster: Cluster, ledger: Ledger, not_ready: Mapping[str, Mapping[str, str]] = {}) -> NodeConditions:
     down = {
         name: msg("it is not in the cluster now")
         for name in cluster.nodes
@@ -188,6 +196,7 @@ def _node_states(cluster: Cluster, ledger: Ledger) -> NodeConditions:
     }
     return NodeConditions(
         {**down, **maintenance.unavailable_nodes(ledger, cluster.nodes)},
+        not_ready,
         blocked_groups=maintenance.held_groups(ledger, cluster.groups),
     )
 

@@ -75,9 +75,11 @@ class ChangePlan:
             return self
         return _evaluate(rollout, self.old, self.new, self.base, self.diff, self.own_groups)
 
-    def impacts(self, times: Mapping[str, GroupDurations]) -> list[impact.ImpactForecast]:
+    def impacts(
+        self, times: Mapping[str, GroupDurations], not_ready: Mapping[str, Mapping[str, str]] = {}
+    ) -> list[impact.ImpactForecast]:
         """Forecast the effect on each group. This is slow in a large cluster, so call it in a thread."""
-        return impact.forecast_impacts(self.old, self.new, self.diff, self.ledger, self.live_groups, times)
+        return impact.forecast_impacts(self.old, self.new, self.diff, self.ledger, self.live_groups, times, not_ready)
 
     def busy_nodes(self) -> dict[str, str]:
         """Return the nodes to be removed that still have a group or a vote, each with the reason."""

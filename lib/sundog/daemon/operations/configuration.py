@@ -1,8 +1,9 @@
 """Operations on the cluster's configuration: export, diff, apply, rollback."""
 
 import asyncio
+from contextlib import suppress
 from functools import partial
-from typing import Optional
+from typing import Mapping, Optional
 
 from sundog.core.messages.requests import QueryQuorum
 from sundog.daemon.components import Daemon
@@ -14,8 +15,9 @@ from sundog.daemon.config_changes.plan import ChangePlan, make_plan
 from sundog.daemon.config_changes.version_list_sync import ChangeOrigin
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.operations.method_logs import collect_output
+from sundog.daemon.status.forecast_inputs import query_conditions
 from sundog.daemon.tasks import in_thread
-from sundog.errors import ConfigProblem, SundogError
+from sundog.errors import ConfigProblem, NotPermitted, SundogError
 from sundog.messages import msg
 
 _REMOVAL_POLL_S = 0.2
@@ -63,7 +65,10 @@ async def diff_config(
     refusal = "" if plan.refusal is None else str(plan.refusal)
     hosts = await node_checks.check_all_nodes(daemon, new) if check and not same and not refusal else {}
     times = await past_versions_and_durations.group_durations(daemon, old.groups)
-    groups = await in_thread(daemon.loop, partial(plan.impacts, times))
+    not_ready: Mapping[str, Mapping[str, str]] = {}
+    with suppress(NotPermitted):
+        not_ready = (await query_conditions(daemon)).not_ready
+    groups = await in_thread(daemon.loop, partial(plan.impacts, times, not_ready))
     return {
         "ok": True,
         "diff": {
