@@ -183,7 +183,8 @@ class Readiness:
         checks = [check for check in self._plan_checks() if check.group.name in names]
         if not checks:
             return {}
-        await self._check_resources(checks)
+        # A caller that gives up must not release the lock of a registration in progress.
+        await asyncio.gather(self._check_resources(checks), asyncio.shield(daemon.reservations.check_now()))
         await self._check_advisory(checks)
         states = await in_thread(self.loop, self.host.manager.states)
         beat_s = daemon.cluster.timing.beat_s

@@ -171,7 +171,8 @@ def _choose_retry_target(
     ledger = draft.ledger.with_group(group.name, failure_records.drop_for_retry(entry, group.nodes))
     others = group_placement.other_nodes(group, nodes, ledger)
     able = [node for node in others if group_placement.objection(group, node, nodes, ledger) is None]
-    if not able and report.outage == retries.DOWN and not has_serving_follower(view, draft, group):
+    is_lost = report.outage == retries.DOWN or not retries.has_working_part(group, [report.finding.resource])
+    if not able and is_lost and not has_serving_follower(view, draft, group):
         lenient = constraints.assume_last_resort(group, nodes)
         able = [node for node in others if group_placement.objection(group, node, lenient, ledger) is None]
     if report.cause == failure_causes.HOST_FAULT and not report.has_served:
