@@ -53,7 +53,7 @@ class FakeDaemon:
                 for one in self.now["groups"]
             }
         )
-        self.node = SimpleNamespace(ledger=SimpleNamespace(maintenance={}))
+        self.node = SimpleNamespace(leader=None, ledger=SimpleNamespace(maintenance={}))
         self.requests = []
         self.loop = asyncio.new_event_loop()
 
