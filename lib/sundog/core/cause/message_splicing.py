@@ -4,12 +4,12 @@ from sundog.message_cuts import is_in_template, splice
 from sundog.messages import edit, join, msg
 
 
-def parenthesise_first_clause(text: str) -> str:
-    """Put parentheses around the text up to its first semicolon that is not in parentheses itself."""
-    end = text.find("; ")
-    while end >= 0 and text.count("(", 0, end) > text.count(")", 0, end):
-        end = text.find("; ", end + 1)
-    return parenthesise(text, len(text) if end < 0 else end)
+def parenthesise_first_clause(verdict: str) -> str:
+    """Put parentheses around the verdict up to its first semicolon that is not in parentheses itself."""
+    end = verdict.find("; ")
+    while end >= 0 and verdict.count("(", 0, end) > verdict.count(")", 0, end):
+        end = verdict.find("; ", end + 1)
+    return parenthesise(verdict, len(verdict) if end < 0 else end)
 
 
 def parenthesise(text: str, end: int) -> str:

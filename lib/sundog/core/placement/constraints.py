@@ -56,9 +56,9 @@ def assume_last_resort(group: Group, nodes: NodeConditions) -> NodeConditions:
     """Return the conditions in which a check without a result counts as passed, or the same object if there is none."""
     names = (group.name, *group.rules.together, group.pool_group)
     unchecked = {
-        node: {name: reason for name, reason in reasons.items() if DOUBT_PREFIX + name not in reasons}
-        for node, reasons in nodes.not_ready.items()
-        if nodes.tries_unchecked and any(name in reasons and DOUBT_PREFIX + name in reasons for name in names)
+        node: {name: reason for name, reason in marks.items() if DOUBT_PREFIX + name not in marks}
+        for node, marks in nodes.not_ready.items()
+        if nodes.tries_unchecked and any(name in marks and DOUBT_PREFIX + name in marks for name in names)
     }
     return replace(nodes, not_ready={**nodes.not_ready, **unchecked}) if unchecked else nodes
 
