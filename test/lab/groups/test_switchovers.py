@@ -169,3 +169,16 @@ def test_switchover_of_a_group_with_a_suspended_pool_completes(site: ServingSite
         assert site.journal("SELF-FENCING")
     finally:
         site.sh(other, "sundog group online deep --no-wait", check=False)
+
+
+def test_move_is_refused_if_a_standby_that_never_had_the_pool_has_files_in_its_mount_point(site: ServingSite) -> None:
+    here, other = site.places("files")
+    served_by = site.sh(here, "pgrep -f '[s]tore.py 7000'")
+    site.sh(other, "rm -f /var/sundog/pools/*.mounts; mkdir -p /files && echo mine > /files/notes")
+    done = move(site, "files", other)
+    assert done.returncode != 0 and "notes" in done.stderr
+    assert site.sh(here, "pgrep -f '[s]tore.py 7000'") == served_by
+    site.sh(other, "rm /files/notes")
+    site.fit("files", other)
+    assert move(site, "files", other).returncode == 0
+    site.serves("files", other, 30)
