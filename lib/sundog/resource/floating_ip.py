@@ -51,6 +51,10 @@ class AddressNotReady(SundogError):
     """The address did not become usable in time."""
 
 
+class NoLink(ConfigProblem):
+    """The interface in the address's network has lost its link."""
+
+
 class InterfaceName(Field):
     """An IP interface: letters, digits and '_', beginning with a letter and ending with a digit."""
 
@@ -451,7 +455,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     try:
         name, _ = choose_interface(params, addresses, host.run)
     except ConfigProblem as error:
-        return [*problems, CodedProblem("link-missing", error.what, error.remedy)]
+        code = "link-down" if isinstance(error, NoLink) else "link-missing"
+        return [*problems, CodedProblem(code, error.what, error.remedy)]
     problems += interface_problems(host, name, params) + link_problems(host, params, known)
     if (
         params.zone is not None
@@ -566,6 +571,15 @@ def find_interface(params: Params, addresses: list[AddressObject]) -> str:
         return params.interface
     for entry in _subnet_addresses(params.address, addresses):
         return entry.interface
+    for entry in _subnet_addresses(params.address, addresses, "inaccessible"):
+        raise NoLink(
+            msg(
+                "address {address} is inaccessible: {interface} has no link",
+                address=params.address,
+                interface=entry.interface,
+            ),
+            msg("check its cable and switch port; see 'dladm show-link'"),
+        )
     raise ConfigProblem(
         msg("no interface of this host has an address in the network of {address}", address=params.address),
         msg(
@@ -574,12 +588,12 @@ def find_interface(params: Params, addresses: list[AddressObject]) -> str:
     )
 
 
-def _subnet_addresses(cidr: Cidr, addresses: list[AddressObject]) -> Iterator[AddressObject]:
+def _subnet_addresses(cidr: Cidr, addresses: list[AddressObject], state: str = "ok") -> Iterator[AddressObject]:
     """Yield the host's own addresses that share a subnet with `cidr`, by the prefix lengths of both."""
     family, wanted = to_number(cidr.address)
     length = 32 if family == AF_INET else 128
     for entry in addresses:
-        if not entry.address or entry.state != "ok" or entry.name.partition("/")[2] == address_label(entry.address):
+        if not entry.address or entry.state != state or entry.name.partition("/")[2] == address_label(entry.address):
             continue
         entry_family, number = to_number(entry.address)
         # A /32 or /128 says nothing about the subnet.

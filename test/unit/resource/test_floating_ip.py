@@ -285,3 +285,17 @@ def test_duplicate_check_on_ipmp_uses_an_active_member_and_ignores_the_other_mem
     script.answers["ipadm show-addr"] = (0, own, "")
     assert len(floating_ip.preflight(here, IP)) == (len(others) == 2)
     assert asked_on == ["net1", "net1"]
+
+
+@pytest.mark.parametrize(
+    "row, code, advice",
+    [
+        ("net0/v4:static:inaccessible:10.0.0.1/24", "link-down", "cable"),
+        ("net1/v4:static:inaccessible:192.168.7.1/24", "link-missing", "use an address"),
+    ],
+)
+def test_pulled_cable_is_not_reported_as_a_wrong_subnet(row: str, code: str, advice: str) -> None:
+    here, script = host()
+    script.answers = {"ipadm show-addr": (0, f"{row}\n", ""), "netadm": NOTHING}
+    (problem,) = floating_ip.preflight(here, IP)
+    assert problem.code == code and advice in problem.remedy
