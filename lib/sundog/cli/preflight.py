@@ -1,6 +1,6 @@
 """`sundog preflight`: checks that every standby node is ready for a failover."""
 
-from typing import Sequence
+from typing import Any, Iterator, Mapping, Sequence
 
 import click
 
@@ -9,6 +9,7 @@ from sundog.cli.parts.command_context import EXITS, FAILED, Session, json_option
 from sundog.cli.parts.dry_run import warn_of_unverified_monitors
 from sundog.cli.parts.group_patterns import match_groups
 from sundog.control.client import FENCE_TEST_TIMEOUT_S
+from sundog.core.group.readiness import read_finding
 from sundog.messages import join, msg
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import move_blocking_maintenance_lines
@@ -53,6 +54,22 @@ def command(session: Session, groups: Sequence[str], node: str) -> int:
         if standbys
         else msg("there is no standby")
     )
-    notes = [msg("note: {text}", text=line) for line in move_blocking_maintenance_lines(status)]
+    remarks = [*_describe_tolerated(standbys), *move_blocking_maintenance_lines(status)]
+    notes = [msg("note: {text}", text=line) for line in remarks]
     session.print_result(join("\n", [table, summary, *notes]), {"ok": ready == len(standbys), "preflight": rows})
     return 0 if ready == len(standbys) else FAILED
+
+
+def _describe_tolerated(rows: Sequence[Mapping[str, Any]]) -> Iterator[str]:
+    """Explain the standbys that are unfit here, although placement accepts them."""
+    groups_by_node: dict[str, list[str]] = {}
+    for row in rows:
+        findings = row.get("findings")
+        if row["problems"] and findings and all(read_finding(one).is_tolerated for one in findings):
+            groups_by_node.setdefault(row["node"], []).append(row["group"])
+    for node, groups in groups_by_node.items():
+        yield msg(
+            "{node} needs a repair, but that does not prevent the start of {groups}",
+            node=node,
+            groups=", ".join(groups),
+        )

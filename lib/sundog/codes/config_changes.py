@@ -17,7 +17,7 @@ CHANGES: dict[str, JournalCode] = {
         292,
         WARNING,
         "the node",
-        "the nightly preflight found that this standby could not take over a group",
+        "the nightly preflight found that this standby could not take over a group, or needs a repair",
         msg("fix the reported problem, then run 'sundog preflight'"),
     ),
     "PREFLIGHT-DONE": JournalCode(293, NOTICE, "the node", "the nightly preflight finished on this standby"),

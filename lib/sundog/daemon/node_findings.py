@@ -96,5 +96,6 @@ def find_unfenceable_nodes(cluster: Cluster, devices: Mapping[str, Sequence[Fenc
         errors = [level["error"] for level in levels if level["state"] != "operator"]
         if errors and all(errors):
             text = msg("no fence device of {node} is reachable from this node: {errors}", node=node, errors=errors[0])
-            found[node] = Finding(CANNOT_FENCE, "", severity, text, applies_to=FAILOVER)
+            remedy = msg("repair the device or the path to it, then run 'sundog preflight'")
+            found[node] = Finding(CANNOT_FENCE, "", severity, text, remedy, FAILOVER)
     return found

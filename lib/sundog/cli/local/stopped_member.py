@@ -69,7 +69,7 @@ def _require_lasting(base: Cluster, new: Cluster, peers: Mapping[str, Answer]) -
     for node, peer in peers.items():
         if new.name == base.name and peer.get("local_digest", peer["config_digest"]) != new.digest:
             raise NoDaemon(
-                msg("nothing was applied: no coordinator runs here, and {node} runs another configuration", node=node),
+                msg("nothing was applied: no coordinator runs here, and {node} would undo this change", node=node),
                 msg("apply the file on {node}; for an offline change, first disable every coordinator", node=node),
             )
     change = diff(base, new)

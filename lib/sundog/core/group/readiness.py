@@ -59,6 +59,11 @@ class Finding(NamedTuple):
         return self.severity == WARNING and bool(self.resource)
 
     @property
+    def is_tolerated(self) -> bool:
+        """Whether no start depends on a repair. A warning about fencing may still hold up a failover."""
+        return self.severity in (WARNING, NOTICE) and self.applies_to == ANY_START
+
+    @property
     def advice(self) -> str:
         """The text with its remedy."""
         return msg("{what}; {remedy}", what=self.text, remedy=self.remedy) if self.remedy else self.text

@@ -58,9 +58,7 @@ def begin_or_end(
         request.group and not is_part and request.group not in cluster.groups
     )
     if unknown and name not in ledger.maintenance:
-        return RequestOutcome(
-            ledger, False, msg("there is no {name}", name=name), msg("sundog status lists groups and nodes")
-        )
+        return RequestOutcome(ledger, False, msg("there is no {name}", name=name), msg("see 'sundog status'"))
     if isinstance(request, EndMaintenance):
         return _resume(request, name, ledger)
     if ledger.format < formats.SECOND:

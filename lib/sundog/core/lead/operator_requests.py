@@ -567,7 +567,7 @@ def _refuse_placement(
         ledger,
         False,
         msg("group {group} cannot run on {target}: {reason}", group=request.group, target=target, reason=reason),
-        msg("see 'sundog explain {group}'; standby nodes are checked again every 30 s", group=request.group),
+        msg("see 'sundog explain {group}'", group=request.group),
         code=_maintenance_or(codes.CANNOT_PLACE, request.group, request.node, ledger),
     )
 

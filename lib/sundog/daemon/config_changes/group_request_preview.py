@@ -108,7 +108,7 @@ async def preview_drain(daemon: PreviewContext, node: str, nodes: NodeConditions
     cluster = daemon.rollout.cluster
     ledger = daemon.node.ledger
     if node not in cluster.nodes:
-        raise SundogError(msg("there is no node {node}", node=node), "sundog node list")
+        raise SundogError(msg("there is no node {node}", node=node), msg("see 'sundog node list'"))
     async with daemon.forecast_lock:
         targets, stays = await in_thread(daemon.loop, lambda: simulate_drain(cluster, nodes, ledger, node))
     times = await past_versions_and_durations.group_durations(daemon, targets)

@@ -40,8 +40,9 @@ def make_row(
     return {"group": group, "node": node, "state": state, "problems": list(problems), "findings": plain}
 
 
-def _make_unchecked_row(group: str, node: str, reason: str) -> ResultRow:
-    return make_row(group, node, UNKNOWN, [reason], [readiness.not_checked(reason)])
+def _make_unchecked_row(group: str, node: str, reason: str, remedy: str = "") -> ResultRow:
+    finding = readiness.not_checked(reason, remedy)
+    return make_row(group, node, UNKNOWN, [finding.advice], [finding])
 
 
 async def run_local_preflight(
@@ -74,7 +75,7 @@ async def request_preflight(
     if node == daemon.name:
         reply = {"preflight": await run_local_preflight(daemon, names, tests_fencing, within_s)}
     elif node not in daemon.peers.up():
-        reply = {"error": msg("it is not up")}
+        reply = {"error": msg("it is not up"), "unreachable": True}
     elif not tests_fencing and daemon.node.ledger.format < formats.FIFTH:
         reply = {"error": msg("not every node is known to run a Sundog version that supports forecasts")}
     else:
@@ -83,7 +84,10 @@ async def request_preflight(
         reply = (await daemon.peers.ask_all(request, [node], within_s))[node]
     rows = {row["group"]: row if "findings" in row else _read_legacy_row(row) for row in reply.get("preflight", ())}
     reason = reply.get("error", msg("it has a different configuration"))
-    return [rows.get(name) or _make_unchecked_row(name, node, reason) for name in names]
+    remedy = ""
+    if reply.get("unreachable") and not reply.get("older"):
+        remedy = msg("boot {node} if it is off, else check the network and run 'svcs -x sundog' there", node=node)
+    return [rows.get(name) or _make_unchecked_row(name, node, reason, remedy) for name in names]
 
 
 def _read_legacy_row(row: ResultRow) -> ResultRow:
@@ -121,21 +125,19 @@ async def run_nightly(daemon: PreflightContext) -> None:
             log_results(daemon, await run_local_preflight(daemon, list(daemon.rollout.cluster.groups)))
 
 
+def _describe_problems(row: ResultRow) -> str:
+    if all(readiness.read_finding(one).is_tolerated for one in row["findings"]):
+        text = msg("{node}, a standby of group {group}, needs a repair: {problems}")
+    else:
+        text = msg("group {group} could not fail over to {node}: {problems}")
+    return text.format(group=row["group"], node=row["node"], problems=join("; ", row["problems"]))
+
+
 def log_results(daemon: PreflightContext, rows: Sequence[ResultRow]) -> None:
     """Log each group's problems, and a summary, to the journal."""
     for result in rows:
         if result["problems"]:
-            daemon.log(
-                "PREFLIGHT-FAILED",
-                "warning",
-                msg(
-                    "group {group} could not fail over to {node}: {problems}",
-                    group=result["group"],
-                    node=daemon.name,
-                    problems=join("; ", result["problems"]),
-                ),
-                result["group"],
-            )
+            daemon.log("PREFLIGHT-FAILED", "warning", _describe_problems(result), result["group"])
     ready = sum(result["state"] == READY for result in rows)
     standing_by = sum(result["state"] != ACTIVE for result in rows)
     if standing_by:

@@ -97,9 +97,10 @@ async def _add_forecast(daemon: Daemon, rows: list[preflight.ResultRow]) -> list
             ledger.maintenance, row["group"]
         )
         code = "in-maintenance" if is_planned else "no-failover"
+        has_obstacle = not all(readiness.read_finding(one).is_tolerated for one in row["findings"])
         row["findings"].append(readiness.Finding(code, "", readiness.ERROR, reason, "", readiness.FAILOVER)._asdict())
-        if not is_planned and not row["problems"]:
-            row.update(state=preflight.NOT_READY, problems=[reason])
+        if not is_planned and not has_obstacle:
+            row.update(state=preflight.NOT_READY, problems=[reason, *row["problems"]])
     return rows
 
 
