@@ -25,7 +25,7 @@ MUTATIONS: tuple[Mutation, ...] = (
         ('or (record.state == "stopped" and record.epoch < entry.epoch):', ":"),
         ("{**self.assumed_states(ledger), **groups}", "groups"),
         ("if self.unsure and self.has_adopted:", "if False:"),
-        ('record.state == "stop-failed" and record.finding != _FOUND_AT_STARTUP and not self.fenced:', "False:"),
+        ('record.state == "stop-failed" and record.finding.code != codes.ADOPTED and not self.fenced:', "False:"),
         (
             "elif may_start and (record",
             "elif (record",

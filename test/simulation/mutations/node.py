@@ -97,7 +97,11 @@ MUTATIONS: tuple[Mutation, ...] = (
             "in self._peers.peers if node != self.name]",
             "self.write_targets()",
         ),
-        ("self._peers.hears_any(now, self.name) or voters.can_reach_quorum(self.voter_sets(), others)", "True"),
+        (
+            "self._peers.hears_any(now, self.name) "
+            "or any(voters.can_reach_quorum(sets, others) for sets in self.list_electorates())",
+            "True",
+        ),
         ("voters.can_reach_quorum((voters.configured_set(self._cluster),), others)", "False"),
         (
             "(self.has_vote or not self.store_id.endswith(voters.AFTER_LOSS_SUFFIX))",
