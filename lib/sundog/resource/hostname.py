@@ -3,9 +3,9 @@
 A stop leaves the record in place. A client that looked the name up between a stop and the next start would cache "no
 such name" for the zone's negative TTL, which is longer than a switchover.
 
-If the server does not answer a start at once, or refuses the update after the owner was lost, the update stays pending
+If the server does not answer a start at once, or refuses the update, the update stays pending
 (parts/pending_update.py). The health check then warns, and `keep` retries the update after each check, until it
-succeeds or the resource stops.
+succeeds or the resource stops. A planned move is refused beforehand if its target's test update is refused.
 """
 
 import os
@@ -129,8 +129,6 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         _look_up(params, is_urgent=True)
         _update(host, params, is_urgent=True)
     except (DnsQueryFailed, NameNotChanged) as error:
-        if isinstance(error, NameNotChanged) and not permit.force:
-            raise  # the group can return to the node at which the name still points
         pending.create(str(error))
         log(f"sundog: {_describe_pending(params, str(error))}")
 

@@ -353,11 +353,10 @@ def test_retry_that_a_stop_overtakes_sends_nothing(names: NameServer, hanging_ns
     assert not hanging_nsupdate.exists()
 
 
-def test_refused_update_fails_a_switchover_and_stays_pending_in_a_takeover(names: NameServer) -> None:
+@pytest.mark.parametrize("force", [False, True])
+def test_refused_update_stays_pending(names: NameServer, force: bool) -> None:
     here, _ = host(true=(2, "", "update failed: NOTAUTH(BADSIG)\n"))
-    with pytest.raises(hostname.NameNotChanged):
-        hostname.start(here, SHOP, PERMIT._replace(may_finish_later=True))
-    hostname.start(here, SHOP, PERMIT._replace(may_finish_later=True, force=True))
+    hostname.start(here, SHOP, PERMIT._replace(may_finish_later=True, force=force))
     state = hostname.probe(here, SHOP)
     assert state.condition is Condition.ONLINE and "BADSIG" in state.warning
     names.addresses = ["10.0.0.7"]

@@ -6,7 +6,7 @@ from sundog.kinds import Problem
 class CodedProblem(Problem):
     """A problem with a code. It unpacks and compares as the pair that `Problem` has always been.
 
-    `fails_switchover` marks a standby warning that a start tolerates only after the loss of the owner. `is_latent`
+    `fails_switchover` marks a standby warning that a start tolerates, but that forbids a planned move. `is_latent`
     marks a problem that would not fail a start now, but may fail a later one. With `is_doubtful`, the start would
     probably fail, but is tried as the last resort. `may_be_supplied` marks a lack that an earlier script, service or
     group could remedy; the problem is ignored for a resource that starts after one.
