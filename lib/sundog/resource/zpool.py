@@ -544,9 +544,10 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     try:
         listed = zpool.list_importable(host.run)
     except CommandFailed as failed:
-        # With multihost=on a listing takes 25 s for each pool that is imported elsewhere.
-        if failed.done.timed_out:
-            return problems
+        from sundog.resource.parts.pool_labels import can_replace_listing
+
+        if failed.done.timed_out and can_replace_listing(host.run, params.pool, known.get(identity_key(params), "")):
+            return [*problems, *_check_all_mountpoints(host, params, known)]
         raise
     problems += first_import_after_restore.import_problems(params.pool, listed, known)
     return [

@@ -1,5 +1,9 @@
 """Start, stop, probe and preflight of the basic types, on hosts with scripted commands."""
 
+import json
+import struct
+import sys
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
@@ -10,6 +14,7 @@ from sundog.kinds import Condition, Permit
 from sundog.resource import floating_ip, service, zone, zpool
 from sundog.resource.parts import zone_file
 from sundog.resource.parts.zone_attach import ZoneNotInstalled
+from sundog.solaris.storage import label_reader
 from sundog.solaris.storage.zpool import PoolBusy, PoolInUse, PoolSuspended
 from sundog.system.run import CommandFailed
 from unit.scripted import Script, host
@@ -121,12 +126,38 @@ def test_pool_imported_on_its_owner_passes_preflight() -> None:
     assert "would be UNAVAIL" in str(zpool.preflight(here, POOL)[0])
 
 
-def test_listing_that_times_out_does_not_fail_preflight() -> None:
+@pytest.mark.parametrize(
+    ("changes", "reader_status", "passes"),
+    [
+        ({}, 0, True),
+        ({"tree": [9, [[1, [], 0], [2, [], 0]], 0]}, 0, True),
+        ({}, -9, False),
+        ({"is_multihost": 0}, 0, False),
+        ({"pool_guid": 8}, 0, False),
+        ({"pool_vdevs": [0, 1]}, 0, False),
+        ({"tree": [9, [[1, [], 0], [2, [], 0], [3, [], 0]], 1]}, 0, False),
+    ],
+    ids=["multihost", "half a mirror", "hung disk", "no multihost", "other pool", "missing vdev", "third of a raidz"],
+)
+def test_only_complete_multihost_labels_replace_a_listing_that_times_out(changes, reader_status, passes) -> None:
+    label = {"pool": "tank", "pool_guid": 7, "guid": 1, "txg": 5, "vdev": 0, "tree": [1, [], 0]}
+    output = json.dumps({**label, "pool_vdevs": [0], "is_multihost": 1, **changes}) + "\n"
     here, script = host(zpool_list=AWAY, zpool_import=(-9, "", ""), hostid=(0, "0abc\n", ""))
-    assert zpool.preflight(here, POOL) == []
+    script.answers[Path(sys.executable).name] = (reader_status, output, "")
+    with nullcontext() if passes else pytest.raises(CommandFailed):
+        assert zpool.preflight(here, POOL, {"pool tank": "7"}) == []
     script.answers["zpool import"] = (1, "", "internal error\n")
     with pytest.raises(CommandFailed):
         zpool.preflight(here, POOL)
+
+
+@pytest.mark.parametrize("order", "<>")
+@pytest.mark.parametrize(("delays", "expected"), [((0, 10**9), True), ((10**9, 0), False)])
+def test_the_newest_uberblock_says_whether_multihost_is_on(order, delays, expected) -> None:
+    label = bytearray(label_reader.LABEL_SIZE)
+    for txg, delay in enumerate(delays, 1):
+        struct.pack_into(f"{order}5Q136x2Q", label, (128 + txg) * 1024, 0xBAB10C, 5000, txg, 0, 0, 0xA11CEA11, delay)
+    assert label_reader.is_multihost(bytes(label)) == expected
 
 
 # ---- addresses

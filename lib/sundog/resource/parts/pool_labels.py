@@ -6,7 +6,7 @@ from functools import lru_cache
 from typing import Any, Sequence
 
 from sundog import version
-from sundog.core.group.stale_pool_devices import DeviceLabel, Vdev
+from sundog.core.group.stale_pool_devices import DeviceLabel, Vdev, covers
 from sundog.json_lines import decode_line
 from sundog.solaris.storage import pool_disk_cache
 from sundog.system.run import CommandFailed, Run
@@ -34,6 +34,23 @@ def read_labels(run: Run, names: Sequence[str]) -> dict[str, DeviceLabel]:
     wanted = sorted(path for choices in paths.values() for path in choices)
     labels = {label.path: label for label in _run_reader(run, wanted, POOL_DISKS_TIMEOUT_S)} if wanted else {}
     return {name: labels[path] for name, choices in paths.items() for path in reversed(choices) if path in labels}
+
+
+def can_replace_listing(run: Run, pool: str, guid: str) -> bool:
+    """Return whether the labels both explain a slow `zpool import` and show enough devices to import the pool.
+
+    The listing waits about 25 s for each multihost pool that is imported elsewhere. Every disk must respond here.
+    """
+    result = run([*READER, pool_disk_cache.RAW_DEVICES], timeout_s=ALL_DISKS_TIMEOUT_S)
+    labels = [decode_line(line) for line in result.out.splitlines()] if result.ok else []
+    own = [one for one in labels if (str(one["pool_guid"]) == guid if guid else one["pool"] == pool)]
+    if len({one["pool_guid"] for one in own}) != 1 or not any(one["is_multihost"] for one in labels):
+        return False
+    own.sort(key=lambda one: one["txg"])
+    trees = {one["vdev"]: _parse_vdev(one["tree"]) for one in own}
+    present = {one["guid"] for one in own}
+    needed = own[-1]["pool_vdevs"]
+    return bool(needed) and all(vdev in trees and covers(trees[vdev], present) for vdev in needed)
 
 
 def _run_reader(run: Run, paths: Sequence[str], timeout_s: float) -> tuple[DeviceLabel, ...]:

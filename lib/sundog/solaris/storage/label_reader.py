@@ -27,14 +27,17 @@ CONFIG_OFFSET = 16 * 1024
 UBERBLOCKS_OFFSET = 128 * 1024
 UBERBLOCK_STEP = 1024
 UBERBLOCK_MAGIC = 0x00BAB10C
+MMP_MAGIC = 0xA11CEA11
 XDR = 1
 UINT64 = 8
 STRING = 9
+UINT64_ARRAY = 16
 NVLIST = 19
 NVLIST_ARRAY = 20
 ACTIVE = 0
 EXPORTED = 1
 THREADS = 32
+MAX_VDEVS = 4096  # a damaged label may have any number
 _ROOT_POINTER = slice(40, 168)  # of an uberblock
 
 Pairs = dict[str, "Any"]
@@ -63,6 +66,8 @@ def unpack_pairs(data: bytes, offset: int) -> tuple[Pairs, int]:
         offset = offset + size
         if kind == UINT64:
             (pairs[name],) = struct.unpack_from(">Q", data, value_at)
+        elif kind == UINT64_ARRAY and name == "hole_array":
+            pairs[name] = struct.unpack_from(f">{count}Q", data, value_at + 4)  # XDR repeats the count
         elif kind == STRING:
             pairs[name] = unpack_string(data, value_at)[0]
         elif kind == NVLIST:
@@ -95,6 +100,11 @@ def parse_config(label: bytes) -> Optional[Pairs]:
             "txg": pairs["txg"],
             "vdev": pairs["vdev_tree"]["id"],
             "tree": vdev_tree(pairs["vdev_tree"]),
+            "pool_vdevs": [
+                vdev
+                for vdev in range(min(pairs.get("vdev_children", 0), MAX_VDEVS))
+                if vdev not in pairs.get("hole_array", ())
+            ],
         }
     except (struct.error, KeyError, TypeError, RecursionError):
         return None
@@ -109,6 +119,17 @@ def parse_uberblocks(label: bytes) -> Iterator[tuple[int, int, int]]:
             magic, _, txg, _, written_at = struct.unpack_from(f"{order}5Q", label, offset)
             if magic == UBERBLOCK_MAGIC:
                 yield txg, crc32(label[offset : offset + UBERBLOCK_STEP][_ROOT_POINTER]), written_at
+
+
+def is_multihost(label: bytes) -> bool:
+    """Return whether the newest uberblock was written with multihost=on, which sets its ub_mmp_delay."""
+    newest = (0, False)
+    for offset in range(UBERBLOCKS_OFFSET, LABEL_SIZE, UBERBLOCK_STEP):
+        for order in "<>":
+            magic, txg, mmp_magic, mmp_delay = struct.unpack_from(f"{order}Q8xQ152x2Q", label, offset)
+            if magic == UBERBLOCK_MAGIC:
+                newest = max(newest, (txg, mmp_magic == MMP_MAGIC and mmp_delay != 0))
+    return newest[1]
 
 
 def read_device(path: str) -> Optional[Pairs]:
@@ -128,6 +149,7 @@ def read_device(path: str) -> Optional[Pairs]:
     return {
         **max((config for config, _ in valid), key=lambda config: config["txg"]),
         "path": path,
+        "is_multihost": int(is_multihost(valid[0][1])),
         "uberblocks": sorted(uberblock[:2] for uberblock in uberblocks),
         "written_at": max(uberblocks, default=(0, 0, 0))[2],
     }
