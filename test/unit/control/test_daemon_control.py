@@ -24,6 +24,7 @@ class RecordingDaemon:
         self.outcomes: list[Any] = []
         self.known: list[Any] = []
         self.said: list[Any] = []
+        self.cluster = SimpleNamespace(groups={})
         self.again = True
         self.state = "offline"
         self.looks = 0  # the number of status calls; every age in the status grows by a second with each
