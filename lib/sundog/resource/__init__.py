@@ -7,7 +7,7 @@ Each file in this package is one type (see sundog/kinds.py), and parts/ has thei
 * `probe(host, params) -> State`: the health check;
 * `preflight(host, params, known={}) -> list[Problem]`: the reasons why this standby could not run the resource.
 
-Only parts/preflight.py calls the hooks that check readiness. Their problems should have codes (parts/problems.py).
+Only parts/preflight.py calls the hooks that check readiness. Their problems need codes (platforms/problems.py).
 
 These optional hooks must not change anything:
 

@@ -11,9 +11,9 @@ from sundog.config.fields import Field, Size, strangers
 from sundog.errors import ConfigProblem
 from sundog.kinds import Activity, Condition, Permit, Problem, State
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import host_dependencies, mount_operations, pool_mounting
 from sundog.resource.parts.mount_operations import Mountpoint
-from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab, zfs, zpool
 from sundog.system.log import log

@@ -24,6 +24,7 @@ from sundog.config.script_files import CLUSTERPRO, ScriptCommand, ScriptEnvironm
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import CommandAbsent, CommandRefused, CommandStatus, Condition, Permit, Problem, State
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.platforms.processes import StoppedProcesses, as_all_stopped, wait_for_exit
 from sundog.resource.parts import exec_environment, host_dependencies
 from sundog.resource.parts.exec_shell import (
@@ -35,7 +36,6 @@ from sundog.resource.parts.exec_shell import (
     program_name,
     spawn_shell,
 )
-from sundog.resource.parts.problems import CodedProblem
 from sundog.resource.parts.unit_processes import (
     kill_all,
     list_members,

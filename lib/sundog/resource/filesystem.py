@@ -11,9 +11,9 @@ from sundog.config.fields import AbsPath, Field, Word, strangers
 from sundog.errors import SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import host_dependencies, mount_operations
 from sundog.resource.parts.mount_operations import FileSystemBusy, MountOptions, Mountpoint
-from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab
 from sundog.system.log import log

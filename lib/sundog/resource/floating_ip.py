@@ -12,7 +12,7 @@ from sundog.config.fields import DIGITS, LETTERS, Cidr, Field, ZoneName, strange
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
 from sundog.messages import join, msg
-from sundog.resource.parts.problems import CodedProblem
+from sundog.platforms.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.net.addresses import is_same_address, to_number

@@ -20,9 +20,9 @@ from sundog.config.fields import AbsPath, Address, Duration, Field, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition, Permit, Problem, State
 from sundog.messages import join, msg, strerror
+from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import host_dependencies
 from sundog.resource.parts.pending_update import PendingUpdate
-from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.system.log import log
 from sundog.system.run import CommandResult

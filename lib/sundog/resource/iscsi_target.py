@@ -13,9 +13,9 @@ from sundog.config.fields import Field, Fmri, Word, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Activity, Condition, Permit, Problem, State, accept
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.resource import service
 from sundog.resource.parts import host_dependencies
-from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.solaris.storage import comstar, zfs

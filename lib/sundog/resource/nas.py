@@ -11,9 +11,9 @@ from typing import Annotated, Mapping, NamedTuple, Optional
 from sundog.config.fields import Field
 from sundog.kinds import MOVE, Condition, Permit, Problem, State
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import host_dependencies, mount_operations
 from sundog.resource.parts.mount_operations import MountOptions, Mountpoint
-from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.system.run import CommandFailed
 

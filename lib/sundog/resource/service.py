@@ -14,8 +14,8 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MOVE, RESTART, Activity, Condition, Permit, Problem, State
 from sundog.linux import host_unit
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.platforms.processes import StoppedProcesses, as_all_stopped
-from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris import process_contracts, smf, suspension_hold_files
 from sundog.solaris.host import Host
 from sundog.solaris.smf_dependencies import DependencyGraph

@@ -12,8 +12,8 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
 from sundog.messages import join, msg
 from sundog.method_args import decode_value
+from sundog.platforms.problems import CodedProblem
 from sundog.resource.floating_ip import InterfaceName, address_label
-from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.net.dladm import DLADM

@@ -13,8 +13,8 @@ from sundog.config.fields import ZoneName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import CARRIED, Activity, Condition, Permit, Problem, State
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import host_dependencies, manual_zonecfg_edits, zone_file, zone_vnic_cleanup
-from sundog.resource.parts.problems import CodedProblem
 from sundog.resource.parts.zone_attach import (
     ATTACH_TIMEOUT_S,
     MARK_TIMEOUT_S,

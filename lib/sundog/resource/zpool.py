@@ -15,6 +15,7 @@ from sundog.config.fields import PoolName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import RESET, Activity, Condition, Permit, Problem, State, accept
 from sundog.messages import join, msg, msg_in
+from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import (
     first_import_after_restore,
     host_dependencies,
@@ -23,7 +24,6 @@ from sundog.resource.parts import (
     pool_mount_check,
     pool_mounting,
 )
-from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.storage import pool_disk_cache, zfs, zpool
 from sundog.system import host_speed

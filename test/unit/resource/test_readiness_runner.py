@@ -9,10 +9,10 @@ import pytest
 from sundog.config.model import Group, Resource
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Problem
+from sundog.platforms.problems import CodedProblem
 from sundog.resource import exec as exec_type
 from sundog.resource import hostname
 from sundog.resource.parts.preflight import GroupCheck, cache_commands, run_check, run_hook
-from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 
 TOP = Path(__file__).parents[3]

@@ -13,8 +13,8 @@ from sundog.config.script_files import is_script, script_of
 from sundog.errors import ConfigProblem
 from sundog.kinds import Problem
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import zone_requirements
-from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 
 SYSTEM_DIRECTORIES = ("/usr/bin/", "/usr/sbin/", "/usr/lib/", "/bin/", "/sbin/", "/lib/")

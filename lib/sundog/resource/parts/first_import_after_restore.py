@@ -14,7 +14,7 @@ from sundog.directories import make_directory
 from sundog.errors import ConfigProblem
 from sundog.kinds import FIRST_IMPORT, Permit, Problem, accept
 from sundog.messages import msg
-from sundog.resource.parts.problems import CodedProblem
+from sundog.platforms.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zpool
 

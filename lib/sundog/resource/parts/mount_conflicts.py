@@ -3,9 +3,9 @@
 from typing import Sequence
 
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.replication.store import is_in_copy, store_name
 from sundog.resource.parts.pool_mounting import MAX_LISTED
-from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.storage import zfs, zpool
 from sundog.solaris.storage.dataset_trees import describe_tree
 from sundog.solaris.storage.pool_disk_cache import is_below

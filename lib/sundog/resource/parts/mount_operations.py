@@ -14,8 +14,8 @@ from sundog.config.fields import Field, TablePath, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition, Problem, State
 from sundog.messages import join, msg
+from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import stop_blockers
-from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab
 from sundog.system.run import CommandFailed, CommandResult

@@ -8,7 +8,7 @@ import os
 
 from sundog.kinds import Problem
 from sundog.messages import msg
-from sundog.resource.parts.problems import CodedProblem
+from sundog.platforms.problems import CodedProblem
 from sundog.solaris import smf
 from sundog.solaris.host import Host
 

@@ -9,8 +9,8 @@ from typing import Iterator, Mapping
 
 from sundog.kinds import Problem
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import exec_program_checks, zone_requirements
-from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs, zpool
 from sundog.solaris.storage.dataset_trees import describe_tree

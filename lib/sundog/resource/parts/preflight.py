@@ -16,8 +16,8 @@ from sundog.core.group.readiness import ERROR, NOTICE, UNKNOWN, WARNING, Finding
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Problem, defect
 from sundog.messages import edit, msg, strerror
+from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import activity_checks, group_surroundings
-from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.system.log import log
 from sundog.system.run import CommandFailed, CommandMissing, CommandResult, Run, never_cancelled

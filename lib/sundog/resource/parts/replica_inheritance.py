@@ -10,7 +10,7 @@ from typing import Mapping, NamedTuple
 
 from sundog.kinds import Problem, own_group
 from sundog.messages import join, msg
-from sundog.resource.parts.problems import CodedProblem
+from sundog.platforms.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs
 from sundog.system.run import CommandFailed

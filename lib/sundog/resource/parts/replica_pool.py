@@ -11,10 +11,10 @@ from sundog.config.replica_fields import ReplicatedDataset
 from sundog.errors import SundogError
 from sundog.kinds import Problem
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.replication.store import store_name
 from sundog.resource.parts import mount_conflicts, pool_mounting, stop_blockers
 from sundog.resource.parts.name_lists import abbreviate_names
-from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs, zpool
 from sundog.solaris.storage.dataset_trees import is_in_tree

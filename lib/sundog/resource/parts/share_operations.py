@@ -8,9 +8,9 @@ from sundog.config.fields import Field, Fmri, TablePath, strangers
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit, Problem, State
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.resource import service
 from sundog.resource.parts.mount_operations import refuse_symlink
-from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.solaris.storage import shares

@@ -9,8 +9,8 @@ from typing import Iterator, Optional, Sequence
 from sundog.config.zone_config_field import ZoneDescription
 from sundog.kinds import Problem
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import zonepath_parent
-from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.zone.brands import BRANDS, get_brand
 from sundog.solaris.zone.zones import Zone
 from sundog.text import shorten

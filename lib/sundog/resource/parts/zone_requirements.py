@@ -6,8 +6,8 @@ from typing import Iterator, Mapping, Optional, Sequence
 from sundog import platforms
 from sundog.kinds import Problem, accept
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import stop_blockers, zone_file, zonepath_parent
-from sundog.resource.parts.problems import CodedProblem
 from sundog.resource.parts.zone_attach import has_files
 from sundog.solaris import os_release
 from sundog.solaris.host import Host

@@ -10,8 +10,8 @@ from typing import Iterator, Sequence
 from sundog.errors import SundogError
 from sundog.kinds import Problem
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import zone_file
-from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.net import dladm
 from sundog.solaris.zone import zones

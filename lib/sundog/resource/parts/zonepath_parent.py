@@ -9,7 +9,7 @@ from typing import Optional, Sequence
 
 from sundog.kinds import Problem
 from sundog.messages import msg
-from sundog.resource.parts.problems import CodedProblem
+from sundog.platforms.problems import CodedProblem
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab
 from sundog.solaris.zone.brands import BRANDS

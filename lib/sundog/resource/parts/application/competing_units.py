@@ -7,8 +7,8 @@ from sundog.kinds import Problem
 from sundog.linux import systemctl
 from sundog.linux.host_unit import is_started_at_boot
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts.application.server import Application
-from sundog.resource.parts.problems import CodedProblem
 from sundog.system.log import log
 
 _PROPERTIES = ("ActiveState", "UnitFileState", "WantedBy", "RequiredBy", "ExecStart", "Environment")

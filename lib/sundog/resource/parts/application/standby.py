@@ -10,13 +10,13 @@ from typing import Mapping, NamedTuple, Optional
 from sundog.errors import ConfigProblem
 from sundog.kinds import Activity, Problem
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import zone_requirements
 from sundog.resource.parts.application import discovery, supervisor
 from sundog.resource.parts.application.processes import list_processes
 from sundog.resource.parts.application.server import Application, Installation
 from sundog.resource.parts.application.survey.host_paths import find_missing, record_key
 from sundog.resource.parts.exec_program_checks import ON_HOST, ON_SHARED_STORAGE
-from sundog.resource.parts.problems import CodedProblem
 
 _CONNECT_TIMEOUT_S = 1.0
 

@@ -13,10 +13,10 @@ from sundog import platforms, polling
 from sundog.errors import SundogError
 from sundog.kinds import Problem
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import host_dependencies, unit_processes
 from sundog.resource.parts.application.server import Application
 from sundog.resource.parts.application.shell import ServerShell
-from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.system.log import log

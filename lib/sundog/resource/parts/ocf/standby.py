@@ -13,13 +13,13 @@ from sundog.config.validation_errors import ERROR, WARNING
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Problem
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import zone_requirements
 from sundog.resource.parts.exec_program_checks import ON_HOST, ON_SHARED_STORAGE, SYSTEM_DIRECTORIES, identity_key
 from sundog.resource.parts.ocf.agent import OcfAgent
 from sundog.resource.parts.ocf.exit_codes import OcfCode
 from sundog.resource.parts.ocf.meta_data import DEFAULT_TIMEOUT_S, AgentMissing, read_meta_data
 from sundog.resource.parts.ocf.parameter_checks import check_parameters
-from sundog.resource.parts.problems import CodedProblem
 from sundog.solaris.host import Host
 
 #: From this level on, validate-all also checks that the host is suitable.

@@ -11,11 +11,11 @@ from typing import Collection, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.kinds import Problem, accept
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts.application.facts import PathRole, ServerListener, ServerPath
 from sundog.resource.parts.application.server import Application
 from sundog.resource.parts.application.survey.files import PathTrace
 from sundog.resource.parts.application.survey.storage import StorageMap, StoragePlace
-from sundog.resource.parts.problems import CodedProblem
 
 #: The record is part of the ledger. The least important paths are left out of a longer one.
 MAX_RECORD_LENGTH = 1000
