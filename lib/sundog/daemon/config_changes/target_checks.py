@@ -30,8 +30,10 @@ _UNATTENDED = (codes.DRAINED, codes.FAILBACK, codes.NODE_REMOVED, codes.FOLLOWS_
 async def check_before_request(daemon: PreflightContext, request: str, name: str, node: str) -> None:
     """Check the nodes that a request to move or start the group would consider."""
     group = daemon.cluster.groups.get(name)
+    if group is None or not can_query_conditions(daemon):
+        return
     starts = request == "online" and (node or owner(daemon.node.ledger, name) is None)
-    if group is not None and (starts or request in ("move", "move-anyway")) and can_query_conditions(daemon):
+    if starts or request in ("move", "move-anyway"):
         with suppress(NotPermitted, asyncio.TimeoutError):
             await wait_for(_check_until_chosen(daemon, group, node), _TIMEOUT_S)
 
