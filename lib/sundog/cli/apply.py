@@ -84,7 +84,7 @@ def command(
     That node keeps retrying, and does not run the group until it succeeds.
 
     If no coordinator runs on this host, the files are only installed here, and take effect when the coordinator starts.
-    A change that the cluster would undo is refused, with the exit status 3.
+    A change that the cluster is known to undo is refused, with the exit status 3.
 
     \b
     Examples:
@@ -107,10 +107,11 @@ def command(
                 ),
                 msg("Pacemaker keeps the configuration of this cluster; change it with pcs or crm"),
             ) from None
-        from sundog.cli.local.stopped_member import prepare_installation
+        from sundog.cli.local.stopped_member import is_member_of_several, prepare_installation
 
         is_this_host = os.path.abspath(into) == DIRECTORY
         needs_other_nodes = is_this_host and prepare_installation(cluster, yes, comment)
+        is_provisional = needs_other_nodes or (is_this_host and is_member_of_several(cluster))
         session.record_change(not is_installed(cluster, into))
         path = install(cluster.source, cluster.files, into)
         key_problem = "" if cluster.single else find_key_problem(cluster.key_file)
@@ -119,7 +120,7 @@ def command(
             join(
                 "\n",
                 [
-                    _describe_installation(path, key_problem),
+                    _describe_installation(path, key_problem, is_provisional),
                     *(msg("warning: {text}", text=text) for text in missing_secrets),
                 ],
             ),
@@ -165,7 +166,16 @@ def command(
     config_change.report_result(session, answer)
 
 
-def _describe_installation(path: str, key_problem: str) -> str:
+def _describe_installation(path: str, key_problem: str, is_provisional: bool) -> str:
+    enable = platforms.current().commands.enable_sundog()
+    if is_provisional:
+        text = msg(
+            "installed {path} on this node only; no coordinator runs here, and a change made on other nodes meanwhile "
+            "takes precedence: run '{command}', and then check with 'sundog diff FILE'",
+            path=path,
+            command=enable,
+        )
+        return join("; ", filter(None, (key_problem, text)))
     template = (
         msg("{problem}; no coordinator runs here, so {path} takes effect when the coordinator starts: {command}")
         if key_problem
@@ -173,7 +183,7 @@ def _describe_installation(path: str, key_problem: str) -> str:
             "installed {path}; no coordinator runs here, so it takes effect when the coordinator starts: {command}"
         )
     )
-    return template.format(problem=key_problem, path=path, command=platforms.current().commands.enable_sundog())
+    return template.format(problem=key_problem, path=path, command=enable)
 
 
 def _warn_of_remaining_steps(path: str) -> None:

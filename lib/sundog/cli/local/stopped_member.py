@@ -35,9 +35,9 @@ def prepare_installation(new: Cluster, may_stop: bool, comment: str) -> bool:
     Return whether the other nodes need the same files.
     """
     paths = NodePaths()
+    if not _has_run(paths):
+        return False
     base_digest = read_active_digest(paths)
-    if not base_digest and not os.path.exists(os.path.join(paths.var, "incarnation")):
-        return False  # no coordinator has run here
     base = stored_configuration(base_digest, paths.var) or _load_installed(paths)
     answers = _ask_running_nodes([new] if base is None else [base, new], {"op": "quorum"})
     peers = {node: answer["quorum"] for node, answer in answers.items()}
@@ -50,6 +50,15 @@ def prepare_installation(new: Cluster, may_stop: bool, comment: str) -> bool:
     author = current_user_label()
     _record(paths, offline_change.OfflineChange(base_digest, new.source, dict(new.files), author, comment, may_stop))
     return not offline_change.concerns_one_node(base, new)
+
+
+def is_member_of_several(cluster: Cluster) -> bool:
+    """Return whether this host has run with other nodes, which may change the configuration without it."""
+    return len(cluster.nodes) > 1 and _has_run(NodePaths())
+
+
+def _has_run(paths: NodePaths) -> bool:
+    return os.path.exists(os.path.join(paths.var, "incarnation")) or bool(read_active_digest(paths))
 
 
 def read_active_digest(paths: NodePaths) -> str:

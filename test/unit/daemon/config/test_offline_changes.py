@@ -122,7 +122,10 @@ def test_offline_change_does_not_overwrite_a_later_change(tmp_path):
     async def scene(cluster):
         await disable(cluster, cluster["n2"])
         cluster.isolate("n2")
-        assert (await apply(cluster["n2"], cluster.source.replace(*TIMEOUT))).status == 0
+        for text in (cluster.source, cluster.source.replace(*TIMEOUT)):
+            (tmp_path / "own.yaml").write_text(text)
+            result = await cluster["n2"].sundog("apply", tmp_path / "own.yaml", "--yes")
+            assert result.status == 0 and "on this node only" in result.out and "takes effect" not in result.out
         assert (await apply(cluster["n1"], cluster.source.replace(*APP))).status == 0
         cluster.heal()
         cluster["n2"].enable()
