@@ -3,21 +3,24 @@
 from typing import Iterator, Mapping, Protocol, Sequence
 
 from sundog import platforms
-from sundog.config.model import Cluster, Group
+from sundog.config.model import Group
 from sundog.control.replies.common import FenceDeviceStatus
-from sundog.core.group.readiness import CANNOT_FENCE, ERROR, FAILOVER, SECRET_OUTDATED, WARNING, Finding
+from sundog.core.group.readiness import ERROR, SECRET_OUTDATED, WARNING, Finding
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.config.unit_setup import MAX_REASON
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.scsi_reservations import ScsiReservations
+from sundog.health.evidence import FenceTest
 from sundog.messages import msg
 from sundog.platforms.service_manager import ServiceManager
 from sundog.resource import trait
 from sundog.secret.credential_files import find_named_paths
 from sundog.secret.store import MODIFIED
-from sundog.text import shorten_message
+from sundog.text import clean, shorten_message
 from sundog.units import FAILED, UnitStates
+
+_MAX_FENCE_ERROR_CHARS = 200
 
 CONFIG_OUTDATED = Finding("config-outdated", "", ERROR, msg("this node does not have the active configuration"))
 FAILFAST_DOWN = Finding("failfast-down", "", ERROR, msg("its failfast does not answer"))
@@ -85,17 +88,12 @@ def find_unit_faults(manager: ServiceManager, group: Group, states: UnitStates) 
             yield Finding("instance-failed", "", WARNING, commands.describe_failed(subject, manager.name_of(unit)))
 
 
-def find_unfenceable_nodes(cluster: Cluster, devices: Mapping[str, Sequence[FenceDeviceStatus]]) -> dict[str, Finding]:
-    """Return the nodes whose fence devices have all failed their last test from this node.
-
-    The leader fences, so a failover is certain to wait only if no third node could lead.
-    """
-    severity = ERROR if cluster.recovery.fencing == "required" and len(cluster.nodes) == 2 else WARNING
-    found = {}
-    for node, levels in devices.items():
-        errors = [level["error"] for level in levels if level["state"] != "operator"]
-        if errors and all(errors):
-            text = msg("no fence device of {node} is reachable from this node: {errors}", node=node, errors=errors[0])
-            remedy = msg("repair the device or the path to it, then run 'sundog preflight'")
-            found[node] = Finding(CANNOT_FENCE, "", severity, text, remedy, FAILOVER)
-    return found
+def list_fence_tests(node: str, devices: Mapping[str, Sequence[FenceDeviceStatus]]) -> tuple[FenceTest, ...]:
+    """Return the node's last test of each device through which it would fence another node."""
+    return tuple(
+        FenceTest(target, level["device"], clean(level["error"], _MAX_FENCE_ERROR_CHARS), bool(level["tested"]))
+        for target, levels in devices.items()
+        if target != node
+        for level in levels
+        if level["state"] not in ("operator", "remote")
+    )

@@ -1,7 +1,6 @@
 """Keeps this node's answer to "could this group start here now?", as findings (core/group/readiness.py).
 
-The resources are checked twice a minute and on request. Heartbeats carry a summary to the leader, and health reports
-carry the findings to every node.
+The resources are checked twice a minute and on request. Heartbeats carry a summary to the leader.
 """
 
 import asyncio
@@ -23,13 +22,12 @@ from sundog.core.group.readiness import (
     describe_obstacles,
 )
 from sundog.core.lead import vote_handover
-from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
+from sundog.core.ledger.ledger import ONLINE
 from sundog.core.messages.events import PreflightChecked
 from sundog.core.messages.frames import DOUBT_PREFIX, SWITCHOVER_PREFIX
 from sundog.daemon import node_findings
 from sundog.daemon.config.node_name_and_key import NodeIdentity
 from sundog.daemon.config.rollout import ConfigRollout
-from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.failure_rechecks import FailureRechecker
 from sundog.daemon.groups.host_operations import HostOperations
@@ -54,8 +52,6 @@ PREFLIGHT_INTERVAL_S = 30.0
 _FIRST_PREFLIGHT_DELAY_S = 1.0
 _IDENTITY_POLL_S = 1.0
 _REPORT_INTERVAL_S = 2.0
-#: The coordinator asks failfast for its state every 2 s.
-FAILFAST_TIMEOUT_S = 10.0
 
 FindingsByGroup = dict[str, list[Finding]]
 
@@ -63,7 +59,6 @@ FindingsByGroup = dict[str, list[Finding]]
 class ReadinessContext(node_findings.HostFindingsContext, Protocol):
     execution: GroupExecutor
     failfast_settings: FailfastSettings
-    fencer: Fencer
     health_tracker: HealthTracker
     host_health: HostHealth
     network_watch: NetworkWatch
@@ -84,11 +79,9 @@ class Readiness:
         self.loop = daemon.loop
         self.name = daemon.name
         self.handed_over = False  # the coordinator is shutting down, so no group may be assigned to this node
-        self._started_at = self.loop.time()
         self._standby = StandbyWarnings(daemon.log)
-        self._has_checked = False
         self._checking_since: list[float] = []  # for each periodic check that has not ended
-        self._progressed_at = self._started_at
+        self._progressed_at = self.loop.time()
         self._checked: FindingsByGroup = {}
         self._advisory: FindingsByGroup = {}
         self._network: FindingsByGroup = {}  # these last until a check that began later has ended
@@ -167,7 +160,6 @@ class Readiness:
         identities = self._resource_identities()
         await self._check_resources(self._plan_checks(), tidies=True)
         self._checking_since.pop(0)
-        self._has_checked = True
         self._standby.record_check(self.not_ready, self.daemon.rollout.cluster.groups)
         if self._preflight_timer is not None:
             self._preflight_timer.cancel()
@@ -190,7 +182,11 @@ class Readiness:
         beat_s = daemon.cluster.timing.beat_s
         while daemon.node.leased_from < self._reported_at and self.loop.time() < self._reported_at + 2 * beat_s:
             await asyncio.sleep(beat_s / 10)
-        found = self._list_findings()
+        found = self._list_start_findings()
+        # Heartbeats omit the strays, which the leader judges by itself.
+        for (name, resource), stray in daemon.strays.register.sightings.items():
+            if name in found:
+                found[name].append(Finding("stray", resource, WARNING if stray.adoptable else ERROR, str(stray)))
         found.update(_merge(found, self._find_unit_faults(names, states)))
         return {name: findings for name, findings in found.items() if name in names}
 
@@ -307,31 +303,6 @@ class Readiness:
         """The groups whose last check has failed, with the reasons."""
         return describe_obstacles(_merge(self._checked, self._network, self._advisory))
 
-    def is_failfast_silent(self) -> bool:
-        return self.loop.time() - (self.daemon.failfast_settings.replied_at or self._started_at) > FAILFAST_TIMEOUT_S
-
-    def findings(self) -> FindingsByGroup:
-        """Return the last known findings of each group for which this node is a standby."""
-        found = self._list_findings()
-        if not self._has_checked:
-            for name in found.keys() - self._checked.keys():
-                found[name].append(readiness.not_checked(msg("{node} has not reported its readiness", node=self.name)))
-        return found
-
-    def _list_findings(self) -> FindingsByGroup:
-        """Add to `_list_start_findings` the strays and the fence devices, which the leader judges by itself."""
-        daemon = self.daemon
-        found = self._list_start_findings()
-        for (name, resource), stray in daemon.strays.register.sightings.items():
-            if name in found:
-                found[name].append(Finding("stray", resource, WARNING if stray.adoptable else ERROR, str(stray)))
-        unfenceable = node_findings.find_unfenceable_nodes(daemon.rollout.cluster, daemon.fencer.device_states())
-        for name in found if unfenceable else ():
-            entry = daemon.node.ledger.groups.get(name, NEW_ENTRY)
-            if entry.state != OFFLINE and (finding := unfenceable.get(entry.owner or "")):
-                found[name].append(finding)
-        return found
-
     def _list_start_findings(self) -> FindingsByGroup:
         daemon = self.daemon
         names = [group.name for group in self._standby_groups()]
@@ -340,9 +311,10 @@ class Readiness:
             of_node.append(Finding("shutting-down", "", ERROR, vote_handover.SHUTDOWN_REASON))
         if daemon.host_health.unready_reason:
             of_node.append(Finding("host-unhealthy", "", ERROR, daemon.host_health.unready_reason))
-        if self.is_failfast_silent():
+        if daemon.failfast_settings.is_silent():
             of_node.append(node_findings.FAILFAST_DOWN)
-        limit_s = host_speed.scale(2 * PREFLIGHT_INTERVAL_S)
+        # With multihost, a healthy check waits a minute for `zpool import`, and then reads the labels.
+        limit_s = host_speed.scale(2.25 * PREFLIGHT_INTERVAL_S)
         if self._checking_since and self.loop.time() > max(self._checking_since[0], self._progressed_at) + limit_s:
             text = msg("the checks on {node} did not finish within {seconds:g} s", node=self.name, seconds=limit_s)
             of_node.append(readiness.not_checked(text, msg("check whether 'zpool import' hangs there")))

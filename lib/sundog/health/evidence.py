@@ -5,11 +5,9 @@ from typing import Any, Mapping, NamedTuple, Optional, Sequence
 from sundog.config.hypervisors import VirtualMachine
 from sundog.config.model import Cluster
 from sundog.core.cause.codes import Cause
-from sundog.core.group.readiness import Finding, not_checked, read_sentence
 from sundog.core.group.service_verdict import Verdict
 from sundog.core.ledger.ledger import Ledger
 from sundog.health.problem import Problem
-from sundog.messages import msg
 from sundog.units import HostServiceProblem
 
 #: Reasons why a voter has no vote.
@@ -59,7 +57,6 @@ class NodeReport(NamedTuple):
     restarts: Mapping[str, Mapping[str, int]] = {}  # group -> resource -> restarts within its restart window
     awaited_services: Mapping[str, tuple[HostServiceProblem, ...]] = {}  # by starting group
     verdicts: Optional[Mapping[str, Verdict]] = None  # by group; None if an earlier release wrote or forwarded it
-    readiness: Optional[Mapping[str, tuple[Finding, ...]]] = None  # by group that has findings; None as for `verdicts`
 
 
 class ClusterView(NamedTuple):
@@ -99,15 +96,3 @@ class Evidence(NamedTuple):
             return False
         member = self.ledger.members.get(node)
         return not self.has_quorum or (member is not None and member.joined)
-
-    def findings(self, node: str, group: str) -> tuple[Finding, ...]:
-        """Return the last known reasons why the group might not start on the node."""
-        report = self.reports.get(node)
-        if report is not None and report.readiness is not None:
-            return report.readiness.get(group, ())
-        reason = self.view.unready_standbys.get(group, {}).get(node) if self.view is not None else None
-        if reason:
-            return (read_sentence(reason),)
-        if report is None and node not in self.older:
-            return (not_checked(msg("{node} has not reported its readiness", node=node)),)
-        return ()

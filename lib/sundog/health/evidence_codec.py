@@ -6,7 +6,6 @@ Readers ignore fields of later versions.
 from typing import Any, Mapping, Optional
 
 from sundog.core.cause import codes
-from sundog.core.group.readiness import Finding, read_finding
 from sundog.core.group.service_verdict import Verdict
 from sundog.health.evidence import ClusterView, DrillResult, FenceTest, NodeReport
 from sundog.health.problem import Key, Problem
@@ -24,14 +23,6 @@ def write_report(report: NodeReport) -> dict[str, Any]:
         plain["verdicts"] = {
             group: [one.state, one.cause.as_json(), one.epoch] for group, one in report.verdicts.items()
         }
-    if report.readiness is not None:
-        # A finding about the node applies to hundreds of groups, and is sent once.
-        groups_by_findings: dict[tuple[Finding, ...], list[str]] = {}
-        for group, findings in report.readiness.items():
-            groups_by_findings.setdefault(findings, []).append(group)
-        plain["readiness"] = [
-            [groups, [one._asdict() for one in findings]] for findings, groups in groups_by_findings.items()
-        ]
     return plain
 
 
@@ -61,17 +52,7 @@ def read_report(plain: Mapping[str, Any]) -> NodeReport:
             for group, counts in plain.get("restarts", {}).items()
         },
         verdicts=_read_verdicts(plain.get("verdicts")),
-        readiness=_read_readiness(plain.get("readiness")),
     )
-
-
-def _read_readiness(rows: Optional[list[Any]]) -> Optional[dict[str, tuple[Finding, ...]]]:
-    if rows is None:
-        return None
-    readiness: dict[str, tuple[Finding, ...]] = {}
-    for row in rows:
-        readiness.update(dict.fromkeys(map(str, row[0]), tuple(map(read_finding, row[1]))))
-    return readiness
 
 
 def _read_verdicts(plain: Optional[Mapping[str, Any]]) -> Optional[dict[str, Verdict]]:

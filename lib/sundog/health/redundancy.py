@@ -1,6 +1,6 @@
 """Finds lost redundancy: all groups are available, but the cluster might not survive the next failure as configured."""
 
-from typing import Any, Iterator, Mapping
+from typing import Any, Iterator, Mapping, Sequence
 
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
@@ -57,14 +57,20 @@ def read_faults(evidence: Evidence) -> ClusterCondition:
             unreached.add((evidence.leader or "", voter))
         else:
             lost.add(voter)
-    fence_errors: dict[str, dict[str, str]] = {}
-    for node, report in reports.items():
-        working = {test.target for test in report.fence_tests if not test.error}
-        for test in report.fence_tests:
-            if test.target not in working:
-                fence_errors.setdefault(test.target, {}).setdefault(node, test.error)
+    fence_errors = collect_fence_errors({node: report.fence_tests for node, report in reports.items()})
     paths = frozenset((node, peer, link) for node, report in reports.items() for peer, link in report.silent_links)
     return ClusterCondition(evidence.leader, frozenset(lost), paths, frozenset(unreached), fence_errors)
+
+
+def collect_fence_errors(tests_by_node: Mapping[str, Sequence[FenceTest]]) -> dict[str, dict[str, str]]:
+    """Return, by target and node, the first error if all of the target's devices have failed that node's tests."""
+    errors: dict[str, dict[str, str]] = {}
+    for node, tests in tests_by_node.items():
+        working = {test.target for test in tests if not test.error}
+        for test in tests:
+            if test.target not in working:
+                errors.setdefault(test.target, {}).setdefault(node, test.error)
+    return errors
 
 
 def find_blocked_failovers(evidence: Evidence) -> list[Problem]:

@@ -1,4 +1,4 @@
-"""A node's findings are the same in a fresh check, in its heartbeats and in every node's health evidence."""
+"""A node's findings are the same in a fresh check and in its heartbeats."""
 
 import asyncio
 
@@ -40,7 +40,6 @@ def test_a_fresh_check_reaches_the_leader_and_every_node(tmp_path, finding, keys
         cluster["n2"].smf.problems = {"web": [finding]}
         assert await check_node(daemon, "n2", ["web"], tests_fencing=False) == {"web": (finding,)}
         assert await list_objections(daemon) == keys
-        await cluster.until(lambda: daemon.board.latest.evidence.findings("n2", "web") == (finding,), 5)
         (row,) = (await cluster["n3"].ask(op="preflight", groups=["web"], node="n2"))["preflight"]
         assert (row["state"], row["findings"]) == (state, [finding._asdict()])
         cluster["n2"].smf.problems = {}
@@ -94,9 +93,8 @@ def test_a_deleted_instance_is_found_without_a_request_and_forgotten_when_it_ret
     async def scene(cluster):
         daemon = await settle(cluster)
         status = cluster["n2"].smf.now.pop(Unit("web"))
-        await cluster.until(lambda: daemon.board.latest.evidence.findings("n2", "web"), 40)
-        assert [one.code for one in daemon.board.latest.evidence.findings("n2", "web")] == ["instance-missing"]
-        assert "web" in cluster["n2"].run.node.not_ready
+        await cluster.until(lambda: "web" in cluster["n2"].run.node.not_ready, 40)
+        assert [one.code for one in (await check_node(daemon, "n2", ["web"]))["web"]] == ["instance-missing"]
         cluster["n2"].smf.now[Unit("web")] = status
         await cluster.until(lambda: "web" not in cluster["n2"].run.node.not_ready, 5)
 
@@ -123,5 +121,17 @@ def test_health_reports_the_warning_of_a_resource(tmp_path):
         cluster["n2"].smf.problems = {"web": [LOST._replace(severity=WARNING)]}
         await check_node(daemon, "n2", ["web"])
         assert [one.remedy for one in cluster["n2"].run.readiness.warnings()] == [LOST.remedy]
+
+    run_on_three_nodes(tmp_path, scene)
+
+
+def test_a_finding_that_forbids_a_move_does_not_keep_a_group_down_after_a_shutdown(tmp_path):
+    async def scene(cluster):
+        await settle(cluster)
+        for node in ("n2", "n3"):
+            cluster[node].smf.problems = {"web": [LOST._replace(applies_to=SWITCHOVER)]}
+            await cluster[node].ask(op="preflight", groups=["web"], here=True)
+        cluster["n1"].disable()
+        await cluster.until(lambda: (cluster.entry("n3").owner, cluster.entry("n3").state) == ("n2", "online"), 30)
 
     run_on_three_nodes(tmp_path, scene)

@@ -12,10 +12,14 @@ from sundog import runtime
 from sundog.core.group import readiness
 from sundog.core.group.readiness import Finding
 from sundog.core.ledger import formats
+from sundog.core.placement.survivor_forecast import ClusterCondition, find_fence_obstacle
+from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.config_changes.node_checks import CHECK_TIMEOUT_S, NodeCheckContext, limit_check_time
 from sundog.daemon.fencing import Fencer
+from sundog.daemon.node_findings import list_fence_tests
 from sundog.daemon.standby_readiness import Readiness
 from sundog.errors import SundogError
+from sundog.health.redundancy import collect_fence_errors
 from sundog.messages import join, msg
 
 READY = "ready"
@@ -58,6 +62,13 @@ async def run_local_preflight(
     except SundogError as error:
         return [_make_unchecked_row(name, daemon.name, str(error)) for name in local]
 
+    tests = list_fence_tests(daemon.name, daemon.fencer.device_states())
+    present = ClusterCondition(fence_errors=collect_fence_errors({daemon.name: tests}))
+    for name, findings in found.items():
+        target = owner(daemon.node.ledger, name)
+        if target is not None and target in present.fence_errors:
+            findings.append(_describe_fence_error(daemon, present, target))
+
     def result_for(name: str) -> ResultRow:
         if name not in found:
             return make_row(name, daemon.name, ACTIVE)
@@ -65,6 +76,18 @@ async def run_local_preflight(
         return make_row(name, daemon.name, NOT_READY if problems else READY, problems, found[name])
 
     return list(map(result_for, local))
+
+
+def _describe_fence_error(daemon: PreflightContext, present: ClusterCondition, target: str) -> Finding:
+    error = present.fence_errors[target][daemon.name]
+    return Finding(
+        readiness.CANNOT_FENCE,
+        "",
+        readiness.ERROR if find_fence_obstacle(daemon.rollout.cluster, present, target) else readiness.WARNING,
+        msg("no fence device of {node} is reachable from this node: {errors}", node=target, errors=error),
+        msg("repair the device or the path to it, then run 'sundog preflight'"),
+        readiness.FAILOVER,
+    )
 
 
 async def request_preflight(

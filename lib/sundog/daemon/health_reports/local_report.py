@@ -11,7 +11,6 @@ from sundog.alertd.status_report import LatestReport
 from sundog.config.hypervisors import VirtualMachine
 from sundog.control.replies.replicas import ReplicaInfo
 from sundog.core.cause import codes
-from sundog.core.group.readiness import Finding
 from sundog.core.group.service_verdict import FAILED, UNVERIFIED, Verdict
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import ONLINE
@@ -24,16 +23,15 @@ from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.health_reports import disk_space
 from sundog.daemon.health_reports.pool_data_errors import DataErrorMonitor
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
-from sundog.daemon.node_findings import HostFindingsContext, list_host_findings
+from sundog.daemon.node_findings import HostFindingsContext, list_fence_tests, list_host_findings
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.quorum.pinger import Pinger
-from sundog.daemon.standby_readiness import Readiness
 from sundog.daemon.tasks import in_thread
 from sundog.daemon.timestamps.group_state_times import GroupTimestamps
 from sundog.errors import SundogError
 from sundog.health import core_evidence, group_problems, health_check_problems, replica_problems, service_state
-from sundog.health.evidence import FenceTest, NodeReport
+from sundog.health.evidence import NodeReport
 from sundog.health.problem import Problem, sort_worst_first
 from sundog.health.redundancy import find_ping_target_problems
 from sundog.json_types import Plain
@@ -46,7 +44,6 @@ from sundog.text import clean
 MAX_PROBLEMS = 1000
 _DETECTION_INTERVAL_S = 3600.0
 _MAX_MESSAGE_CHARS = 400
-_MAX_ERROR_CHARS = 200
 
 
 class LocalReportContext(HostFindingsContext, Protocol):
@@ -60,7 +57,6 @@ class LocalReportContext(HostFindingsContext, Protocol):
     health_tracker: HealthTracker
     host_health: HostHealth
     pinger: Pinger
-    readiness: Readiness
     rollout: ConfigRollout
     shutdown_wait_reason: str
 
@@ -112,13 +108,12 @@ class LocalReportBuilder:
             problems=self._limit_problems(problems),
             resources=resources,
             verdicts=verdicts,
-            readiness=self._limit_findings(daemon.readiness.findings()),
             awaited_services={
                 name: tuple(awaited)
                 for name, track in daemon.execution.tracks.items()
                 if (awaited := track.list_awaited_services())
             },
-            fence_tests=self._fence_tests(),
+            fence_tests=list_fence_tests(self._name, daemon.fencer.device_states()),
             system_uuid=daemon.fencer.guests.own_uuid,
             refused_accounts=daemon.fencer.refused_accounts(),
             drill_results=dict(daemon.drills.stored.results),
@@ -163,20 +158,6 @@ class LocalReportBuilder:
                 )
             ]
         return tuple(problem._replace(message=clean(problem.message, _MAX_MESSAGE_CHARS)) for problem in kept)
-
-    def _limit_findings(self, found: Mapping[str, list[Finding]]) -> dict[str, tuple[Finding, ...]]:
-        """Make the texts safe. Beyond this node's share, keep only the codes and severities, which groups share."""
-        room = MAX_PROBLEMS // len(self._daemon.cluster.nodes)
-        limited: dict[tuple[Finding, ...], tuple[Finding, ...]] = {}
-        for findings in dict.fromkeys(tuple(each) for each in found.values() if each):
-            room -= len(findings)
-            limited[findings] = tuple(
-                one._replace(text=clean(one.text, _MAX_MESSAGE_CHARS), remedy=clean(one.remedy, _MAX_MESSAGE_CHARS))
-                if room >= 0
-                else one._replace(resource="", text=one.code, remedy=f"sundog preflight --node {self._name}")
-                for one in findings
-            )
-        return {name: limited[tuple(findings)] for name, findings in found.items() if findings}
 
     def _list_verdicts(self) -> dict[str, Verdict]:
         """Return the verdict on each group that is online here, or that has failed and stops or starts here."""
@@ -317,7 +298,7 @@ class LocalReportBuilder:
                     node=name,
                 ),
             )
-        if daemon.readiness.is_failfast_silent():
+        if daemon.failfast_settings.is_silent():
             yield Problem(
                 "failfast-down",
                 "failfast",
@@ -383,12 +364,3 @@ class LocalReportBuilder:
                     node=name,
                 ),
             )
-
-    def _fence_tests(self) -> tuple[FenceTest, ...]:
-        return tuple(
-            FenceTest(target, level["device"], clean(level["error"], _MAX_ERROR_CHARS), bool(level["tested"]))
-            for target, levels in self._daemon.fencer.device_states().items()
-            if target != self._name
-            for level in levels
-            if level["state"] not in ("operator", "remote")
-        )

@@ -14,6 +14,7 @@ from sundog.messages import msg
 from sundog.solaris.ipmitool import INTERRUPTS, watchdog_command
 
 POLL_INTERVAL_S = 2.0
+FAILFAST_TIMEOUT_S = 10.0
 LogFunction = Callable[[str, str, str], None]  # code, severity, text
 
 
@@ -43,8 +44,12 @@ class FailfastSettings:
         self._pending: dict[str, tuple[str, str]] = {}  # id -> verb, value
         self._is_old_version = False
         self._count = 0
+        self._started_at = loop.time()
         self._timer: Optional[asyncio.TimerHandle] = None
         self._changed: "list[asyncio.Future[None]]" = []
+
+    def is_silent(self) -> bool:
+        return self.loop.time() - (self.replied_at or self._started_at) > FAILFAST_TIMEOUT_S
 
     def configure(self, protection: Protection) -> None:
         """Send the settings from the configuration that have changed."""

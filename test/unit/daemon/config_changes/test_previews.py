@@ -13,8 +13,9 @@ from sundog.core.placement.forecast import stable_ledger
 from sundog.daemon.config_changes import group_request_preview
 from sundog.daemon.config_changes.impact import forecast_impacts
 from sundog.daemon.config_changes.plan import make_plan
-from sundog.daemon.node_findings import find_unfenceable_nodes
+from sundog.daemon.node_findings import list_fence_tests
 from sundog.errors import ConfigProblem
+from sundog.health.redundancy import collect_fence_errors
 from unit.daemon.config_changes.test_impact import OLD, cluster
 
 TOGETHER = OLD.replace("[n2, n1], after", "[n1, n2], together")
@@ -97,10 +98,13 @@ def test_no_change_stops_a_suspended_group_that_runs_after_the_changed_one():
         ("n1", {"unknown": "no answer"}, False),
         ("n1", {"unknown": "no answer", "operator": ""}, False),
         ("n1", {"unknown": "no answer", "on": ""}, True),
+        ("n1", {"unknown": "no answer", "remote": ""}, False),
         ("n1", {"operator": ""}, True),
         ("n2", {"unknown": "no answer"}, True),
     ],
 )
 def test_standby_is_not_ready_if_no_fence_device_of_owner_is_reachable(node, errors, ready):
-    devices = {node: [{"state": state, "error": error} for state, error in errors.items()]}
-    assert ("n1" not in find_unfenceable_nodes(cluster(OLD), devices)) == ready
+    devices = {
+        node: [{"device": "ipmi", "tested": "now", "state": state, "error": error} for state, error in errors.items()]
+    }
+    assert ("n1" not in collect_fence_errors({"n2": list_fence_tests("n2", devices)})) == ready

@@ -10,7 +10,7 @@ from sundog.daemon.groups import progress
 from sundog.daemon.health_reports import aggregator, disk_space, exchange, local_report
 from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.monitors import monitord_liveness
-from sundog.daemon.standby_readiness import FAILFAST_TIMEOUT_S
+from sundog.daemon.protection.failfast_settings import FAILFAST_TIMEOUT_S
 from sundog.health import assessment, core_evidence
 from sundog.resource.parts import smf_instances
 from sundog.terminal.formatting import TerminalSize
