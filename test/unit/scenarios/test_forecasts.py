@@ -84,6 +84,11 @@ def test_defective_product_fails_the_judge(tmp_path, monkeypatch, claim):
         ForecastSequence(0, *arguments).run(tmp_path)
 
 
+@pytest.mark.parametrize("shape, doubt", [("together", faults.hanging_check), ("capacity", faults.old_secret)])
+def test_last_resort_breaks_no_promise_to_another_group(tmp_path, shape, doubt):
+    ForecastSequence(0, shape, [(doubt, "n2", "web"), (faults.missing_program, "n3", "db")], "cut_power").run(tmp_path)
+
+
 def run_on_pair(tmp_path, finding, scene):
     """Run a scene in which web runs on n1, and n2 has this finding."""
 

@@ -111,7 +111,11 @@ def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional
         )
         lenient = constraints.assume_last_resort(group, nodes)
         if chosen is None and lenient is not nodes:
-            return choose_node(group, lenient, ledger)
+            chosen = choose_node(group, lenient, ledger)
+            # No group that has a node gives it up for a start that may fail.
+            affected = (*chosen.partners, *chosen.displaced) if chosen else ()
+            if any(ledger.groups.get(name, NEW_ENTRY).state != OFFLINE for name in affected):
+                return None
     return chosen
 
 

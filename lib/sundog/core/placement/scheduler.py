@@ -72,9 +72,21 @@ class _Placer:
         self._barred = barred
         self._original_entries = ledger.groups
 
-    def sort_key(self, group: Group) -> tuple[int, int, int, float]:
+    def sort_key(self, group: Group) -> tuple[bool, int, int, int, float]:
         rules = group.rules
-        return -rules.priority, rules.depth, len(group.nodes), -self._load.share(group.nodes[0], rules.uses)
+        return (
+            self._needs_last_resort(group),
+            -rules.priority,
+            rules.depth,
+            len(group.nodes),
+            -self._load.share(group.nodes[0], rules.uses),
+        )
+
+    def _needs_last_resort(self, group: Group) -> bool:
+        """Return whether only an unchecked node is left. Such a group must not take what another was promised."""
+        if constraints.assume_last_resort(group, self._nodes) is self._nodes:
+            return False
+        return ranking.choose_node(group, replace(self._nodes, tries_unchecked=False), self._ledger) is None
 
     def place(self, group: Group) -> None:
         name = group.name
