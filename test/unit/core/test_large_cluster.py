@@ -17,7 +17,7 @@ from sundog.core.cause.codes import RESOURCE_FAILED, Cause
 from sundog.core.lead import failure_clearing, ledger_size
 from sundog.core.ledger import failure_causes
 from sundog.core.ledger.fence_records import MAX_STALE_HOSTS, FenceRecord
-from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.ledger.voter_locations import build_locations
 from sundog.core.messages.frames import Block, LedgerIs, Write
@@ -170,6 +170,19 @@ def test_ledger_fits_although_every_group_has_many_failures_and_a_long_message(a
     assert len(ledger.groups[offline].failures) == 12
     for name, entry in ledger.groups.items():
         assert replace(entry, failures=entries[name].failures).with_causes(*entries[name].causes) == entries[name]
+
+
+def test_descriptions_of_programs_give_way_but_not_the_records_that_a_start_needs():
+    random = Random(1)
+    needed = {"pool tank": "17", "program server app 0a": "yes"}
+    groups = {
+        f"g{number}": GroupEntry(identities={**needed, "program db": random.randbytes(500).hex()})
+        for number in range(80)
+    }
+    ledger = ledger_size.fit_ledger(Ledger(groups=groups, format=5), measure_ledger)
+    assert measure_ledger(ledger) <= ledger_size.MAX_BYTES
+    assert all(needed.items() <= entry.identities.items() for entry in ledger.groups.values())
+    assert any("program db" in entry.identities for entry in ledger.groups.values())
 
 
 def test_configuration_is_refused_if_it_enlarges_the_ledger_beyond_the_limit(after_loss):

@@ -111,7 +111,7 @@ def _configured_resources(cluster: Cluster) -> set[str]:
     return {key for group in cluster.groups.values() for key in group.holds}
 
 
-def _start_records(entry: GroupEntry) -> dict[str, str]:
+def start_records(entry: GroupEntry) -> dict[str, str]:
     """Return what the start commands of 0.1.0 have left (resource/parts/exec_legacy.py). The next owner needs that."""
     prefixes = ("program server ", "program oneshot ")
     return {key: value for key, value in entry.identities.items() if key.startswith(prefixes)}
@@ -176,7 +176,7 @@ def follow_configuration(cluster: Cluster, ledger: Ledger, agreed: bool) -> Ledg
                 exclusive_resources=holds,
                 force=force,
                 identities={key: identities[key] for key in holds if key in identities}
-                | (_start_records(entry) if name in cluster.groups else {}),
+                | (start_records(entry) if name in cluster.groups else {}),
                 devices={key: devices[key] for key in holds if key in devices},
             )
         elif entry.identities or entry.devices:

@@ -2,7 +2,8 @@
 
 Its size depends on how well it compresses, so the coordinator supplies a function that measures it. The configuration
 determines most of the size, and `apply` limits that part. Faults add messages and failure records, which the leader
-drops when there is no room: they explain a state or guide placement, but no safety rule needs them.
+drops when there is no room: they explain a state or guide placement, but no safety rule needs them. The same holds
+for the descriptions of programs, with which standbys compare their own.
 """
 
 import hashlib
@@ -11,6 +12,7 @@ from typing import Callable
 
 from sundog.config.model import Cluster
 from sundog.core.cause.codes import Cause
+from sundog.core.group.exclusive_resources import start_records
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, GroupEntry, Ledger
 from sundog.core.ledger.voter_locations import build_locations
@@ -24,7 +26,7 @@ Measure = Callable[[Ledger], int]
 
 
 def fit_ledger(ledger: Ledger, measure: Measure) -> Ledger:
-    """Return the ledger without the messages, and then the failure records, that exceed MAX_BYTES.
+    """Return the ledger without the messages, programs and failure records, in that order, that exceed MAX_BYTES.
 
     Groups that are not online keep theirs longest. Nothing is dropped from a ledger that would still be too large.
     """
@@ -32,7 +34,7 @@ def fit_ledger(ledger: Ledger, measure: Measure) -> Ledger:
         return ledger
     names = sorted(ledger.groups, key=lambda name: (ledger.groups[name].state != ONLINE, name))
     smaller = ledger
-    for shrink in (_without_messages, _without_failures):
+    for shrink in (_without_messages, _without_programs, _without_failures):
         entries = [(name, shrink(smaller.groups[name])) for name in names]
         entries = [(name, entry) for name, entry in entries if entry != smaller.groups[name]]
         # Each measurement delays the leader, so there are few steps.
@@ -45,10 +47,13 @@ def fit_ledger(ledger: Ledger, measure: Measure) -> Ledger:
 
 def project_ledger(ledger: Ledger, cluster: Cluster) -> Ledger:
     """Return a ledger of the size that this one would have with the configuration, and without any fault."""
-    groups = {name: _without_messages(_without_failures(entry)) for name, entry in ledger.groups.items()}
+    groups = {
+        name: _without_messages(_without_programs(_without_failures(entry))) for name, entry in ledger.groups.items()
+    }
     for name, group in cluster.groups.items():
         guids = {key: _make_up_guid(key) for key in group.holds if key.startswith("pool ")}
-        groups[name] = replace(groups.get(name, NEW_ENTRY), exclusive_resources=group.holds, identities=guids)
+        entry = groups.get(name, NEW_ENTRY)
+        groups[name] = replace(entry, exclusive_resources=group.holds, identities={**guids, **entry.identities})
     devices = {**ledger.locations.devices, **cluster.holders}
     return replace(ledger, groups=groups, locations=build_locations(devices.values(), cluster.arbiter))
 
@@ -68,6 +73,12 @@ def _without_messages(entry: GroupEntry) -> GroupEntry:
 
 def _without_detail(cause: Cause) -> Cause:
     return replace(cause, detail="…") if cause.detail else cause
+
+
+def _without_programs(entry: GroupEntry) -> GroupEntry:
+    kept = {key: value for key, value in entry.identities.items() if not key.startswith("program ")}
+    kept.update(start_records(entry))
+    return entry if kept == entry.identities else replace(entry, identities=kept)
 
 
 def _without_failures(entry: GroupEntry) -> GroupEntry:
