@@ -16,6 +16,7 @@ SEEDS = {
     "failure is confirmed while a stop method runs": 412900152,
     "one node shuts down while a group waits for the other": 412900181,
     "suspension of a monitor expires while a node is silent": 583100035,
+    "stop is refused while a check hangs": 583100224,
 }
 
 

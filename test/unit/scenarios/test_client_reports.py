@@ -11,6 +11,7 @@ from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.daemon.health_reports.aggregator import HealthAggregator
 from sundog.daemon.service_verdicts import ServiceVerdicts
 from sundog.health import group_problems, service_state
+from virtual import threads
 from virtual.judge.applications import BLOCKED, FAILS
 from virtual.judge.sequence import JudgedSequence
 
@@ -422,3 +423,22 @@ def test_brief_outage_of_a_second_group_in_an_open_incident_is_mailed(tmp_path):
 def test_stop_order_after_an_unregistered_start_has_an_incident(tmp_path):
     """Quorum is lost while web starts. The next leader orders its stop before it finds that the owner has rebooted."""
     JudgedSequence(731554389).run(tmp_path)
+
+
+@pytest.mark.full
+def test_failure_during_the_search_that_refuses_a_stop_is_recovered(tmp_path):
+    def find_holders_slowly(group, name):
+        if name != "data":
+            return []
+        threads.sleep(4.5)
+        return ["4711 (bash)"]
+
+    async def script(sequence):
+        host = sequence.cluster["n1"].smf
+        host.holders = find_holders_slowly
+        sequence.client.applications["web"]["n1"].is_hung = True
+        assert (await run_command(sequence, "group move web")).status == 1
+        host.holders = lambda group, name: []
+        await sequence.cluster.until(lambda: not sequence.client.current, 3)
+
+    judge(tmp_path, script)

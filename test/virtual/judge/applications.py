@@ -30,7 +30,6 @@ class Application:
         self.breakages = 0  # the number of current faults that a start does not cure
         self.blockages = 0  # the same, but the check can tell that a restart would not help
         self.is_silent = False  # while it is hung or broken, requests time out instead of failing
-        self.refused_stops = 0
         self.backends = []  # the applications of its `after` group, one of which must answer
         self.warm_up_s = 0.0  # from the end of its start to its first answer
         self._ready_at = 0.0

@@ -129,9 +129,8 @@ class Client:
 
     def _run_check(self, machine, order):
         application = self.applications[order.group][machine.name]
-        refused_stops = application.refused_stops
         result = application.run_check(order)
-        if order.kind == SECONDARY and (application.refused_stops > refused_stops or not application.is_started):
+        if order.kind == SECONDARY and not application.is_started:
             return result  # a stop has overtaken it, so it confirms nothing
         key = machine.name, order.group, order.resource
         now = self.cluster.scheduler.now

@@ -104,7 +104,6 @@ class ClientFaults(Faults):
     async def refuse_stop(self, machine):
         """Move web while a shell keeps its pool busy."""
         host = self.cluster[self.client.hosts["web"]].smf
-        self.client.applications["web"][self.client.hosts["web"]].refused_stops += 1
         host.holders = lambda group, name: ["4711 (bash)"] if name == "data" else []
         await self.run_command(machine, "group move web")
         host.holders = lambda group, name: []

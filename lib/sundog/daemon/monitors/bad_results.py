@@ -13,7 +13,7 @@ class BadRun(NamedTuple):
     has_passed: bool
     first_at: float
     last_at: float
-    #: The last good result and the first bad one after it, even if the check was reset since, as by a refused stop.
+    #: The last good result and the first bad one after it, even if the check was reset since, as by an aborted stop.
     onset: Optional[tuple[float, float]]
     is_over: bool = False
 

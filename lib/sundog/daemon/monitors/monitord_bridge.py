@@ -160,7 +160,9 @@ class HealthTracker:
 
     def handle_event(self, event: Event) -> None:
         """Update the checks after an event, and notify monitord at once if a group has come online or gone offline."""
-        if isinstance(event, Deactivated) or (isinstance(event, Restarted) and event.group not in self._retried):
+        if isinstance(event, Deactivated) and event.aborted and event.group in self._online:
+            self._repeat_failures(self._online[event.group])  # nothing has stopped, so the checks go on
+        elif isinstance(event, Deactivated) or (isinstance(event, Restarted) and event.group not in self._retried):
             self.end_checks(event.group)  # if the group is still online, a new run begins
         self._update_online_groups()
         if isinstance(event, GroupFailed) and event.group in self._online:
@@ -177,6 +179,14 @@ class HealthTracker:
             self.notify_monitord()
         if isinstance(event, Configured) or self._ledger().maintenance != self._maintenance:
             self._evaluate_all()
+
+    def _repeat_failures(self, online: OnlineRun) -> None:
+        """Report the group's failures again, because the core does not act on them while it awaits a stop."""
+        for resource in online.group.resources:
+            key = online.group.name, resource.name
+            if key in self._failures:
+                self._failures[key] = self._failures[key]._replace(run=NO_RUN)
+                self._evaluate(online, resource.name, "")
 
     def end_checks(self, group: str) -> None:
         """End the current run of a group's checks."""
