@@ -6,6 +6,7 @@ from uuid import UUID
 
 import pytest
 
+from sundog.cli.local import stopped_member
 from sundog.config.model import (
     LEDGER_ROOM_GROUPS,
     MAX_REPLICA_NODES,
@@ -23,7 +24,6 @@ from sundog.core.ledger.voter_locations import build_locations
 from sundog.core.messages.frames import Block, LedgerIs, Write
 from sundog.core.placement import forecast
 from sundog.core.recovery import failure_records
-from sundog.daemon.config.change_validation import check_ledger_room
 from sundog.errors import ConfigProblem
 from sundog.net import fragments, serial_link
 from sundog.net.codec import BodyPacker, measure_ledger, pack_body, unpack_body
@@ -187,13 +187,23 @@ def test_descriptions_of_programs_give_way_but_not_the_records_that_a_start_need
 
 def test_configuration_is_refused_if_it_enlarges_the_ledger_beyond_the_limit(after_loss):
     cluster, ledger = after_loss
-    check_ledger_room(cluster, replace(cluster, groups={}), large_cluster.empty(cluster))
+    ledger_size.check_room(cluster, replace(cluster, groups={}), large_cluster.empty(cluster), measure_ledger)
     random = Random(1)
     added = {random.randbytes(12).hex(): group for group in cluster.groups.values()}
     larger = replace(cluster, groups={**cluster.groups, **added})
     with pytest.raises(ConfigProblem):
-        check_ledger_room(larger, cluster, ledger)
-    check_ledger_room(larger, larger, ledger)
+        ledger_size.check_room(larger, cluster, ledger, measure_ledger)
+    ledger_size.check_room(larger, larger, ledger, measure_ledger)
+
+
+def test_first_configuration_has_the_same_limit(after_loss, monkeypatch):
+    monkeypatch.setattr(stopped_member, "_has_run", lambda paths: False)
+    cluster = after_loss[0]
+    assert not stopped_member.prepare_installation(cluster, False, "")
+    random = Random(1)
+    groups = {random.randbytes(15).hex(): group for group in [*cluster.groups.values()] * 3}
+    with pytest.raises(ConfigProblem):
+        stopped_member.prepare_installation(replace(cluster, groups=groups), False, "")
 
 
 def test_a_ledger_is_packed_once_for_all_nodes_and_anew_when_anything_differs():

@@ -6,6 +6,7 @@ exceptions are the offline changes, and every change on a cluster's only node.
 
 import contextlib
 import os
+from dataclasses import replace
 from typing import Any, Mapping, Optional, Sequence
 
 from sundog import platforms, runtime
@@ -18,10 +19,14 @@ from sundog.config.load import load
 from sundog.config.model import Cluster
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import NoDaemon
+from sundog.core.lead import ledger_size
+from sundog.core.ledger import formats
+from sundog.core.ledger.ledger import Ledger
 from sundog.errors import SundogError
 from sundog.joining.node_paths import NodePaths
 from sundog.json_types import Answer
 from sundog.messages import msg, strerror
+from sundog.net.codec import measure_ledger
 from sundog.net.key_files import load_key
 from sundog.peer_requests import PeerClient
 from sundog.resource import parameters
@@ -36,6 +41,7 @@ def prepare_installation(new: Cluster, may_stop: bool, comment: str) -> bool:
     """
     paths = NodePaths()
     if not _has_run(paths):
+        ledger_size.check_room(new, replace(new, groups={}), Ledger(format=formats.NEWEST), measure_ledger)
         return False
     base_digest = read_active_digest(paths)
     base = stored_configuration(base_digest, paths.var) or _load_installed(paths)

@@ -17,6 +17,8 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, GroupEntry, Ledger
 from sundog.core.ledger.voter_locations import build_locations
 from sundog.core.recovery import failure_records
+from sundog.errors import ConfigProblem
+from sundog.messages import msg
 
 MAX_BYTES = 31_500
 #: The limit without messages and failure records. The remainder is for those, and for the records of pools and nodes.
@@ -43,6 +45,20 @@ def fit_ledger(ledger: Ledger, measure: Measure) -> Ledger:
             if measure(smaller) <= MAX_BYTES:
                 return smaller
     return ledger
+
+
+def check_room(new: Cluster, old: Cluster, ledger: Ledger, measure: Measure) -> None:
+    """Refuse a configuration that would enlarge the ledger beyond its limit."""
+    size = measure(project_ledger(ledger, new))
+    if size > MAX_CONFIGURED_BYTES and size > measure(project_ledger(ledger, old)):
+        raise ConfigProblem(
+            msg(
+                "the groups and quorum devices would take {size} bytes of the ledger, and the limit is {limit}",
+                size=size,
+                limit=MAX_CONFIGURED_BYTES,
+            ),
+            msg("use fewer groups, or shorter names for groups, pools and zones"),
+        )
 
 
 def project_ledger(ledger: Ledger, cluster: Cluster) -> Ledger:

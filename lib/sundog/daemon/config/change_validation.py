@@ -61,7 +61,7 @@ def validate_change(
         )
     _check_smf_value_lengths(new, active)
     check_size_limits(new, active, ledger)
-    check_ledger_room(new, active, ledger)
+    ledger_size.check_room(new, active, ledger, measure_ledger)
     check_readable_by_all_nodes(new, ledger, active)
     check_notation_is_kept(new, ledger, active)
     shared_pools.check_change(active, new)
@@ -152,20 +152,6 @@ def check_size_limits(new: Cluster, old: Cluster, ledger: Ledger) -> None:
     refusal = size_limits.refusal_for_old_versions(after, before) if ledger.format < formats.THIRD else None
     if refusal is not None:
         raise refusal
-
-
-def check_ledger_room(new: Cluster, old: Cluster, ledger: Ledger) -> None:
-    """Refuse a configuration that would enlarge the ledger beyond its limit."""
-    size = measure_ledger(ledger_size.project_ledger(ledger, new))
-    if size > ledger_size.MAX_CONFIGURED_BYTES and size > measure_ledger(ledger_size.project_ledger(ledger, old)):
-        raise ConfigProblem(
-            msg(
-                "the groups and quorum devices would take {size} bytes of the ledger, and the limit is {limit}",
-                size=size,
-                limit=ledger_size.MAX_CONFIGURED_BYTES,
-            ),
-            msg("use fewer groups, or shorter names for groups, pools and zones"),
-        )
 
 
 def _check_smf_value_lengths(new: Cluster, old: Cluster) -> None:
