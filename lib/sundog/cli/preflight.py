@@ -9,7 +9,7 @@ from sundog.cli.parts.command_context import EXITS, FAILED, Session, json_option
 from sundog.cli.parts.dry_run import warn_of_unverified_monitors
 from sundog.cli.parts.group_patterns import match_groups
 from sundog.control.client import FENCE_TEST_TIMEOUT_S
-from sundog.core.group.readiness import read_finding
+from sundog.core.group.readiness import NO_TIE_BREAKER, read_finding
 from sundog.messages import join, msg
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import move_blocking_maintenance_lines
@@ -55,6 +55,8 @@ def command(session: Session, groups: Sequence[str], node: str) -> int:
         else msg("there is no standby")
     )
     remarks = [*_describe_tolerated(standbys), *move_blocking_maintenance_lines(status)]
+    if any(one["code"] == NO_TIE_BREAKER for row in standbys for one in row.get("findings", ())):
+        remarks.append(msg("if the owner is lost, a failover needs a third vote, such as a quorum disk or a witness"))
     notes = [msg("note: {text}", text=line) for line in remarks]
     session.print_result(join("\n", [table, summary, *notes]), {"ok": ready == len(standbys), "preflight": rows})
     return 0 if ready == len(standbys) else FAILED

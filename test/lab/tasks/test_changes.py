@@ -58,7 +58,8 @@ def test_documented_change_and_preview_commands_work(tmp_path):
         run_command(f"{rollback} --yes")
         site.until_owner("n2", "n1")
         site.until("the instance of the resource is gone", lambda: "web,bad" not in site.sh("n1", "svcs -a"))
-        assert "2 of 2 standbys are ready" in run_command(*commands("Check that the standbys are ready"))
+        preflight = run_command(*commands("Check that the standbys are ready"))
+        assert "2 of 2 standbys are ready" in preflight and "a failover needs a third vote" in preflight
 
         site.until_fit("n2", "n2", 60)
         preview, move = commands("Switch several groups over")

@@ -8,6 +8,7 @@ from sundog.control.operation_table import BadRequest
 from sundog.core.group import readiness
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.ledger.maintenance import find_drain, find_failover_block
+from sundog.core.vote import voters
 from sundog.daemon.components import Daemon
 from sundog.daemon.config_changes import (
     group_request_preview,
@@ -19,7 +20,7 @@ from sundog.daemon.config_changes import (
 from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status.cluster_status import UnknownGroup
-from sundog.daemon.status.forecast_inputs import query_standbys
+from sundog.daemon.status.forecast_inputs import apply_obstacles, query_placement
 from sundog.errors import SundogError
 from sundog.health.redundancy import read_faults
 from sundog.messages import msg
@@ -85,9 +86,9 @@ async def _add_forecast(daemon: Daemon, rows: list[preflight.ResultRow]) -> list
         target: {node: error for node, error in by_node.items() if (target, node) not in working}
         for target, by_node in present.fence_errors.items()
     }
-    standbys = await query_standbys(
-        daemon, sorted({row["group"] for row in passed}), replace(present, fence_errors=errors)
-    )
+    placed = await query_placement(daemon, sorted({row["group"] for row in passed}))
+    standbys = apply_obstacles(daemon, placed, replace(present, fence_errors=errors))
+    has_two_votes = len(voters.configured_names(daemon.cluster)) == 2
     for row in passed:
         reason = standbys[row["group"]]["not_ready"].get(row["node"]) if row["group"] in standbys else None
         if not reason:
@@ -97,9 +98,11 @@ async def _add_forecast(daemon: Daemon, rows: list[preflight.ResultRow]) -> list
             ledger.maintenance, row["group"]
         )
         code = "in-maintenance" if is_planned else "no-failover"
+        if has_two_votes and row["node"] in placed[row["group"]]["ready"]:
+            code = readiness.NO_TIE_BREAKER  # a limit of the configuration, and no fault of the standby
         has_obstacle = not all(readiness.read_finding(one).is_tolerated for one in row["findings"])
         row["findings"].append(readiness.Finding(code, "", readiness.ERROR, reason, "", readiness.FAILOVER)._asdict())
-        if not is_planned and not has_obstacle:
+        if code == "no-failover" and not has_obstacle:
             row.update(state=preflight.NOT_READY, problems=[reason, *row["problems"]])
     return rows
 

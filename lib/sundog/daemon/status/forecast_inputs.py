@@ -60,18 +60,30 @@ def assess_as_leader(daemon: Coordinator, names: Collection[str]) -> Optional[di
     return {name: forecast.assess(view.cluster.groups[name]) for name in names if name in view.cluster.groups}
 
 
-async def query_standbys(
-    daemon: StandbyQueryContext, names: Collection[str], present: survivor_forecast.ClusterCondition
-) -> dict[str, GroupStandbys]:
-    """Return which standbys would take these groups over, or nothing if the leader does not reply."""
+async def query_placement(daemon: StandbyQueryContext, names: Collection[str]) -> dict[str, Plain]:
+    """Return the standbys of these groups as placement sees them, or nothing if the leader does not reply."""
     assessed = assess_as_leader(daemon, names)
     leader = daemon.node.leader
     if assessed is None and leader is not None:
         request = {"op": "standby-readiness", "groups": list(names)}
         assessed = (await daemon.peers.ask_all(request, [leader], _LEADER_TIMEOUT_S)).get(leader, {}).get("standbys")
+    return assessed or {}
+
+
+async def query_standbys(
+    daemon: StandbyQueryContext, names: Collection[str], present: survivor_forecast.ClusterCondition
+) -> dict[str, GroupStandbys]:
+    """Return which standbys would take these groups over, or nothing if the leader does not reply."""
+    return apply_obstacles(daemon, await query_placement(daemon, names), present)
+
+
+def apply_obstacles(
+    daemon: Coordinator, assessed: dict[str, Plain], present: survivor_forecast.ClusterCondition
+) -> dict[str, GroupStandbys]:
+    """Rule out the standbys whose failover would wait for quorum or fencing."""
     obstacles = survivor_forecast.find_failover_obstacles(daemon.cluster, daemon.node.ledger, present)
     result: dict[str, GroupStandbys] = {}
-    for name, standbys in (assessed or {}).items():
+    for name, standbys in assessed.items():
         entry = daemon.node.ledger.groups.get(name, NEW_ENTRY)
         blocked = {}
         if entry.state == ONLINE and entry.owner in obstacles and name in daemon.cluster.groups:
