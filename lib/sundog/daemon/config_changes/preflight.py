@@ -17,7 +17,7 @@ from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.config_changes.node_checks import CHECK_TIMEOUT_S, NodeCheckContext, limit_check_time
 from sundog.daemon.fencing import Fencer
 from sundog.daemon.node_findings import list_fence_tests
-from sundog.daemon.standby_readiness import Readiness
+from sundog.daemon.standby_readiness import Readiness, ReadinessContext
 from sundog.errors import SundogError
 from sundog.health.redundancy import collect_fence_errors
 from sundog.messages import join, msg
@@ -32,7 +32,7 @@ _POLL_S = 30.0
 ResultRow = dict[str, Any]
 
 
-class PreflightContext(NodeCheckContext, Protocol):
+class PreflightContext(NodeCheckContext, ReadinessContext, Protocol):
     fencer: Fencer
     readiness: Readiness
 

@@ -52,7 +52,7 @@ async def _check_until_chosen(daemon: PreflightContext, group: Group, named: str
 
 def _list_candidates(group: Group, named: str, nodes: NodeConditions, ledger: Ledger) -> list[str]:
     """Return the better nodes that the leader would pass over, and its choice if the group must stop for it."""
-    passed = []
+    passed: list[str] = []
     for node in ranking.rank_nodes(group, nodes, ledger):
         if named not in ("", node) or node in nodes.down or node == owner(ledger, group.name):
             continue

@@ -64,7 +64,7 @@ class Pinger:
         self._since = loop.time()
         self._lost = False
         self._last_error = ""
-        self.cluster = cluster
+        self.cluster: Cluster = cluster
         self._addresses = floating_addresses(cluster)
 
     def configure(self, cluster: Cluster) -> None:
