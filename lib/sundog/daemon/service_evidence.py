@@ -51,6 +51,7 @@ class VerdictRecorder:
         self._runs_since: Optional[float] = None  # all resources run
         self._up_at = daemon.loop.time()  # bad results from before this time belong to an earlier outage
         self._unverified_since: Optional[float] = None  # an outage has ended with a start, ahead of the checks
+        self._was_excused = False  # a suspension came before that outage
         self._answered: object = None  # the open outage whose end was last recorded
         self._reset_outage()
 
@@ -91,6 +92,7 @@ class VerdictRecorder:
             self._record_stoppage(assessment.stoppage, stopped_s, is_unseen)
         elif self._runs_since is None:
             self._runs_since = self._unverified_since = self._daemon.loop.time()
+            self._was_excused = bool(assessment.excused)
             if unchecked_s > host_speed.scale(_FIRST_RESULT_S):
                 self._unverified_since -= unchecked_s
             self._daemon.loop.call_later(_LEDGER_DELAY_S, self._examine, self._group)
@@ -228,7 +230,9 @@ class VerdictRecorder:
     def _record_verification(self, assessment: ServiceAssessment) -> None:
         """Make the downtime a lower bound if it has ended with a start that no prompt check has confirmed."""
         code = assessment.cause.code
-        if self._unverified_since is None or code == codes.CHECK_PENDING:
+        if code == codes.PART_SUSPENDED and self._was_excused:
+            self._unverified_since = None
+        if self._unverified_since is None or code in (codes.CHECK_PENDING, codes.PART_SUSPENDED):
             return
         waited_s = self._daemon.loop.time() - self._unverified_since
         is_late = code == codes.CHECKS_NOT_RUNNING or waited_s > host_speed.scale(_FIRST_RESULT_S)
@@ -236,7 +240,7 @@ class VerdictRecorder:
             is_late = self._has_passed_late(self._unverified_since)
         if is_late and round(waited_s, 3) < _LEDGER_DELAY_S:
             return  # the ledger has yet to end the outage
-        if is_late or assessment.state == SERVING or code == codes.PART_SUSPENDED:
+        if is_late or assessment.state == SERVING:
             self._unverified_since = None
         if is_late and self._history.outages.find_latest(self._group) is not None:
             node = self._daemon.name

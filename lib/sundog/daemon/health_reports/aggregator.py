@@ -11,7 +11,7 @@ from sundog import runtime
 from sundog.config.fence_offers import offer_devices
 from sundog.config.hypervisors import VirtualMachine
 from sundog.control.replies.status import ClusterHealth, HealthProblem, NodeReportAge
-from sundog.core.cause.codes import CHECK_INCONCLUSIVE, CHECK_PENDING, Cause
+from sundog.core.cause.codes import CHECK_INCONCLUSIVE, CHECK_PENDING, PART_SUSPENDED, Cause
 from sundog.core.ledger.incarnation import first_start_of_boot
 from sundog.core.ledger.ledger import ONLINE
 from sundog.daemon.cluster_history import HistoryRecorder
@@ -106,7 +106,7 @@ class HealthAggregator:
     def is_verifying(self, group: str, node: str) -> bool:
         """Return whether the node's checks of the group run, and have neither passed nor failed."""
         verdicts = self.current_reports().get(node, NodeReport()).verdicts or {}
-        return group in verdicts and verdicts[group].cause.code in (CHECK_PENDING, CHECK_INCONCLUSIVE)
+        return group in verdicts and verdicts[group].cause.code in (CHECK_PENDING, CHECK_INCONCLUSIVE, PART_SUSPENDED)
 
     def node_uuids(self) -> dict[str, str]:
         """Return the UUID in the last report of each node, even if that report has expired."""
