@@ -1,5 +1,6 @@
 """A fault that never passes floods neither the records nor the alerts."""
 
+from sundog.alertd.incident_tracker import FLAP_QUIET_S
 from sundog.core.cause import codes
 from sundog.incident.repeated_attempts import RepeatedAttempts
 from unit.alert.alertd_cluster import Site, fails, serves
@@ -100,5 +101,7 @@ def test_crashing_server_makes_few_messages_and_the_last_is_true(tmp_path, monke
         site.until(at + 25, step=5)
         site.happens(serves(at + 25))
         site.until(at + 40, step=5)
-    site.until(1100, step=5)
+    site.until(980 + FLAP_QUIET_S, step=5)
+    assert [message.resolved for _, message in site.sent] == [False, True, False]
+    site.until(1000 + FLAP_QUIET_S, step=5)
     assert [message.resolved for _, message in site.sent] == [False, True, False, True]
