@@ -51,6 +51,7 @@ def test_any_node_shows_the_merged_journal_even_without_its_coordinator(tmp_path
         one, two, three = cluster.machines
         for machine in (two, three, one):
             assert (await sundog(machine, "log", f"Backup of {machine.name}"))[0] == 0
+            await asyncio.sleep(0.001)  # the resolution of the journal's times
         for _ in range(journal_entries.RECENT_ENTRIES):  # n2 has to read its files now.
             two.run.journal.add("JOINED", "notice", "filler")
             await asyncio.sleep(0)  # all three daemons live in this loop
