@@ -124,6 +124,9 @@ class HistorySync:
             timer = self._loop.call_later(pause_s, self._changed.set)
             try:
                 await self._changed.wait()
+                if not self._is_loaded:  # health needs the failures of the open outages at once
+                    with self._defects.suppress(HISTORY):
+                        await self._store_local_entries()
                 await asyncio.sleep(_BATCH_DELAY_S)
                 self._changed.clear()
                 self._running = asyncio.ensure_future(self._sync_after_election())

@@ -18,6 +18,7 @@ SEEDS = {
     "suspension of a monitor expires while a node is silent": 583100035,
     "stop is refused while a check hangs": 583100224,
     "suspension begins during a restart whose checks time out": 583100258,
+    "coordinator restarts while its failed group moves": 583100405,
 }
 
 
