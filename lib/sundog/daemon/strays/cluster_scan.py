@@ -55,13 +55,22 @@ class StraySurvey:
         daemon = self._daemon
         if daemon.node.ledger.format < formats.THIRD or daemon.node.leader is None:
             return ""
-        own, others = await asyncio.gather(
-            self.check_here(group),
-            self._peers.ask_all({"op": "check-strays", "group": group}, self._peers.up(), _REPLY_TIMEOUT_S),
-        )
-        replies = {daemon.name: own, **others}
+        peers = self._peers.up()
+        results = await asyncio.gather(self.check_here(group), *(self._check_peer(node, group) for node in peers))
+        replies = dict(zip([daemon.name, *peers], results))
         await polling.wait_until_async(lambda: self._is_recorded(replies), _RECORD_TIMEOUT_S, _POLL_S)
         return join("", (msg("; {note}", note=note) for note in self._notes(replies)))
+
+    async def _check_peer(self, node: str, group: str) -> dict[str, Any]:
+        """Return the node's reply, or an empty one as soon as the node is no longer a member."""
+        request = {"op": "check-strays", "group": group}
+        asking = asyncio.ensure_future(self._peers.ask_all(request, [node], _REPLY_TIMEOUT_S))
+        try:
+            while not asking.done() and node in self._peers.up():
+                await asyncio.wait({asking}, timeout=_POLL_S)
+            return dict(asking.result()[node]) if asking.done() else {}
+        finally:
+            asking.cancel()
 
     def _is_recorded(self, replies: Mapping[str, Mapping[str, Any]]) -> bool:
         """Return whether, for each stray found, the ledger names its node or at least two nodes."""
