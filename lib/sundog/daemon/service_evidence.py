@@ -98,7 +98,7 @@ class VerdictRecorder:
             self._daemon.loop.call_later(_LEDGER_DELAY_S, self._examine, self._group)
         if not assessment.is_down:
             self._record_return()
-            self._record_verification(assessment)
+            self._record_verification(assessment, checks)
 
     # ---- the beginning of an outage
 
@@ -227,12 +227,15 @@ class VerdictRecorder:
         is_recorded = self._up_at > self._daemon.loop.time() - running_s
         return not is_recorded and self._history.outages.find_open(self._group) is not None
 
-    def _record_verification(self, assessment: ServiceAssessment) -> None:
+    def _record_verification(self, assessment: ServiceAssessment, checks: Sequence[CheckEvidence]) -> None:
         """Make the downtime a lower bound if it has ended with a start that no prompt check has confirmed."""
         code = assessment.cause.code
         if code == codes.PART_SUSPENDED and self._was_excused:
             self._unverified_since = None
-        if self._unverified_since is None or code in (codes.CHECK_PENDING, codes.PART_SUSPENDED):
+        if self._unverified_since is None or code == codes.CHECK_PENDING:
+            return
+        # A failure that follows will date from the end of the suspension, so a doubt must be recorded before that.
+        if code == codes.PART_SUSPENDED and all(one.result is None or one.passes for one in checks):
             return
         waited_s = self._daemon.loop.time() - self._unverified_since
         is_late = code == codes.CHECKS_NOT_RUNNING or waited_s > host_speed.scale(_FIRST_RESULT_S)

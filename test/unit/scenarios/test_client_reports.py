@@ -442,3 +442,27 @@ def test_failure_during_the_search_that_refuses_a_stop_is_recovered(tmp_path):
         await sequence.cluster.until(lambda: not sequence.client.current, 3)
 
     judge(tmp_path, script)
+
+
+@pytest.mark.full
+def test_start_whose_checks_time_out_until_a_suspension_ends_gives_a_lower_bound(tmp_path):
+    async def script(sequence):
+        restart = asyncio.ensure_future(run_command(sequence, "group restart web"))
+        await sequence.cluster.until(lambda: "web" in sequence.client.current)
+        stall = asyncio.ensure_future(sequence.faults.stall_backend(None, 18, "web"))
+        await asyncio.sleep(6)
+        await run_command(sequence, "group suspend web --for 8s --reason test")
+        await asyncio.gather(restart, stall)
+
+    judge(tmp_path, script)
+
+
+@pytest.mark.full
+def test_expired_suspension_does_not_wait_for_a_node_that_is_declared_down(tmp_path):
+    async def script(sequence):
+        await run_command(sequence, "group suspend web --for 8s --reason test")
+        await asyncio.sleep(7)
+        sequence.client.applications["web"]["n1"].is_hung = True
+        await sequence.faults.stay_off(sequence.cluster["n2"], 22)
+
+    judge(tmp_path, script)
