@@ -58,6 +58,14 @@ class Problem(NamedTuple):
         }
 
 
+class Notice(NamedTuple):
+    """A risk that has no severity, and does not change the health."""
+
+    code: str
+    message: str
+    remedy: str
+
+
 def sort_worst_first(problems: Iterable[Problem]) -> list[Problem]:
     """Sort the problems in the order of the catalogue. Of several with the same key, only the first is kept."""
     unique: dict[Key, Problem] = {}

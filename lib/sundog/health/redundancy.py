@@ -18,7 +18,7 @@ from sundog.health.evidence import (
     FenceTest,
     NodeReport,
 )
-from sundog.health.problem import Problem, join_names
+from sundog.health.problem import Notice, Problem, join_names
 from sundog.messages import msg
 
 Reports = Mapping[str, NodeReport]
@@ -73,15 +73,13 @@ def collect_fence_errors(tests_by_node: Mapping[str, Sequence[FenceTest]]) -> di
     return errors
 
 
-def find_blocked_failovers(evidence: Evidence) -> list[Problem]:
+def find_blocked_failovers(evidence: Evidence) -> list[Notice]:
     """Return a notice for each owner whose groups would not fail over. The fault behind it has its own problem."""
     if not evidence.has_quorum or evidence.view is None:
         return []
     return [
-        Problem(
+        Notice(
             "failover-blocked",
-            owner,
-            owner,
             msg("the groups of {node} would not fail over: {reason}", node=owner, reason=reason),
             msg("see 'sundog simulate --fail {node}'", node=owner),
         )

@@ -24,7 +24,7 @@ from sundog.daemon.timestamps.service_times import ServiceTimes
 from sundog.health import assessment, core_evidence, evidence_codec, redundancy, service_state, unfenced_vms
 from sundog.health.assessment import Assessment
 from sundog.health.evidence import ClusterView, Evidence, NodeReport
-from sundog.health.problem import Problem, overall_health, sort_worst_first
+from sundog.health.problem import Notice, Problem, overall_health, sort_worst_first
 from sundog.health.problem_start_times import Onset, Onsets
 from sundog.json_types import Plain
 
@@ -249,9 +249,8 @@ class HealthAggregator:
                 name: {"hypervisor": machine.hypervisor, "uuid": machine.uuid, "fence_offers": offer_devices(machine)}
                 for name, machine in sorted(assessment.evidence.virtual_machines.items())
             }
-        notices = unfenced_vms.find_notices(assessment.evidence) + redundancy.find_blocked_failovers(
-            assessment.evidence
-        )
+        notices = [Notice(one.code, one.message, one.remedy) for one in unfenced_vms.find_notices(assessment.evidence)]
+        notices += redundancy.find_blocked_failovers(assessment.evidence)
         if notices:
             status["notices"] = [{"code": one.code, "message": one.message, "remedy": one.remedy} for one in notices]
         return status
