@@ -223,9 +223,19 @@ class Readiness:
             self._checked[group.name] = [*found.get(group.name, ()), *secrets]
             if self._network.get(group.name) is earlier_network.get(group.name):
                 self._network.pop(group.name, None)
-        # The units of a group that is not online may still be being set up, and its start waits for that.
-        self._with_unit_faults = set(self._find_unit_faults(self._with_unit_faults | self._online))
         self.report()
+        await self._confirm_unit_faults()
+
+    async def _confirm_unit_faults(self) -> None:
+        """Read the units again if the last poll shows a fault, because that poll may be older than the units."""
+        # The units of a group that is not online may still be being set up, and its start waits for that.
+        suspects = set(self._find_unit_faults(self._with_unit_faults | self._online))
+        self._with_unit_faults &= suspects
+        if suspects:
+            with contextlib.suppress(SundogError):
+                states = await in_thread(self.loop, self.host.manager.states)
+                self._with_unit_faults = set(self._find_unit_faults(suspects, states))
+                self.report()
 
     def _find_unit_faults(self, names: Collection[str], states: Optional[UnitStates] = None) -> FindingsByGroup:
         """Judge the units of standby groups, by default from the last poll. A rollout may be removing some."""
