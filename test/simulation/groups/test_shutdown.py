@@ -76,6 +76,8 @@ def test_last_node_keeps_serving_while_the_others_shut_down_one_by_one(
     world = World(3).nodes(*nodes)
     for disk in disks:
         world.disk(disk)
+    if elsewhere and len(nodes) == 2:
+        world.group("db", on="n2")  # an idle leader would resign when the owner's coordinator restarts
     world.group("web", on="n1").settle().run(5)
     if elsewhere:
         world.lead_elsewhere("n1")
