@@ -17,6 +17,7 @@ SEEDS = {
     "one node shuts down while a group waits for the other": 412900181,
     "suspension of a monitor expires while a node is silent": 583100035,
     "stop is refused while a check hangs": 583100224,
+    "owner is cut off while its coordinator is stalled": 583100430,
     "suspension begins during a restart whose checks time out": 583100258,
     "coordinator restarts while its failed group moves": 583100405,
 }

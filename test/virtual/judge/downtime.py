@@ -212,6 +212,7 @@ class GroupComparison:
         proven_until = client.unchecked[outage.node].extend_back(outage.began_at, CHECK_INTERVAL_S)
         if client.absent[outage.node].seconds_within(outage.began_at, outage.ended_at):
             proven_until = client.cut_off[outage.node].extend_back(proven_until, CHECK_INTERVAL_S)
+            proven_until = client.absent[outage.node].extend_back(proven_until, 0.0)  # cut off during a stall
         proven_from = client.unchecked[outage.next_node].extend_forward(outage.ended_at, CHECK_INTERVAL_S)
         if not outage.is_ended_by_start:
             proven_from += CHECK_INTERVAL_S
