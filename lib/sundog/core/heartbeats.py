@@ -62,6 +62,8 @@ class HeartbeatSender:
             self._voting.step_aside(now)
         elif self._following.is_config_long_outdated(now):
             self._voting.defer_candidacy()  # otherwise two nodes with an outdated configuration would lead in turn
+        elif self._following.lags_since <= now and not self._agent.active:
+            self._voting.defer_candidacy()  # a later election costs this node no lease
         self._voting.sends_disk_heartbeat = has_lease or (
             self._agent.active and self._following.lease_until is not None
         )

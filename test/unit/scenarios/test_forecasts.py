@@ -71,6 +71,10 @@ def test_random_sequence(tmp_path, seed):
     ForecastSequence(seed).run(tmp_path)
 
 
+def test_standby_that_has_just_missed_a_configuration_lets_another_lead(tmp_path):
+    ForecastSequence(780320384).run(tmp_path)
+
+
 @pytest.mark.parametrize("claim", CASES)
 def test_claim_holds(tmp_path, claim):
     ForecastSequence(0, *CASES[claim][0]).run(tmp_path)
