@@ -75,6 +75,10 @@ def test_standby_that_has_just_missed_a_configuration_lets_another_lead(tmp_path
     ForecastSequence(780320384).run(tmp_path)
 
 
+def test_slow_fence_test_does_not_replace_a_later_result(tmp_path):
+    ForecastSequence(780320421).run(tmp_path)
+
+
 @pytest.mark.parametrize("claim", CASES)
 def test_claim_holds(tmp_path, claim):
     ForecastSequence(0, *CASES[claim][0]).run(tmp_path)

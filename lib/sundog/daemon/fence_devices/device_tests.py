@@ -78,6 +78,7 @@ class DeviceTester:
         self._access = access
         self._trust = trust
         self.results: dict[DeviceKey, DeviceTestResult] = {}
+        self._result_began_at: dict[DeviceKey, float] = {}
         self._skipped: set[DeviceKey] = set()  # devices whose last test fell into a pause of the logins
         self._node_states: dict[str, tuple[object, ...]] = {}
         self._read_doubted_at = self.loop.time() + _DOUBT_INTERVAL_S
@@ -266,11 +267,15 @@ class DeviceTester:
             objection = self.guests.find_objection(node, level)
             await self.guests.check_servers(node, level)
         except FenceFailed as error:
+            if not self._advance_result(key, began_at) and not self._trust.is_distrusted(node, level):
+                return
             if isinstance(error, LoginPaused):
                 self._skipped.add(key)
             elif took_s is None:
                 took_s = self.loop.time() - began_at
             self._record_failed_test(node, level, DeviceTestResult(UNKNOWN, str(error), at, took_s))
+            return
+        if not self._advance_result(key, began_at):
             return
         self.results[key] = DeviceTestResult(state, "", at, took_s)
         if objection:
@@ -281,6 +286,11 @@ class DeviceTester:
             self._trust.end_distrust(node, level)
         if before.error:
             self._log_recovery(node, level)
+
+    def _advance_result(self, key: DeviceKey, began_at: float) -> bool:
+        """Record the end of a test. Return False if a test that began later has already ended."""
+        self._result_began_at[key] = max(began_at, self._result_began_at.get(key, began_at))
+        return self._result_began_at[key] == began_at
 
     async def _compare_with_heartbeats(
         self, node: str, level: FenceLevel, sightings: list[GuestSighting], by_operator: bool
