@@ -315,6 +315,8 @@ class _Correlator:
                 return
             if state not in (SERVES, OFF) and not planned:
                 self._mark_unplanned(incident, reason)
+            elif state == OFF and "heard_s" in entry and outage is not None and not outage.is_planned:
+                self._mark_unplanned(incident, reason)  # its owner was lost before it could follow the order
         elif _is_interrupted(state, was, str(entry["node"])):
             incident = self._incident_for(was, at, entry, planned, reason or str(entry["text"]))
         else:

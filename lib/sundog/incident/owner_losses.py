@@ -76,6 +76,10 @@ class OwnerLosses:
             if one.written_at <= at < one.expires_at and (one.by != lost or one.node in ("", lost))
         ]
 
+    def has_failed(self, node: str) -> bool:
+        """Return whether the node is down without a shutdown."""
+        return node in self._down and node not in self._left
+
     def is_last_to_leave(self, shutdown: Entry) -> bool:
         return self._left.issuperset(entry_fields.names_in(shutdown, "members"))
 

@@ -20,6 +20,7 @@ SEEDS = {
     "owner is cut off while its coordinator is stalled": 583100430,
     "suspension begins during a restart whose checks time out": 583100258,
     "coordinator restarts while its failed group moves": 583100405,
+    "offline order for a group whose owner is already lost": 583100484,
 }
 
 
