@@ -86,6 +86,9 @@ class SiteCluster(VirtualCluster):
             for node in reached:
                 self._store(node, copy)
                 acknowledged[node] = duties.StandbyReport(node, number, taken_at, duty.epoch, 0)
+            for node in sorted(self.unreached.intersection(peers)):
+                last = acknowledged.get(node, duties.StandbyReport(node))
+                acknowledged[node] = replace(last, fault=self._fault(machine, node))
         else:
             acknowledged.clear()
         is_final_over = duty.final and self.stalled.isdisjoint(duty.final.nodes)

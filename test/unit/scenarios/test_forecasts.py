@@ -150,3 +150,26 @@ def test_unchecked_site_can_take_over(tmp_path):
         assert cluster.owners() == ["n3", "n3"]
 
     run_on_sites(tmp_path, scene)
+
+
+def test_no_site_switchover_is_promised_to_a_copy_that_gets_no_rounds(tmp_path):
+    async def scene(cluster):
+        async with faults.lagging_replica(cluster, cluster["n3"], "db"):
+            await cluster.until(lambda: "n3" not in cluster.entry("n3", "db").replica.in_step, 60)
+            for option in ("--dry-run", "--yes"):
+                refusal = await cluster.site("switchover", "west", option, status=1)
+                assert refusal["code"] == "site-blocked" and "the copy of db on n3" in refusal["error"]
+
+    run_on_sites(tmp_path, scene)
+
+
+def test_site_switchover_is_promised_to_a_copy_that_is_only_behind(tmp_path):
+    async def scene(cluster):
+        cluster.stalled.add("n3")
+        await cluster.until(lambda: "n3" not in cluster.entry("n3", "db").replica.in_step, 60)
+        await cluster.site("switchover", "west", "--dry-run")
+        cluster.stalled.clear()
+        await cluster.site("switchover", "west", "--yes")
+        assert cluster.owners() == ["n3", "n3"]
+
+    run_on_sites(tmp_path, scene)
