@@ -21,6 +21,7 @@ SEEDS = {
     "suspension begins during a restart whose checks time out": 583100258,
     "coordinator restarts while its failed group moves": 583100405,
     "offline order for a group whose owner is already lost": 583100484,
+    "poll comes before the exit of a failed start method": 583100395,
 }
 
 

@@ -387,6 +387,7 @@ class GroupExecutor:
         self._handle_findings(track, track.record_outcome(unit, method, ok, error, refused))
         if method == "start" and not ok and not refused:
             self.service_watch.read_soon()  # a service of the host may explain the failure
+            self.poller.begin_fast_polls()  # the unit fails only when the method has exited
         if not ok or (method == "stop" and was_ordered):
             self.poller.follow_outcome()
         elif self._is_group_unit_changing(track, unit, method):
