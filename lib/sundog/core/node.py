@@ -292,7 +292,7 @@ class Node:
             return msg(
                 "{node} is no longer the leader: {successor} has been elected", node=self.name, successor=successor
             )
-        if self.voting.roll.is_removed or self._following.is_config_long_outdated(now):
+        if self.voting.roll.is_removed or self._heartbeats.is_config_stuck(now):
             return msg("{node} is no longer the leader: it does not have the active configuration", node=self.name)
         return msg(
             "{node} is no longer the leader: a majority of the voters did not acknowledge it in time", node=self.name

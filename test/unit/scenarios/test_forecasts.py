@@ -71,8 +71,9 @@ def test_random_sequence(tmp_path, seed):
     ForecastSequence(seed).run(tmp_path)
 
 
-def test_standby_that_has_just_missed_a_configuration_lets_another_lead(tmp_path):
-    ForecastSequence(780320384).run(tmp_path)
+@pytest.mark.parametrize("seed", [780320384, 780320414], ids=["follower", "leader"])
+def test_standby_that_has_just_missed_a_configuration_lets_another_lead(tmp_path, seed):
+    ForecastSequence(seed).run(tmp_path)
 
 
 def test_slow_fence_test_does_not_replace_a_later_result(tmp_path):
