@@ -165,8 +165,11 @@ def test_retries_do_not_reset_the_age_of_an_outage(tmp_path):
         await sleep(3)
         onsets = set()
         codes = set()
-        for _ in range(150):
-            await sleep(0.7)
+        for step in range(2100):
+            await sleep(0.05)
+            # A retry is shorter than the usual interval between samples.
+            if step % 14 and shop.cluster["n1"].run.node.ledger.groups["web"].state == "offline":
+                continue
             worst = (await shop.cluster["n1"].status())["problems"][0]
             onsets.add(worst["since"])
             codes.add(worst["code"])
