@@ -22,6 +22,7 @@ SEEDS = {
     "coordinator restarts while its failed group moves": 583100405,
     "offline order for a group whose owner is already lost": 583100484,
     "poll comes before the exit of a failed start method": 583100395,
+    "server hangs while a long fault fails its check on both nodes": 583100492,
 }
 
 

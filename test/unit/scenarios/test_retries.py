@@ -111,6 +111,38 @@ def test_every_new_hang_gets_a_restart(tmp_path):
 
 
 @full
+@pytest.mark.parametrize("fault_s", [190, 250])
+def test_server_that_starts_quickly_is_restarted_soon_after_a_long_fault(tmp_path, fault_s):
+    async def scene(shop):
+        await sleep(15)
+        shop.warm_up_s = 3600
+        shop.hung.add("n1")
+        await sleep(fault_s)
+        shop.warm_up_s = 0
+        shop.hung.add("n1")
+        await shop.expect_service()
+
+    play(tmp_path, 1, scene)
+
+
+@full
+@pytest.mark.parametrize("end, within_s", [("crash", 300), ("slow stop", 330), ("clean stop", 420)])
+def test_server_that_has_become_slow_gets_its_time(tmp_path, end, within_s):
+    async def scene(shop):
+        await sleep(15)
+        shop.warm_up_s = 70
+        if end == "slow stop":
+            shop.cluster["n1"].resource("web", "app").stop_s = 12
+        if end == "crash":
+            shop.kill("n1")
+        else:
+            shop.hung.add("n1")
+        await shop.expect_service(within_s=within_s)
+
+    play(tmp_path, 1, scene)
+
+
+@full
 def test_server_that_needs_minutes_to_come_up_gets_them(tmp_path):
     async def scene(shop):
         shop.warm_up_s = 150

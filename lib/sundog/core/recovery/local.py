@@ -82,11 +82,13 @@ class LocalRecovery:
         # for each resource that has had no good result since it failed, its restarts since then
         self._unsuccessful_restarts: dict[tuple[str, str], int] = {}
         self._restarting: dict[str, str] = {}  # group -> the resource that is being restarted
+        self._restart_began_at: dict[str, float] = {}  # by group
         self._group_resources: dict[str, tuple[str, ...]] = {}  # group -> what else that restart includes
         self._reported_groups: set[str] = set()  # the groups for which a failure is reported to the leader
         self._online_at: dict[str, float] = {}  # by group, unless it was adopted
         self._retries: dict[str, dict[str, retries.ResourceRetries]] = {}  # group -> resource
-        self._left_unhealthy: set[tuple[str, str]] = set()  # the resources that ran in vain when their group left
+        # the resources that ran in vain when their group left, each with its `StartSpeed.quick_until`
+        self._left_unhealthy: dict[tuple[str, str], float] = {}
 
     @property
     def has_failures(self) -> bool:
@@ -105,8 +107,8 @@ class LocalRecovery:
         known = self._retries.setdefault(group, {})
         if resource not in known:
             has_returned = (group, resource) in self._left_unhealthy
-            self._left_unhealthy.discard((group, resource))
-            known[resource] = retries.ResourceRetries(self._online_at.get(group, _NEVER), has_returned)
+            quick_until = self._left_unhealthy.pop((group, resource), _NEVER)
+            known[resource] = retries.ResourceRetries(self._online_at.get(group, _NEVER), has_returned, quick_until)
         return known[resource]
 
     # ---- events
@@ -169,7 +171,9 @@ class LocalRecovery:
                 if resource.name in failures and (
                     resource.name in restarted or event.resource in transitive_dependencies(group, resource)
                 ):
-                    self._retries_of(group.name, resource.name).record_start(now)
+                    history = self._retries_of(group.name, resource.name)
+                    history.record_start(now)
+                    history.speed.record_restart(now - self._restart_began_at[group.name])
                     failures[resource.name] = replace(failures[resource.name], is_restarted=True)
         elif event.resource in failures:
             self._retries_of(event.group, event.resource).record_failed_restart(now)
@@ -236,7 +240,7 @@ class LocalRecovery:
         self._failures.pop(group, None)
         for resource, history in self._retries.pop(group, {}).items():
             if history.has_started_in_vain and not history.is_stopped:
-                self._left_unhealthy.add((group, resource))
+                self._left_unhealthy[group, resource] = history.speed.quick_until
         self._unsuccessful_restarts = {
             key: count for key, count in self._unsuccessful_restarts.items() if key[0] != group
         }
@@ -303,6 +307,7 @@ class LocalRecovery:
         chosen = next((decision for decision in decisions.values() if decision.restart), None)
         if chosen is not None and may_restart and group.name not in self._restarting:
             self._restarting[group.name] = chosen.restart
+            self._restart_began_at[group.name] = now
             self._budgets[group.name, chosen.restart].record_restart(now)
             if chosen.action == MOVE:
                 self._retries_of(group.name, chosen.restart).record_retry(now)

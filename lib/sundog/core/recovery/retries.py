@@ -14,7 +14,8 @@ A retry may also do harm, so there are three restrictions:
   before its further rounds keep doubling (`first_round_pause_s`). So do those before an offline group displaces
   another, or takes a working partner along (`DisruptiveRounds`), and those before a failover that is possible again
   only because the failures have expired (`GroupRetries.failover_pause`).
-* A server that starts but fails its check may only be slow, or the check may be wrong. Its pauses keep doubling.
+* A server that starts but fails its check may only be slow, or the check may be wrong. Its pauses keep doubling,
+  unless it is known to start quickly (core/recovery/start_speed.py).
 
 All state is in memory, and times are seconds on one node's clock. A new leader or coordinator begins with the shortest
 pause.
@@ -24,6 +25,7 @@ from typing import Collection, Iterable, Mapping, Optional, Sequence
 
 from sundog.config.model import Group, Resource, Steps
 from sundog.core.ledger.ledger import GroupEntry, Member
+from sundog.core.recovery.start_speed import StartSpeed
 
 FIRST_PAUSE_S = 5.0
 #: This leaves a third of a minute for the start, and for the groups that wait for it.
@@ -165,7 +167,8 @@ class _Pauses:
 class ResourceRetries:
     """The results of one resource's restarts since its group came online on this node."""
 
-    def __init__(self, started_at: float = _NEVER, has_returned: bool = False) -> None:
+    def __init__(self, started_at: float = _NEVER, has_returned: bool = False, quick_until: float = _NEVER) -> None:
+        self.speed = StartSpeed(started_at != _NEVER, quick_until)
         self.is_stopped = False  # it is known not to run
         self.has_served = False  # it has worked here, so failures on other nodes belong to an earlier outage
         # It was unhealthy when an outside fault seemed to end. If that fault returns, restarts would only interrupt it.
@@ -188,6 +191,10 @@ class ResourceRetries:
         """Record that the resource is unhealthy. `has_passed` means that the failed check was once good here."""
         if has_passed:
             self._has_returned = False
+        if self.is_stopped:
+            self.speed.record_crash()
+        elif self._failed_at is None and not self._starts_in_vain:
+            self.speed.record_first_failure(now, has_passed)
         if self._failed_at is None:
             self._failed_at = now
             self._ran_s = now - self._started_at
@@ -217,6 +224,7 @@ class ResourceRetries:
         self.has_served |= self._longest_run_s >= _STABLE_S
         self._started_at = now
         self.record_healthy()
+        self.speed.record_crash()
 
     def record_failed_restart(self, now: float) -> None:
         self.has_served |= self._has_run()
@@ -227,6 +235,8 @@ class ResourceRetries:
         self._has_returned = False
 
     def record_healthy(self) -> None:
+        if self.has_started_in_vain:
+            self.speed.record_first_pass(is_in_time=self._failed_at is None)
         self.has_outlasted_fault = False
         self.is_stopped = False
         self._has_failed_restart = False
@@ -241,6 +251,8 @@ class ResourceRetries:
         # The rounds restart a group that has returned. More restarts would not leave a slow server its time.
         window_s = steps.restart_window_s
         patience_s = window_s if self._has_returned else pause_s(self._starts_in_vain, window_s)
+        if now < self.speed.quick_until:
+            patience_s = min(patience_s, LONGEST_PAUSE_S)
         if not self.is_stopped and now < self._started_at + patience_s:
             return False
         return self._pauses.is_due(now, self._failed_at)
