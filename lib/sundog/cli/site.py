@@ -123,7 +123,6 @@ def switchover(session: Session, site: str, dry_run: bool, yes: bool, timeout: f
     targets = {row["group"]: row["target"] for row in rows_with(plan, "move", "start")}
     warn_of_unverified_monitors(session, targets)
     if dry_run:
-        require_no_failing_copy(session, plan)
         site_plans.end_dry_run(session)
         return
     if targets and not yes:
@@ -185,26 +184,6 @@ def takeover(session: Session, site: str, dry_run: bool, yes: bool, timeout: flo
         await_groups(session, plan, before, timeout, began_at)
     except KeyboardInterrupt:
         raise Failed(msg("the takeover was interrupted"), msg("repeat the command"), code="interrupted") from None
-
-
-def require_no_failing_copy(session: Session, plan: SitePlan) -> None:
-    """Forecast `send_round` from the reports, because a round may set a standby's data aside. Raises Failed."""
-    targets = {row["group"]: row["target"] for row in rows_with(plan, "move") if row["replicated"]}
-    if not targets:
-        return
-    nodes = session.control.status()["nodes"]
-    at_site = [name for name, node in nodes.items() if node.get("site") == plan["site"]]
-    for replica in session.ask(site_plans.PLAN_TIMEOUT_S, op="replicas", group="")["replicas"]:
-        group, copies = replica["group"], replica["copies"]
-        if target := targets.get(group):
-            # A copy on a shared pool is listed under only one of the pool's nodes.
-            keepers = [target] if target in copies else [name for name in at_site if name in copies]
-            if keepers and all(copies[name]["condition"] == "failing" for name in keepers):
-                raise Failed(
-                    msg("the copy of {group} on {node} cannot catch up: replication fails", group=group, node=target),
-                    msg("see 'sundog replica list {group}'", group=group),
-                    code=site_plans.SITE_BLOCKED,
-                )
 
 
 def send_round(session: Session, group: str, node: str, timeout_s: float) -> None:

@@ -366,7 +366,7 @@ class Readiness:
         for results in (self._checked, self._network, self._advisory):
             for name in results.keys() - found.keys():
                 del results[name]
-        entries = {**self._service_objections, **_summarize({name: each for name, each in found.items() if each})}
+        entries = {**self._service_objections, **summarize_findings(found)}
         if self.handed_over:
             names = [group.name for group in list_standby_groups(self.daemon.rollout.cluster, self.name, ())]
             entries.update(dict.fromkeys([*names, vote_handover.MARK], vote_handover.SHUTDOWN_REASON))
@@ -385,7 +385,9 @@ def _merge(*sources: FindingsByGroup) -> FindingsByGroup:
     return merged
 
 
-def _summarize(found: FindingsByGroup) -> dict[str, str]:
+def summarize_findings(found: FindingsByGroup) -> dict[str, str]:
+    """Return the entries of `Heartbeat.not_ready`, from which placement decides."""
+    found = {name: findings for name, findings in found.items() if findings}
     entries = describe_obstacles(found)
     for name, findings in found.items():
         # The start may not read a secret, or the old value may still be valid. That is worth a try as the last resort.

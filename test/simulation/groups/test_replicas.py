@@ -272,11 +272,12 @@ def test_a_switchover_catches_up_before_it_stops():
 
 
 def test_a_switchover_that_cannot_catch_up_never_stops_the_group():
-    world = in_step(max_loss_s=30.0)
+    world = in_step(every_s=30.0, max_loss_s=90.0).run(10)
     world.replication.cut.add("n2")
-    assert world.run(4).await_reply(world.ask("move", "db")).ok
+    assert world.await_reply(world.ask("move", "db")).ok
     cause = world.run(4).entry("db").cause
     assert (cause.code, cause.node, world.stopped("n1", "db")) == (codes.STOP_ABORTED, "n2", float("-inf"))
+    assert not world.await_reply(world.ask("move", "db", "n2")).ok
 
 
 @pytest.mark.parametrize("fault", ["cut", "hung"])

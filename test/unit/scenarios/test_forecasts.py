@@ -1,5 +1,6 @@
 """Forecasts come true, and the judge in test/virtual/forecast notices a product whose forecasts do not."""
 
+import asyncio
 from unittest.mock import AsyncMock, Mock
 
 import pytest
@@ -10,7 +11,7 @@ from virtual import shapes
 from virtual.cluster import run_cluster
 from virtual.forecast import faults
 from virtual.forecast.sequence import ForecastSequence
-from virtual.two_sites import run_on_sites
+from virtual.two_sites import SOURCE, WITH_SHARED_POOL, run_on_sites
 
 pytestmark = pytest.mark.slow
 
@@ -40,7 +41,7 @@ CASES = {
     ),
     "a hanging check ends the promise": (
         ("after", [(faults.hanging_check, "n2", "db")], "cut_power"),
-        ("daemon.standby_readiness._summarize", Mock(return_value={})),
+        ("daemon.standby_readiness.summarize_findings", Mock(return_value={})),
         "disagreement",
     ),
     "an unchecked node is the last resort": (
@@ -153,15 +154,21 @@ def test_unchecked_site_can_take_over(tmp_path):
     run_on_sites(tmp_path, scene)
 
 
-def test_no_site_switchover_is_promised_to_a_copy_that_gets_no_rounds(tmp_path):
+@pytest.mark.parametrize("source", [SOURCE, WITH_SHARED_POOL], ids=["local pools", "shared pool"])
+def test_no_switchover_is_promised_to_a_copy_that_gets_no_rounds(tmp_path, source):
     async def scene(cluster):
-        async with faults.lagging_replica(cluster, cluster["n3"], "db"):
-            await cluster.until(lambda: "n3" not in cluster.entry("n3", "db").replica.in_step, 60)
-            for option in ("--dry-run", "--yes"):
-                refusal = await cluster.site("switchover", "west", option, status=1)
-                assert refusal["code"] == "site-blocked" and "the copy of db on n3" in refusal["error"]
+        await cluster.site("switchover", "west", "--yes")
+        cluster.unreached.update(("n1", "n2"))
+        await asyncio.sleep(6)
+        for command in ("group move db --node n1", "group move db --node n2", "site switchover east --yes"):
+            for options in (["--dry-run"], []):
+                ran = await cluster["n3"].sundog(*command.split(), *options)
+                assert ran.status == 1 and "fails (unreachable)" in ran.out + ran.err, (command, ran)
+        cluster.unreached.clear()
+        await asyncio.sleep(2)
+        await cluster.site("switchover", "east", "--yes")
 
-    run_on_sites(tmp_path, scene)
+    run_on_sites(tmp_path, scene, source)
 
 
 def test_site_switchover_is_promised_to_a_copy_that_is_only_behind(tmp_path):

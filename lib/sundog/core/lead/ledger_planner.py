@@ -250,6 +250,8 @@ def node_availability(view: LeaderView, ledger: Ledger) -> group_placement.NodeC
             down[node] = msg("it receives no heartbeats from the leader")
         elif peer.beat is not None and peer.beat.unfit:
             unfit[node] = peer.beat.unfit
+    for name, node, reason in replica_standbys.find_failing_copies(view, ledger):
+        unfit[node] = {SWITCHOVER_PREFIX + name: reason, **unfit.get(node, {})}
     waits = {
         **_groups_active_elsewhere(view, ledger),
         **split_brain.held_groups(view.cluster, view.me, view.fork),

@@ -5,7 +5,7 @@ they are, and the standbys that are in step then may take over. core/replica/lag
 """
 
 from dataclasses import replace
-from typing import Optional
+from typing import Iterator, Optional
 
 from sundog.core.lead import replica_records
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
@@ -15,7 +15,7 @@ from sundog.core.member.membership import LastHeartbeat
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.replicas import COMPLETE, StandbyLag
 from sundog.core.replica import data_placement, lag_bound
-from sundog.messages import msg
+from sundog.messages import join, msg
 
 #: A standby follows while its lag is within `max_loss`, or within two rounds and this many timeouts.
 _FOLLOWING_TIMEOUTS = 5
@@ -43,6 +43,26 @@ def update_standbys(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
         replica_records.put_record(draft, name, record)
         if not is_new_start and before is not None and before.replica is not None:
             draft.effects += _describe_changes(view, draft.ledger, name, before.replica, beat)
+
+
+def find_failing_copies(view: LeaderView, ledger: Ledger) -> Iterator[tuple[str, str, str]]:
+    """Yield the group, node and reason for each standby that still follows, but could not catch up for a switchover.
+
+    A catch-up outlasts a short fault, such as the one after each move. While rounds are paused, a fault may be old.
+    """
+    for name, entry in ledger.groups.items():
+        record = entry.replica
+        if record is None or record.paused or entry.state != ONLINE:
+            continue
+        beat = replica_records.member_beat(view, ledger, record.source, name)
+        if beat is None:
+            continue
+        for node in (*record.following, *record.sharers):
+            keeper = record.keeper_of(node)
+            lag = beat.lags.get(keeper)
+            if lag and lag.fault and lag_bound.current_lag_s(entry, keeper, beat, None) > view.cluster.timing.timeout_s:
+                problem = msg("replication to {target} fails ({fault})", target=keeper, fault=lag.fault)
+                yield name, node, join("; ", [problem, msg("see 'sundog replica list'")])
 
 
 def _judge_standbys(

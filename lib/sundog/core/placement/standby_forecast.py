@@ -6,6 +6,7 @@ groups, the leader's scheduler decides. survivor_forecast.py says whether the ow
 """
 
 from dataclasses import replace
+from itertools import takewhile
 from typing import Iterable, Optional
 
 from sundog.config.model import Cluster, Group
@@ -99,7 +100,8 @@ def groups_without_standby(groups: Iterable[Group], nodes: NodeConditions, ledge
         if ledger.maintenance and find_failover_block(ledger.maintenance, group.name) is not None:
             continue  # an operator has suspended failover, which the status already shows
         standbys = expected_standbys(group, entry) if entry.state in (STARTING, ONLINE) else []
-        if standbys and all(forecast.find_objection(group, node) for node in standbys):
-            verdicts = tuple(Candidate(node, forecast.find_objection(group, node) or "") for node in standbys)
+        candidates = (Candidate(node, forecast.find_objection(group, node) or "") for node in standbys)
+        verdicts = tuple(takewhile(lambda candidate: candidate.verdict, candidates))
+        if standbys and len(verdicts) == len(standbys):
             reasons[group.name] = one_line(Placement(None, verdicts).reasons)
     return reasons

@@ -10,7 +10,6 @@ from sundog import polling, runtime
 from sundog.config.fields import quoted
 from sundog.config.site_loss import forecast_site_losses
 from sundog.control.replies.sites import SiteGroupPlan, SiteLoss, SitePlan
-from sundog.core.group.readiness import SWITCHOVER, describe_findings
 from sundog.core.lead import maintenance, site_plan
 from sundog.core.lead.site_plan import BLOCKED, LEFT_OFFLINE, MOVE, RUNS, START, STAYS, SiteStep
 from sundog.core.ledger.ledger import NEW_ENTRY
@@ -21,6 +20,7 @@ from sundog.daemon.config_changes import group_request_preview, node_checks
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.replication.translation import copies_for_core
 from sundog.daemon.request_labels import describe_request
+from sundog.daemon.standby_readiness import summarize_findings
 from sundog.daemon.status.forecast_inputs import query_conditions
 from sundog.daemon.timestamps.service_times import format_utc
 from sundog.errors import NotPermitted, SundogError
@@ -82,12 +82,7 @@ async def _build_report(daemon: Daemon, request: str) -> Answer:
         clocks = daemon.replication.bridge.estimate_source_clocks()
         return {"ok": True, "not_ready": dict(daemon.node.not_ready), "copies": encoded, "source_clocks": clocks}
     found = await node_checks.limit_check_time(daemon.name, daemon.readiness.check_now(daemon.rollout.cluster.groups))
-    not_ready = {
-        name: reason
-        for name, findings in found.items()
-        if (reason := describe_findings(one for one in findings if one.is_obstacle or one.prevents(SWITCHOVER)))
-    }
-    return {"ok": True, "not_ready": not_ready, "copies": {}, "source_clocks": {}}
+    return {"ok": True, "not_ready": summarize_findings(found), "copies": {}, "source_clocks": {}}
 
 
 async def _gather_reports(daemon: Daemon, request: str, names: Collection[str]) -> dict[str, Answer]:
