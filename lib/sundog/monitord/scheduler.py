@@ -107,6 +107,11 @@ class ScheduledCheck:
         self.checked_at = float("-inf")  # start of the last check
         self.conclusive_at = float("-inf")  # start of the last conclusive check
 
+    @property
+    def usual_limit_s(self) -> float:
+        """A check that runs longer than this seems to hang, although it may not have timed out."""
+        return max(STALL_S, self.spec.every_s / 2, 2 * self.slowest.took_s)
+
     def set_identity(self, now: float, known: Mapping[str, str]) -> None:
         self.identity, self.identity_valid_until = (
             known,
@@ -299,11 +304,13 @@ class CheckScheduler:
                 back_s = 0.0  # a retry must not reuse the output that failed the last try
             self._begin_check(item, CONFIRM if confirms else PROBE, now, max(item.urgent_at, min(at, now) - back_s))
             return
+        running, order = self._running[key]
+        if running is item and item.has_been_good and order.at + item.usual_limit_s < now < at + STALL_S:
+            self._report_evidence(item, order, now, _NO_RETURN)  # a stop may come before its timeout
         if not item.spec.confirms_timeouts:
             if item.deadline_at == float("inf"):  # the hung check stands for the one that is due
                 self._set_deadline(item, now + item.spec.within_s)
             return
-        order = self._running[key][1]
         if not item.spec.is_monitor and item.health.state != BAD:
             self._begin_inspection(item, now)  # the check may be waiting for a server that has been stopped
         if now >= order.at + order.spec.within_s + GRACE_S:
@@ -621,7 +628,8 @@ class CheckScheduler:
         is_unverified = item.is_new_monitor and not item.has_been_good
         if not item.group or is_unverified or probe_result.starved or item.good_at > order.at:
             return
-        has_fallen_silent = probe_result.timed_out and item.has_been_good and item.spec.confirms_timeouts
+        counts_timeouts = item.spec.confirms_timeouts or item.spec.is_timeout_a_failure
+        has_fallen_silent = probe_result.timed_out and item.has_been_good and counts_timeouts
         is_bad = probe_result.state == BAD or probe_result.unavailable is not None or has_fallen_silent
         if order.kind == SECONDARY and not is_bad:
             return  # it may have looked only at the processes

@@ -299,6 +299,26 @@ def test_health_is_not_ok_while_a_bad_result_awaits_the_units(tmp_path):
     expect_violation(tmp_path, script, "not critical:")  # the poll never comes
 
 
+@pytest.mark.full
+@pytest.mark.parametrize("setting", ["within: 20s", "within: 20s, on_timeout: recover"])
+@pytest.mark.parametrize("answers_again", [False, True])
+def test_stop_during_a_hanging_check_counts_the_hang(tmp_path, setting, answers_again):
+    async def script(sequence):
+        if answers_again:
+            await sequence.faults.stall_backend(None, 6, "web")
+            await asyncio.sleep(1)
+            await run_command(sequence, "group restart web")
+        else:
+            await restart_after_timeouts(sequence)
+        (outage,) = (await sequence.cluster["n1"].ask(op="timeline", group="web"))["outages"]
+        assert outage["away_s"] == pytest.approx(sequence.client.outages[-1].seconds, abs=2)
+        sequence.watch.statements.clear()  # their judge expects the usual timeout
+
+    sequence = JudgedSequence(2, script, TWO_NODES)
+    sequence._source = sequence._source.replace("within: 1s, start_wait", f"{setting}, start_wait")
+    sequence.run(tmp_path)
+
+
 # ---- defective products
 
 
