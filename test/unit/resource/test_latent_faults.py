@@ -41,6 +41,13 @@ def find(here, type_name, params, known=(), needs=(), files=()):
         ("#!/bin/sh\n", 0o644, " || true", True, ["warning"]),
         ("#! /usr/bin/sundog-none -w\n", 0o755, "", False, ["error"]),
         ("#!/bin/sh\r\n", 0o755, "", False, ["error"]),
+        ("#!/usr/bin/env sh\n", 0o755, "", True, []),
+        ("#!/usr/bin/env -S LANG=C sh -e\n", 0o755, "", True, []),
+        ("#!/usr/bin/env sundog-none\n", 0o755, "", False, ["unknown"]),
+        ("#!/usr/bin/env -S sundog-none -w\n", 0o755, "", False, ["unknown"]),
+        ("#!/usr/bin/env sh\r\n", 0o755, "", False, ["unknown"]),
+        ("#!/usr/bin/env /usr/bin/sundog-none\n", 0o755, "", False, ["error"]),
+        ("#!/usr/bin/env /pool/bin/python\n", 0o755, "", False, []),
         ("#!/pool/bin/python\n", 0o755, "", False, []),  # the interpreter may come with the group's storage
     ],
 )

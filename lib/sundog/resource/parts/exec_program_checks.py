@@ -15,6 +15,7 @@ from sundog.kinds import Problem
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import zone_requirements
+from sundog.scripts.shell_line import clusterpro_search_path
 from sundog.solaris.host import Host
 
 SYSTEM_DIRECTORIES = ("/usr/bin/", "/usr/sbin/", "/usr/lib/", "/bin/", "/sbin/", "/lib/")
@@ -23,6 +24,8 @@ ON_SHARED_STORAGE = "pool"
 #: The shell expands a word that contains one of these.
 _EXPANDED = frozenset("$`*?[")
 _INTERPRETER = re.compile(r"#![ \t]*([^ \t\n\0]+)")
+#: Other options of env, and assignments, may change the search, so such a line does not match.
+_ENV_INTERPRETER = re.compile(r"#![ \t]*(?:/usr)?/bin/env[ \t]+(?:-S[ \t]*)?([\w/][\w/.+\r-]*)(?:[ \t\n]|$)")
 _MAX_FIRST_LINE = 1024
 
 
@@ -80,13 +83,28 @@ def _check_mode(program: str) -> Optional[Problem]:
 
 
 def _check_interpreter(program: str, text: str) -> Optional[Problem]:
-    """An interpreter outside the system directories may come with the group's storage."""
-    named = _INTERPRETER.match(text)
-    if named is None or not named[1].startswith(SYSTEM_DIRECTORIES) or os.path.exists(named[1]):
+    """An interpreter outside the system directories may come with the group's storage.
+
+    So may a directory of the PATH, which makes an unsuccessful search doubtful.
+    """
+    searched = _ENV_INTERPRETER.match(text)
+    named = searched or _INTERPRETER.match(text)
+    if named is None:
         return None
-    return Problem(
+    is_searched = searched is not None and "/" not in named[1]
+    if is_searched:
+        # Commands and the coordinator both inherit the service manager's PATH.
+        directories = [*os.get_exec_path(), *clusterpro_search_path().split(":")]
+        is_missing = not any(os.path.lexists(os.path.join(directory, named[1])) for directory in directories)
+    else:
+        is_missing = named[1].startswith(SYSTEM_DIRECTORIES) and not os.path.exists(named[1])
+    if not is_missing:
+        return None
+    return CodedProblem(
+        "software-missing",
         msg("this host has no {path}, the interpreter of {program}", path=repr(named[1]), program=program),
         msg("install it, or correct its name"),
+        is_doubtful=is_searched,
     )
 
 
@@ -142,4 +160,5 @@ def _rate_defect(defect: Problem, start: str, program: str) -> Problem:
     """Only the start command's program fails a start, and only if the shell goes on to no other command."""
     has_more_commands = re.search(r"[;|\n]|(?<![&>])&(?!&)\s*\S", start.strip())
     is_fatal = program == _first_program(start) and not has_more_commands
-    return CodedProblem("software-missing", defect.what, defect.remedy, is_latent=not is_fatal)
+    is_doubtful = isinstance(defect, CodedProblem) and defect.is_doubtful
+    return CodedProblem("software-missing", defect.what, defect.remedy, is_latent=not is_fatal, is_doubtful=is_doubtful)
