@@ -6,6 +6,7 @@ from collections import Counter
 from contextlib import ExitStack
 from unittest.mock import patch
 
+from sundog.core.messages.frames import DOUBT_PREFIX
 from virtual.cluster import run_cluster
 from virtual.forecast import faults, hooks, outputs
 from virtual.forecast.outputs import GROUPS
@@ -135,6 +136,16 @@ class ForecastSequence:
     def _find_moved(self):
         return {group: self.cluster.owner(group) for group in GROUPS if self.cluster.owner(group) not in ("", "n1")}
 
+    def _find_unchecked(self):
+        """Return each (group, node) for which a planted fault has left the node with a doubt, and nothing worse."""
+        return {
+            (group, node)
+            for fault, node, _ in self._planted
+            if fault in faults.OF_CHECKS and self.cluster[node].is_on
+            for group in GROUPS
+            if DOUBT_PREFIX + group in self.cluster[node].run.node.not_ready
+        }
+
     async def _compare_outputs(self):
         """Return the promised failovers, on which all outputs must agree."""
         said = {read.__name__: await read(self._any_node()) for read in outputs.READERS}
@@ -147,6 +158,7 @@ class ForecastSequence:
 
     async def cut_power(self):
         promised = await self._compare_outputs()
+        unchecked = self._find_unchecked()
         self.cluster["n1"].power_off()
         for second in range(int(_FAILOVER_S)):
             awaited = GROUPS if second < _DENIED_FAILOVER_S else promised
@@ -158,7 +170,7 @@ class ForecastSequence:
         if all(step[0] is faults.slow_check for step in self._planted):
             assert len(moved) == len(GROUPS), f"kept down by a doubt: only {moved}"
         for group in moved.keys() - promised.keys():
-            if any(map(self._has_fault, faults.OF_CHECKS)):
+            if (group, moved[group]) in unchecked:
                 self.exemptions["last resort"] += 1
             else:
                 assert self._has_fault(faults.unreachable_fence_device), f"false alarm: {group} has failed over"
