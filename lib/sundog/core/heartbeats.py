@@ -53,17 +53,15 @@ class HeartbeatSender:
         leadership = self._state.leadership
         ledger = self._state.ledger
         # Only a leader with the active configuration can start the changed groups.
-        is_outdated = (
+        should_resign = (
             leadership is not None
-            and self.is_config_stuck(now, leadership.elected_at)
+            and self._following.is_config_long_outdated(now, leadership.elected_at)
             and any(node in self._voting.electorate()[0] for node in join.members_with_config(ledger, self._peers))
         )
-        if is_outdated or (self._state.cluster.sites and self._should_hand_over(now)):
+        if should_resign or (self._state.cluster.sites and self._should_hand_over(now)):
             self._voting.step_aside(now)
         elif self._following.is_config_long_outdated(now):
             self._voting.defer_candidacy()  # otherwise two nodes with an outdated configuration would lead in turn
-        elif self._following.lags_since <= now and not self._agent.active:
-            self._voting.defer_candidacy()  # a later election costs this node no lease
         self._voting.sends_disk_heartbeat = has_lease or (
             self._agent.active and self._following.lease_until is not None
         )
@@ -153,19 +151,6 @@ class HeartbeatSender:
             lease_shortened_in=self._state.shortening.confirmed_version(self._state.ledger),
             lost_networks=self.lost_networks if self._state.ledger.format >= formats.FIFTH else (),
         )
-
-    def is_config_stuck(self, now: float, since: float = float("-inf")) -> bool:
-        """Return whether this node, as the leader, should no longer wait for its own rollout.
-
-        A failed rollout makes a node unready for the changed groups. Without groups, it risks no lease by resigning.
-        """
-        lag_s = now - max(since, self._following.lags_since)
-        if lag_s < 2 * self._state.timing.beat_s:
-            return False
-        # A group that has never started has no clients yet.
-        changed = {name for name, entry in self._state.ledger.groups.items() if entry.changed and entry.epoch}
-        has_failed = not changed.isdisjoint(self.unfit)
-        return (has_failed and not self._agent.active) or self._following.is_config_long_outdated(now, since)
 
     def _groups_without_config(self, now: float) -> dict[str, str]:
         """Return the groups that this node cannot run because its configuration has been outdated for long, each with

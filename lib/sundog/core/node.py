@@ -292,7 +292,7 @@ class Node:
             return msg(
                 "{node} is no longer the leader: {successor} has been elected", node=self.name, successor=successor
             )
-        if self.voting.roll.is_removed or self._heartbeats.is_config_stuck(now):
+        if self.voting.roll.is_removed or self._following.is_config_long_outdated(now):
             return msg("{node} is no longer the leader: it does not have the active configuration", node=self.name)
         return msg(
             "{node} is no longer the leader: a majority of the voters did not acknowledge it in time", node=self.name
@@ -394,6 +394,9 @@ class Node:
     def on_ping_targets_reached(self, now: float, event: events.PingTargetsReached) -> None:
         self._fork.answering = dict(event.answering)
         self.voting.handle_ping_round(now, event.began_at)
+
+    def on_rollout_failed(self, now: float, event: events.RolloutFailed) -> None:
+        self._following.record_failed_rollout(event.version)
 
     def on_preflight_checked(self, now: float, event: events.PreflightChecked) -> None:
         self._heartbeats.unfit = {**event.not_ready, **formats.SHOWN}

@@ -6,11 +6,13 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 
 from sundog.core.group.readiness import ERROR, SWITCHOVER, Finding, not_checked
+from sundog.errors import SundogError
 from sundog.monitord.health_state import BAD, ProbeResult
 from virtual import shapes
 from virtual.cluster import run_cluster
 from virtual.forecast import faults
 from virtual.forecast.sequence import ForecastSequence
+from virtual.forecast.shapes import SHAPES
 from virtual.two_sites import SOURCE, WITH_SHARED_POOL, run_on_sites
 
 pytestmark = pytest.mark.slow
@@ -97,6 +99,31 @@ def test_defective_product_fails_the_judge(tmp_path, monkeypatch, claim):
 @pytest.mark.parametrize("shape, doubt", [("together", faults.hanging_check), ("capacity", faults.old_secret)])
 def test_last_resort_breaks_no_promise_to_another_group(tmp_path, shape, doubt):
     ForecastSequence(0, shape, [(doubt, "n2", "web"), (faults.missing_program, "n3", "db")], "cut_power").run(tmp_path)
+
+
+def test_unchecked_node_excuses_no_false_alarm_about_another(tmp_path, monkeypatch):
+    monkeypatch.setattr(ForecastSequence, "_compare_outputs", AsyncMock(return_value={}))
+    with pytest.raises(AssertionError, match="false alarm"):
+        ForecastSequence(0, "three nodes", [(faults.slow_check, "n3", "db")], "cut_power").run(tmp_path)
+
+
+@pytest.mark.parametrize("shape", ["three nodes", "a disk and fencing"])
+def test_busy_leader_that_cannot_install_a_configuration_lets_another_start_the_group(tmp_path, shape):
+    async def scene(cluster):
+        await cluster.until(lambda: cluster.is_online("web", "n1") and cluster.is_online("db", "n1"), 120)
+        await faults.run_command(cluster["n1"], "group", "offline", "web")
+        assert cluster["n1"].run.node.leader == "n1"
+        cluster["n1"].run.daemon.rollout.bundles.install = Mock(side_effect=SundogError("read-only file system"))
+        changed = tmp_path / "new.yaml"
+        changed.write_text(cluster.source.replace("/opt/web 1", "/opt/web 2"))
+        began_at = cluster.scheduler.now
+        await cluster["n2"].sundog("apply", changed, "--yes")
+        await faults.run_command(cluster["n2"], "group", "online", "web")
+        assert cluster.scheduler.now - began_at < 3 * cluster.config.timing.timeout_s
+        assert [cluster.owner("db"), cluster.owner("web")] == ["n1", "n2"]
+        assert "LEASE-LOST" not in cluster["n1"].codes()
+
+    run_cluster(tmp_path, SHAPES[shape], scene)
 
 
 def run_on_pair(tmp_path, finding, scene):

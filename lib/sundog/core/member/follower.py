@@ -20,6 +20,8 @@ from sundog.core.messages.frames import NO_BALLOT, Ballot, Grant
 _MAX_PENDING_HEARTBEATS = 64
 #: Number of timeouts for which groups wait for a node to receive the active configuration.
 _CONFIG_LAG_TIMEOUTS = 5
+#: Number of heartbeat intervals for which they wait if the node has failed to install it.
+_FAILED_CONFIG_BEATS = 2
 
 
 class FollowerState:
@@ -37,6 +39,7 @@ class FollowerState:
         self._newest_version = version  # the highest ledger version that we have heard of
         self._fetching = (0, "")
         self.lags_since = inf  # when the ledger first named a configuration other than ours
+        self._failed_version: Optional[int] = None  # the last configuration that could not be installed here
         self._knows_newest_version = False  # whether the cluster has told us its newest version
         self._refusal = ""  # the last reason given for not admitting this node
         self._refused_at = -inf  # when a refusal last caused a stop
@@ -101,8 +104,16 @@ class FollowerState:
         self._fetching = named
         return [FetchConfig(*named, source)]
 
+    def record_failed_rollout(self, version: int) -> None:
+        self._failed_version = version
+
     def is_config_long_outdated(self, now: float, since: float = -inf) -> bool:
-        return now >= max(since, self.lags_since) + _CONFIG_LAG_TIMEOUTS * self._timing.timeout_s
+        """Return whether the cluster should no longer wait for this node to activate the ledger's configuration."""
+        if self._failed_version == self._fetching[0]:
+            patience_s = _FAILED_CONFIG_BEATS * self._timing.beat_s
+        else:
+            patience_s = _CONFIG_LAG_TIMEOUTS * self._timing.timeout_s
+        return now >= max(since, self.lags_since) + patience_s
 
     def record_heartbeat(self, now: float, seq: int) -> None:
         self._pending_heartbeats[seq] = now

@@ -255,6 +255,13 @@ class OwnControllerFound:
 
 
 @dataclass(frozen=True)
+class RolloutFailed:
+    """This node could not install configuration `version`, which changes groups. It keeps trying."""
+
+    version: int
+
+
+@dataclass(frozen=True)
 class PreflightChecked:
     """The groups that this node is not ready to run, each with the reason. The node is ready for all other groups."""
 
@@ -350,6 +357,7 @@ Event = Union[
     PowerRead,
     OwnControllerFound,
     DeadlineAcknowledged,
+    RolloutFailed,
     PreflightChecked,
     Rechecked,
     ContactsListed,

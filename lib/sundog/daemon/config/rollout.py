@@ -26,7 +26,7 @@ from sundog.core.group import exclusive_resources
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.effects import FetchConfig
-from sundog.core.messages.events import Configured, Event
+from sundog.core.messages.events import Configured, Event, RolloutFailed
 from sundog.daemon.config import change_validation, retries
 from sundog.daemon.config.bundle_store_and_transfer import (
     Bundle,
@@ -379,7 +379,7 @@ class ConfigRollout:
         self.keeps_own_files = bool(fixed)
         if fixed:
             if self.history.has_installed(self.cluster, order.version):  # as in an earlier boot environment
-                self._set_outdated_groups(tuple(new.groups) if "scripts" in change.live else change.changed)
+                self._report_failure(order, tuple(new.groups) if "scripts" in change.live else change.changed)
             raise ConfigProblem(
                 msg("{fixed}: differs from what this node was started with", fixed=", ".join(fixed)),
                 msg(
@@ -417,9 +417,14 @@ class ConfigRollout:
         except BaseException as failure:
             self._units.hold_groups()
             if isinstance(failure, (SundogError, OSError)):
-                self._set_outdated_groups(change.changed)
+                self._report_failure(order, change.changed)
             raise
         return bundle, new, change, refused
+
+    def _report_failure(self, order: FetchConfig, outdated: tuple[str, ...]) -> None:
+        self._set_outdated_groups(outdated)
+        if outdated:
+            self.submit(RolloutFailed(order.version))
 
     def _set_outdated_groups(self, groups: tuple[str, ...]) -> None:
         if groups != self.outdated_groups:
