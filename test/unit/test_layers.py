@@ -42,6 +42,7 @@ net:           config core secret system
 resource:      config control core dns_messages linux monitor net replication scripts solaris system
 service_managers: config control linux resource solaris system
 terminal:      control core health language system
+procedures:    control core terminal
 journal:       incident
 alert:         config net system
 fence:         config net solaris system
@@ -67,7 +68,7 @@ daemon:        alert alertd config control core drill failfast fence health inci
 pacemaker:     alert alertd config control core daemon health incident journal monitord system
 backup:        config control core daemon journal linux net peer_requests quorum resource secret solaris system
 cli:           alertd backup codes config control core health incident joining language monitor monitord net quorum
-               linux pacemaker peer_requests
+               linux pacemaker peer_requests procedures
                clusterpro console rehearsal resource scripts secret solaris support system terminal trial
 """
 LAYERS = {layer: [] for layer in f"{SHARED} {INDEPENDENT}".split()} | {

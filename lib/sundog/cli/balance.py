@@ -8,15 +8,15 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from sundog import runtime
-from sundog.cli.group import continues_after_interrupt, wait_for
 from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.cli.parts.dry_run import warn_of_unverified_monitors
 from sundog.cli.parts.durations import parse_seconds
-from sundog.cli.parts.first_checks import wait_for_first_checks
-from sundog.cli.parts.group_request_outcome import GroupGoal
 from sundog.cli.parts.node_load import format_load
 from sundog.messages import join, msg
+from sundog.procedures.group_outcome import GroupGoal
+from sundog.procedures.group_wait import wait_for, wait_for_first_checks
+from sundog.procedures.session import continues_after_interrupt
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import move_blocking_maintenance_lines
 

@@ -8,14 +8,15 @@ from typing import TYPE_CHECKING, Any, Mapping
 import click
 
 from sundog import platforms, runtime
-from sundog.cli.group import continues_after_interrupt, force_option, wait_for, wait_options
+from sundog.cli.group import force_option, wait_options
 from sundog.cli.parts import dialogue
 from sundog.cli.parts.cause_codes import has_older_leader, require_supported
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut
-from sundog.cli.parts.first_checks import wait_for_first_checks
-from sundog.cli.parts.group_request_outcome import GroupGoal, is_restarting
 from sundog.control.client import Refused
 from sundog.messages import join, msg
+from sundog.procedures.group_outcome import GroupGoal, is_restarting
+from sundog.procedures.group_wait import wait_for, wait_for_first_checks
+from sundog.procedures.session import continues_after_interrupt
 from sundog.terminal import formatting
 
 if TYPE_CHECKING:

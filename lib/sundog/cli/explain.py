@@ -6,12 +6,13 @@ from typing import TYPE_CHECKING, Any, Iterator
 
 import click
 
-from sundog.cli.parts import cause_codes, completion
+from sundog.cli.parts import completion
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.control.client import Refused
 from sundog.incident.log_excerpts import format_excerpt
 from sundog.language.translation import translate
 from sundog.messages import join, msg
+from sundog.procedures import group_causes
 from sundog.terminal import formatting, replicas
 from sundog.terminal.vocabulary import word
 
@@ -83,7 +84,7 @@ def _describe_state(explanation: GroupExplanation) -> str:
         label = msg("being verified") if service["label"] == "verifying" else word(service["label"])
         head = msg("{group} is {state} on {node}", group=group, state=label, node=explanation["owner"])
         head += ": " + formatting.describe_service_cause(service)
-        if not explanation["why"] or explanation["cause"]["code"] in (cause_codes.UNHEALTHY, service["code"]):
+        if not explanation["why"] or explanation["cause"]["code"] in (group_causes.UNHEALTHY, service["code"]):
             return head
         return head + "\n" + msg("last event: {reason}", reason=formatting.format_reason(explanation))
     text = msg("{group} is {state}", group=group, state=word(state))

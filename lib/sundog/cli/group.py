@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, Optional, Sequence
+from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Sequence
 
 import click
 
@@ -12,37 +11,25 @@ from sundog.cli.parts import accept_loss_option, cause_codes, completion, mainte
 from sundog.cli.parts.cause_codes import code_of, has_older_leader
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.dry_run import show_previews, warn_of_unverified_monitors
-from sundog.cli.parts.durations import parse_seconds, timeout_extension_s
-from sundog.cli.parts.first_checks import wait_for_first_checks
+from sundog.cli.parts.durations import parse_seconds
 from sundog.cli.parts.group_patterns import is_pattern, match_groups
-from sundog.cli.parts.group_request_outcome import (
+from sundog.cli.parts.group_request_outcome import is_change
+from sundog.control.audit_user_name import current_user_label
+from sundog.control.client import Refused
+from sundog.messages import join, msg, msg_in
+from sundog.procedures.group_outcome import (
     GoalOutcome,
     GroupGoal,
-    aborted_stop,
-    awaits_replica_reports,
     find_outcome,
-    has_lost_owner,
-    has_progressed,
-    is_change,
-    placement_failure,
-    with_owner,
 )
-from sundog.cli.parts.progress import Progress
-from sundog.control.audit_user_name import current_user_label
-from sundog.control.client import Refused, ReplyStream
-from sundog.messages import join, msg, msg_in
+from sundog.procedures.group_wait import find_group, wait_for, wait_for_first_checks
+from sundog.procedures.session import continues_after_interrupt
 from sundog.terminal import formatting
-from sundog.terminal.formatting import describe_progress
 from sundog.terminal.vocabulary import word
 
 if TYPE_CHECKING:
     from sundog.control.replies.groups import GroupStatus
     from sundog.control.replies.status import ClusterStatus
-
-QUIET_S = 1.0  # after this long without a change, check whether the request can still succeed
-PROPAGATION_S = 3.0  # within this time, an accepted request shows on every node that reaches the leader
-#: The time that the replication services of a new group get to start and to report.
-REPLICA_REPORTS_S = 20.0
 
 
 @click.group(epilog=EXITS)
@@ -614,92 +601,6 @@ def run_request(
         join("\n", [msg("{text}, after {took:.1f} s", text=outcome.text, took=took), *others]),
         {"ok": True, "group": group, "state": state, "owner": owner, "elapsed_s": round(took, 3)},
     )
-
-
-@contextmanager
-def continues_after_interrupt(operation: str) -> Iterator[None]:
-    """Turn Ctrl-C into Failed, with the notice that the operation continues in the cluster."""
-    try:
-        yield
-    except KeyboardInterrupt:
-        raise Failed(
-            msg("{operation} continues in the background", operation=operation),
-            msg("follow it with 'sundog status --watch'"),
-        ) from None
-
-
-def wait_for(session: Session, goal: GroupGoal, lines: ReplyStream, deadline: float) -> GoalOutcome:
-    """Follow the status until the request has an outcome. Raises TimedOut at `deadline` (time.monotonic)."""
-    with Progress() as progress:
-        return follow_status(session, goal, lines, deadline + timeout_extension_s([goal.before]), progress)
-
-
-def follow_status(
-    session: Session, goal: GroupGoal, lines: ReplyStream, deadline: float, progress: Progress
-) -> GoalOutcome:
-    now = find_group(session.control.status(), goal)
-    recheck_at = runtime.current().monotonic() + QUIET_S
-    visible_at = runtime.current().monotonic() + PROPAGATION_S
-    reports_due_at = runtime.current().monotonic() + REPLICA_REPORTS_S
-    while True:
-        outcome = find_outcome(goal, now)
-        if outcome is not None:
-            return outcome
-        progress.step(describe_step(goal, now))
-        if runtime.current().monotonic() >= deadline:
-            if now is None:
-                state = msg("unknown")
-            elif has_lost_owner(now):
-                state = msg("without a live owner")
-            else:
-                state = word(now["state"])
-            raise TimedOut(
-                msg("{group} is {state} after the timeout; the operation continues", group=goal.group, state=state),
-                msg("see 'sundog explain {group}', 'sundog status --watch'", group=goal.group),
-            )
-        if runtime.current().monotonic() >= recheck_at:
-            # The group has not changed for a while. Check whether the request can still succeed, and reread the status
-            # in case an update crossed with the request.
-            if is_waiting_for_node(goal, now):
-                if runtime.current().monotonic() >= reports_due_at or not awaits_replica_reports(now):
-                    outcome = placement_failure(session.control.explain(goal.group))
-            elif runtime.current().monotonic() >= visible_at:
-                outcome = aborted_stop(goal, now)
-            if outcome is not None:
-                return outcome
-            latest = find_group(session.control.status(), goal)
-            recheck_at = runtime.current().monotonic() + QUIET_S
-        else:
-            status = lines.next_status(max(min(deadline, recheck_at) - runtime.current().monotonic(), 0.001))
-            latest = find_group(status, goal) if status else now
-        if has_progressed(now, latest):
-            recheck_at = runtime.current().monotonic() + QUIET_S
-        now = latest
-
-
-def describe_step(goal: GroupGoal, now: Optional[GroupStatus]) -> str:
-    """Describe the current step, for the progress line."""
-    if now is None:
-        return goal.group
-    if has_lost_owner(now):
-        return msg(
-            "{owner}, the owner of {group}, is down or cut off: {why}",
-            owner=now["owner"],
-            group=goal.group,
-            why=now["why"],
-        )
-    return describe_progress(goal.group, now) or msg(
-        "{group} is {state}: {why}", group=goal.group, state=word(now["state"]), why=now["why"]
-    )
-
-
-def find_group(status: ClusterStatus, goal: GroupGoal) -> Optional[GroupStatus]:
-    entry = status["groups"].get(goal.group)
-    return None if entry is None else with_owner(status, entry)
-
-
-def is_waiting_for_node(goal: GroupGoal, now: Optional[GroupStatus]) -> bool:
-    return goal.request != "offline" and now is not None and now["state"] == "offline"
 
 
 def _name_request(request: str) -> str:

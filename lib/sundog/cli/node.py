@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Callable, Optional
 
 import click
 
-from sundog.cli.group import continues_after_interrupt, wait_options
+from sundog.cli.group import wait_options
 from sundog.cli.parts import completion, maintenance
 from sundog.cli.parts import dry_run as dry_run_module
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
@@ -15,6 +15,7 @@ from sundog.cli.parts.site_options import home_site_option, site_option, votes_o
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import START_COMMAND, STOP_COMMAND
 from sundog.messages import join, msg
+from sundog.procedures.session import continues_after_interrupt
 from sundog.terminal import formatting
 
 if TYPE_CHECKING:

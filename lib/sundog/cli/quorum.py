@@ -7,11 +7,12 @@ from typing import TYPE_CHECKING, Callable, Optional
 import click
 
 from sundog import polling
-from sundog.cli.parts import forced_quorum
 from sundog.cli.parts.command_context import EXITS, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
+from sundog.cli.parts.forced_quorum import confirm, format_plan
 from sundog.cli.parts.site_options import parse_site
 from sundog.messages import join, msg
+from sundog.procedures import forced_quorum
 from sundog.terminal import formatting
 from sundog.terminal.vocabulary import word
 
@@ -264,24 +265,22 @@ def force_quorum(session: Session, yes: bool, dry_run: bool) -> None:
       sundog quorum force --yes --json
     """
     session.record_change(False)
-    plan = forced_quorum.request_plan(session, dry_run or not yes)
     if dry_run:
+        plan = forced_quorum.request_plan(session, dry_run=True)
         session.print_result(
-            forced_quorum.format_plan(plan) + "\n\n" + msg("dry run: nothing was changed"),
+            format_plan(plan) + "\n\n" + msg("dry run: nothing was changed"),
             {"ok": True, "dry_run": True, **plan, "risks": forced_quorum.describe_risks(plan)},
         )
         return
+    lost = None
     if not yes:
-        forced_quorum.confirm(session, plan)
-        plan = forced_quorum.request_plan(session, False, plan["lost_nodes"])
-    leader = forced_quorum.wait_for_leader(session, plan)
-    done = msg(
-        "quorum is forced: the cluster continues with {survivors}; leader: {leader}",
-        survivors=", ".join(plan["survivors"]),
-        leader=leader,
-    )
+        plan = forced_quorum.request_plan(session, dry_run=True)
+        confirm(session, plan)
+        lost = plan["lost_nodes"]
+    plan, leader = forced_quorum.carry_out(session, lost)
+    done = forced_quorum.describe_result(plan, leader)
     session.print_result(
-        forced_quorum.format_plan(plan) + "\n\n" + done if yes else done,
+        format_plan(plan) + "\n\n" + done if yes else done,
         {"ok": True, "dry_run": False, **plan, "risks": forced_quorum.describe_risks(plan), "leader": leader},
     )
 

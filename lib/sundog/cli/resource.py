@@ -6,15 +6,16 @@ from typing import Sequence
 import click
 
 from sundog import runtime
-from sundog.cli.group import continues_after_interrupt, wait_options
+from sundog.cli.group import wait_options
 from sundog.cli.parts import completion, recovery_suspension, resource_table
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.durations import timeout_extension_s
-from sundog.cli.parts.first_checks import wait_for_first_checks
 from sundog.cli.parts.group_patterns import match_groups
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.operation_table import MAX_RESTART_WAIT_S
 from sundog.messages import msg
+from sundog.procedures.group_wait import wait_for_first_checks
+from sundog.procedures.session import continues_after_interrupt
 
 
 @click.group(epilog=EXITS)

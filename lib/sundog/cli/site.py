@@ -6,27 +6,20 @@ from typing import TYPE_CHECKING, Any, Callable, Mapping
 
 import click
 
-from sundog import runtime
-from sundog.cli.group import continues_after_interrupt, wait_for
-from sundog.cli.parts import completion, forced_quorum, site_plans, site_takeover
-from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
+from sundog.cli.parts import completion, site_plans
+from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.cli.parts.dry_run import warn_of_unverified_monitors
 from sundog.cli.parts.durations import parse_seconds
-from sundog.cli.parts.first_checks import wait_for_first_checks
-from sundog.cli.parts.group_request_outcome import GroupGoal, is_online, with_owner
-from sundog.cli.parts.site_plans import rows_with
-from sundog.control.audit_user_name import current_user_label
 from sundog.language.translation import translate
 from sundog.messages import join, msg
+from sundog.procedures import site_groups, site_switchover, site_takeover
+from sundog.procedures.group_outcome import is_online, with_owner
 from sundog.terminal import formatting
 from sundog.terminal.vocabulary import word
 
 if TYPE_CHECKING:
     from sundog.control.replies.groups import GroupStatus
     from sundog.control.replies.sites import SitePlan
-    from sundog.control.replies.status import ClusterStatus
-
-_SYNC_POLL_S = 5
 
 
 @click.group(epilog=EXITS)
@@ -117,32 +110,16 @@ def switchover(session: Session, site: str, dry_run: bool, yes: bool, timeout: f
       sundog site switchover east --yes
     """
     session.record_change(False)
-    plan = site_plans.fetch_plan(session, site, "switchover")
-    site_plans.announce(session, plan, site_plans.describe_switchover_risks(plan))
-    site_plans.require_no_blocked_group(plan)
-    targets = {row["group"]: row["target"] for row in rows_with(plan, "move", "start")}
-    warn_of_unverified_monitors(session, targets)
+    plan = site_switchover.prepare(session, site)
+    site_plans.announce(session, plan, site_switchover.describe_switchover_risks(plan))
+    site_groups.require_no_blocked_group(plan)
+    warn_of_unverified_monitors(session, site_switchover.find_targets(plan))
     if dry_run:
         site_plans.end_dry_run(session)
         return
-    if targets and not yes:
-        site_plans.confirm(session, msg("Move these groups to site {site}?", site=site))
-    began_at = runtime.current().monotonic()
-    before = session.control.status()["groups"]
-    for row in rows_with(plan, "move"):
-        if row["target"] and "replica" in before.get(row["group"], {}):
-            send_round(session, row["group"], row["target"], timeout)
-    if targets:
-        reply = session.ask(
-            site_plans.PLAN_TIMEOUT_S, op="site-switchover", site=site, nodes=targets, by=current_user_label()
-        )
-        session.record_change(len(reply["refused"]) < len(targets))
-        for row in rows_with(plan, "move", "start"):
-            if row["group"] in reply["refused"]:
-                row["ok"] = False
-                row["text"] = msg("the leader has refused to move {group}", group=row["group"])
-    with continues_after_interrupt(msg("site switchover")):
-        await_groups(session, plan, before, timeout, began_at)
+    if not yes and (question := site_switchover.describe_question(plan)):
+        site_plans.confirm(session, question)
+    _print_summary(session, site_switchover.carry_out(session, plan, timeout))
 
 
 @command.command(epilog=EXITS)
@@ -163,92 +140,24 @@ def takeover(session: Session, site: str, dry_run: bool, yes: bool, timeout: flo
     session.record_change(False)
     plan, force = site_takeover.prepare(session, site)
     site_plans.announce(session, plan, site_takeover.describe_risks(plan, force))
-    starts = rows_with(plan, "start")
     if dry_run:
-        site_plans.require_no_blocked_group(plan)
+        site_groups.require_no_blocked_group(plan)
         site_plans.end_dry_run(session)
         return
-    if (starts or force) and not yes:
-        site_plans.confirm(
-            session,
-            msg("Have you made sure that {lost_nodes} cannot run? Take over", lost_nodes=", ".join(plan["lost_nodes"])),
-        )
-    began_at = runtime.current().monotonic()
+    if not yes and (question := site_takeover.describe_question(plan)):
+        site_plans.confirm(session, question)
     try:
-        if force:
-            session.facts["force"] = forced_quorum.request_plan(session, False, plan["lost_nodes"])
-            forced_quorum.wait_for_leader(session, force)
-            site_plans.print_line(session, msg("quorum is forced"))
-        before = site_takeover.await_release(session, plan, timeout)
-        site_takeover.request_starts(session, plan)
-        await_groups(session, plan, before, timeout, began_at)
+        _print_summary(session, site_takeover.carry_out(session, plan, timeout))
     except KeyboardInterrupt:
         raise Failed(msg("the takeover was interrupted"), msg("repeat the command"), code="interrupted") from None
 
 
-def send_round(session: Session, group: str, node: str, timeout_s: float) -> None:
-    """Bring the node's copy up to date while all groups still run. Raises Failed, TimedOut."""
-    deadline = runtime.current().monotonic() + timeout_s
-    request = {"group": group, "node": node, "wait_s": _SYNC_POLL_S, "by": current_user_label()}
-    problem = msg("the copy of {group} on {node} did not catch up, so nothing was moved", group=group, node=node)
-    while runtime.current().monotonic() < deadline:
-        reply = site_plans.ask_with_progress(
-            session,
-            msg("sending the latest writes of {group} to {node}", group=group, node=node),
-            op="replica-sync",
-            **request,
-        )
-        if reply["result"] == "done":
-            return
-        if reply["result"] == "failed":
-            raise Failed(problem, msg("see 'sundog replica list {group}'", group=group), code=site_plans.SITE_BLOCKED)
-    raise TimedOut(problem, msg("see 'sundog replica list {group}'", group=group))
+def _print_summary(session: Session, summary: str) -> None:
+    session.print_result(summary, {"ok": True, **session.facts})
 
 
 def await_groups(
     session: Session, plan: SitePlan, before: Mapping[str, GroupStatus], timeout_s: float, began_at: float
 ) -> None:
-    """Wait for each requested group, and print the result. Raises Failed, TimedOut."""
-    session.close()
-    rows = rows_with(plan, "move", "start", "runs")
-    late = []
-    for row in rows:
-        if "ok" not in row and row["group"] not in before:
-            row["text"] = msg("group {group} is not in the configuration any more", group=row["group"])
-        elif "ok" not in row:
-            goal = GroupGoal("online", row["group"], row["target"] or "", before[row["group"]])
-            try:
-                with session.control.open(op="watch") as lines:
-                    row["text"] = wait_for(session, goal, lines, runtime.current().monotonic() + timeout_s).text
-            except TimedOut as error:
-                row["text"] = error.what
-                late.append(row["group"])
-        site_plans.print_line(session, row["text"])
-    # Another node of the site is as good as the planned one, and a failing partner may have taken a group away again.
-    status = session.control.status()
-    for row in rows:
-        row["ok"] = is_online_at(status, row["group"], plan["site"])
-    failed = [row["group"] for row in plan["groups"] if row["action"] == "blocked" or row.get("ok") is False]
-    took_s = runtime.current().monotonic() - began_at
-    session.facts["elapsed_s"] = round(took_s, 3)
-    if failed:
-        raise (TimedOut if set(failed) <= set(late) else Failed)(
-            msg("these groups are not online at site {site}: {failed}", site=plan["site"], failed=", ".join(failed)),
-            msg("see 'sundog explain {group}', and repeat the command if necessary", group=failed[0]),
-        )
-    wait_for_first_checks(session, [row["group"] for row in rows])
-    summary = msg(
-        "site {site} runs {count} of {total} groups, after {took_s:.1f} s",
-        site=plan["site"],
-        count=len(rows),
-        total=len(plan["groups"]),
-        took_s=took_s,
-    )
-    session.print_result(summary, {"ok": True, **session.facts})
-
-
-def is_online_at(status: ClusterStatus, name: str, site: str) -> bool:
-    group = status["groups"].get(name)
-    if group is None or group["owner"] is None or not is_online(with_owner(status, group)):
-        return False
-    return bool(status["nodes"][group["owner"]].get("site") == site)
+    """Wait for each requested group, and print the result. Kept for callers of release 0.3.0."""
+    _print_summary(session, site_groups.await_groups(session, plan, before, timeout_s, began_at))

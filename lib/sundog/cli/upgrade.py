@@ -11,14 +11,15 @@ from typing import TYPE_CHECKING, Any, Iterator, Optional, Sequence
 import click
 
 from sundog import platforms, runtime
-from sundog.cli.parts import cause_codes, completion, dialogue
-from sundog.cli.parts.cause_codes import cause_of
+from sundog.cli.parts import completion, dialogue
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
-from sundog.cli.parts.group_request_outcome import is_online
 from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.timeout_multiplier import FACTOR, find_multiplier, set_multiplier, timeouts_of
 from sundog.control.client import NoDaemon, Refused
 from sundog.messages import join, msg, strerror
+from sundog.procedures import group_causes
+from sundog.procedures.group_causes import cause_of
+from sundog.procedures.group_outcome import is_online
 from sundog.terminal.vocabulary import word
 
 if TYPE_CHECKING:
@@ -188,7 +189,7 @@ def _rank_service(group: Optional[GroupStatus]) -> int:
         return 0
     if "service" in group:
         return (False, None, True).index(group["serving"])
-    return int(cause_of(group)["code"] != cause_codes.UNHEALTHY)
+    return int(cause_of(group)["code"] != group_causes.UNHEALTHY)
 
 
 def _require_ready(status: ClusterStatus, order: Sequence[str]) -> None:

@@ -5,8 +5,9 @@ import json
 import pytest
 
 from sundog.cli.parts import cause_codes
-from sundog.cli.parts.group_request_outcome import GroupGoal, find_outcome, with_owner
 from sundog.core.cause import codes, legacy
+from sundog.procedures import group_causes
+from sundog.procedures.group_outcome import GroupGoal, find_outcome, with_owner
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401 (fixtures)
 from unit.coordinator import group, status
 
@@ -84,5 +85,6 @@ def test_the_code_of_an_earlier_refusal_is_derived(text, code):
 
 
 def test_the_codes_of_the_commands_are_those_of_the_core():
-    known = {name: value for name, value in vars(cause_codes).items() if name.isupper() and name != "TYPE_CHECKING"}
+    copies = {**vars(cause_codes), **vars(group_causes)}
+    known = {name: value for name, value in copies.items() if name.isupper() and name != "TYPE_CHECKING"}
     assert known and known == {name: getattr(codes, name) for name in known}

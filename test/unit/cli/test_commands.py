@@ -233,7 +233,7 @@ def test_online_of_an_online_group_returns_at_once(coordinator: Coordinator, sun
 def test_wait_ends_if_no_node_can_run_the_group(
     coordinator: Coordinator, sundog: Sundog, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("sundog.cli.group.QUIET_S", 0.02)
+    monkeypatch.setattr("sundog.procedures.group_wait.QUIET_S", 0.02)
     coordinator.status = status(web=group(state="offline", wanted="offline"))
     coordinator.explained = {
         "group": "web",
@@ -265,8 +265,8 @@ HELD = GIVEN_UP + ANN
 def test_blocked_move_names_the_blocking_process_and_the_remedy(
     coordinator: Coordinator, sundog: Sundog, monkeypatch: pytest.MonkeyPatch, before: str, seen: bool
 ) -> None:
-    monkeypatch.setattr("sundog.cli.group.QUIET_S", 0.02)
-    monkeypatch.setattr("sundog.cli.group.PROPAGATION_S", 0.1)
+    monkeypatch.setattr("sundog.procedures.group_wait.QUIET_S", 0.02)
+    monkeypatch.setattr("sundog.procedures.group_wait.PROPAGATION_S", 0.1)
     coordinator.status = status(web=group(why=before, since="12:00"))
     accept_and_change(
         coordinator,

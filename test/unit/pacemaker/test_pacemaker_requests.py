@@ -2,11 +2,11 @@
 
 import pytest
 
-from sundog.cli.parts.group_request_outcome import GroupGoal, find_outcome
 from sundog.control.client import Refused
 from sundog.control.operation_table import OPERATIONS, REQUIRED
 from sundog.control.rights import CONSOLE_USER
 from sundog.pacemaker import changes, offers
+from sundog.procedures.group_outcome import GroupGoal, find_outcome
 from unit.pacemaker.offline_cluster import FENCE, WEB, dummy, group, location, running_agent
 
 pytestmark = pytest.mark.full

@@ -1,20 +1,25 @@
 """The context of every subcommand: the connection to the coordinator, text or JSON output, and exit statuses."""
 
 from contextlib import contextmanager
-from typing import Any, Callable, ClassVar, Iterator, TypeVar
+from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, TypeVar
 
 import click
 
 from sundog.cli.parts import dialogue
 from sundog.cli.parts.progress import Progress
-from sundog.control.client import CONTROL, Control, typed_by_operation
-from sundog.errors import SundogError
+from sundog.control.client import CONTROL, Control
 from sundog.messages import msg
+from sundog.procedures.session import FAILED as FAILED
+from sundog.procedures.session import TIMED_OUT as TIMED_OUT
+from sundog.procedures.session import Failed as Failed
+from sundog.procedures.session import ProcedureSession
+from sundog.procedures.session import TimedOut as TimedOut
 
-FAILED = 1
+if TYPE_CHECKING:
+    from sundog.control.replies.groups import GroupStatus
+
 BAD = 2
 NO_DAEMON = 3
-TIMED_OUT = 4
 EXITS = """\b
 Exit status: 0 success; 1 failed or refused; 2 wrong usage or configuration;
 3 the coordinator on this host does not answer; 4 timed out while waiting."""
@@ -22,36 +27,18 @@ Exit status: 0 success; 1 failed or refused; 2 wrong usage or configuration;
 Handler = TypeVar("Handler", bound=Callable[..., Any])
 
 
-class Failed(SundogError):
-    """The command failed, or its request was refused."""
-
-    exit: ClassVar[int] = FAILED
-
-
-class TimedOut(Failed):
-    code = "timeout"
-    exit = TIMED_OUT
-
-
-class Session:
+class Session(ProcedureSession):
     """The state of one invocation of the command."""
 
     def __init__(self, path: str = CONTROL, json: bool = False) -> None:
         self.path = path
         self.json = json
-        self.facts: dict[str, Any] = {}  # extra fields for the JSON of an error
+        self.facts = {}
         self._progress = Progress()
 
     @property
     def control(self) -> Control:
         return Control(self.path, waits=self._show_waiting, message_ids=True)
-
-    @typed_by_operation
-    def ask(self, within_s: float, **request: Any) -> Any:
-        """Send an operation that may take longer than the usual timeout, and return the reply."""
-        control = self.control
-        control.answer_s = within_s
-        return control.ask(**request)
 
     def _show_waiting(self) -> None:
         self.step(msg("waiting for the coordinator"))
@@ -64,9 +51,19 @@ class Session:
         """Erase the progress line."""
         self._progress.close()
 
-    def record_change(self, changed: bool = True) -> None:
-        """Add the field `changed` to all later JSON output, including errors. Once true, it stays true."""
-        self.facts["changed"] = changed or self.facts.get("changed", False)
+    def report(self, text: str) -> None:
+        if not self.json:
+            self.print_result(text, None)
+
+    def warn(self, text: str) -> None:
+        if not self.json:
+            self.close()
+            dialogue.echo(text, err=True)
+
+    def timeout_extension_s(self, groups: "Iterable[GroupStatus]") -> float:
+        from sundog.cli.parts.durations import timeout_extension_s
+
+        return timeout_extension_s(groups)
 
     def print_result(self, text: str, answer: Any, is_localised: bool = False) -> None:
         """Print `text` or, with --json, `answer`. `is_localised` is accepted for earlier callers, and ignored."""

@@ -12,7 +12,6 @@ from sundog import polling
 from sundog.cli.parts import dialogue, export_version_comment
 from sundog.cli.parts.command_context import FAILED, Failed, Session, TimedOut
 from sundog.cli.parts.dry_run import format_estimate
-from sundog.cli.parts.first_checks import wait_for_first_checks
 from sundog.config.install import DIRECTORY
 from sundog.config.load import validate_file
 from sundog.config.model import Cluster
@@ -23,6 +22,7 @@ from sundog.incident.log_excerpts import format_excerpt
 from sundog.json_types import Plain
 from sundog.language.translation import translate
 from sundog.messages import join, msg
+from sundog.procedures.group_wait import wait_for_first_checks
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import smf_setup_failure_lines
 from sundog.terminal.vocabulary import word

@@ -9,20 +9,18 @@ import click
 
 from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import FAILED, Session
-from sundog.cli.parts.group_request_outcome import GroupGoal
 from sundog.control.client import Control
 from sundog.durations import format_downtime, format_seconds
 from sundog.errors import SundogError
 from sundog.messages import join, msg
+from sundog.procedures.group_outcome import GroupGoal
+from sundog.procedures.monitor_warnings import WARNING_TIMEOUT_S, find_unverified_monitors
 from sundog.terminal import formatting
 
 if TYPE_CHECKING:
     from sundog.control.replies.forecasts import GroupChange, GroupPreview, RequestPreview
-    from sundog.control.replies.status import ClusterStatus
 
 _PREVIEW_TIMEOUT_S = 120.0
-#: A warning is omitted if its query takes longer than this.
-_WARNING_TIMEOUT_S = 2.0
 
 
 def format_estimate(seconds: Optional[float]) -> str:
@@ -79,25 +77,6 @@ def _groups_to_stop(previews: Sequence[GroupChange]) -> set[str]:
     }
 
 
-def find_unverified_monitors(session: Session, status: ClusterStatus) -> dict[str, list[str]]:
-    """Return, by group, a warning for each unverified monitor. The nodes that run the groups are queried."""
-    warnings: dict[str, list[str]] = {}
-    if any(group["state"] == "online" and group.get("monitors") for group in status["groups"].values()):
-        with suppress(SundogError):
-            for monitor in Control(session.path, _WARNING_TIMEOUT_S, message_ids=True).ask(op="monitors")["monitors"]:
-                if (
-                    monitor["group"]
-                    and not monitor["frozen"]
-                    and (
-                        line := formatting.unverified_monitor_warning(
-                            monitor["group"], monitor["monitor"], monitor["node"] or "", monitor
-                        )
-                    )
-                ):
-                    warnings.setdefault(monitor["group"], []).append(line)
-    return warnings
-
-
 def warn_of_unverified_monitors(session: Session, groups: Collection[str], request: str = "", node: str = "") -> None:
     """Warn of unverified monitors before their groups stop.
 
@@ -106,7 +85,7 @@ def warn_of_unverified_monitors(session: Session, groups: Collection[str], reque
     warnings: dict[str, list[str]] = {}
     stopped = set(groups)
     with suppress(SundogError):  # the request itself will report a problem with the coordinator
-        control = Control(session.path, _WARNING_TIMEOUT_S, message_ids=True)
+        control = Control(session.path, WARNING_TIMEOUT_S, message_ids=True)
         warnings = find_unverified_monitors(session, control.status()) if groups else {}
         if request and warnings.keys() - stopped:
             stopped |= _groups_to_stop(

@@ -8,6 +8,7 @@ import click
 from click.core import ParameterSource
 
 from sundog.config.fields import BadValue, Duration
+from sundog.procedures.session import longest_limit_s
 
 if TYPE_CHECKING:
     from sundog.control.replies.groups import GroupStatus
@@ -29,4 +30,4 @@ def timeout_extension_s(groups: Iterable[GroupStatus]) -> float:
     context = click.get_current_context(silent=True)
     if context is None or context.get_parameter_source("timeout") is not ParameterSource.DEFAULT:
         return 0.0
-    return max((float(group.get("limits_s", 0.0)) for group in groups), default=0.0)
+    return longest_limit_s(groups)

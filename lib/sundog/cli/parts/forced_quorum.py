@@ -1,47 +1,18 @@
-"""The steps and messages of `sundog quorum force`."""
+"""Shows and confirms the plan of `sundog quorum force`."""
 
 from __future__ import annotations
 
 import sys
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING
 
-from sundog import polling, runtime
 from sundog.cli.parts import dialogue
-from sundog.cli.parts.command_context import Failed, Session, TimedOut
-from sundog.control.audit_user_name import current_user_label
+from sundog.cli.parts.command_context import Failed, Session
 from sundog.messages import join, msg
+from sundog.procedures.forced_quorum import OUTCOMES, describe_question, describe_risks, describe_voters
 from sundog.terminal import formatting
 
 if TYPE_CHECKING:
     from sundog.control.replies.quorum import ForcePlan
-
-
-_POLL_S = 0.2
-_ELECTION_S = 30.0  # in addition to the cluster's timeouts
-_OUTCOMES = {
-    "starts": msg("starts on a surviving node"),
-    "runs": msg("keeps running"),
-    "offline": msg("stays offline"),
-    "suspended": msg("stays down until it is resumed"),
-    "no-node": msg("stays down: its nodes are lost or drained"),
-    "needs-request": msg("stays down until 'sundog group online --node' or 'sundog site takeover'"),
-    "needs-consent": msg("stays down until 'sundog group online --accept-loss'"),
-    "manual": msg("may wait for 'sundog group online'"),
-}
-
-
-def request_plan(session: Session, dry_run: bool, lost: Optional[list[str]] = None) -> ForcePlan:
-    """Repeat the request until the survivors have listened for the other nodes long enough, and return the plan.
-
-    `lost` lists the nodes that the operator has confirmed as lost.
-    """
-    while True:
-        answer = session.control.ask(op="quorum-force", dry_run=dry_run, lost=lost, by=current_user_label())
-        session.record_change(answer["changed"])
-        if "force" in answer:
-            return answer["force"]
-        session.step(msg("listening for the other nodes for {wait_s:.0f} s more", wait_s=answer["wait_s"]))
-        runtime.current().sleep(min(answer["wait_s"], 1.0))
 
 
 def confirm(session: Session, plan: ForcePlan) -> None:
@@ -53,97 +24,14 @@ def confirm(session: Session, plan: ForcePlan) -> None:
         )
     session.close()
     dialogue.echo(format_plan(plan) + "\n")
-    lost = ", ".join(plan["lost_nodes"])
-    if not dialogue.confirm(
-        msg("Have you made sure that {lost} cannot run? Force quorum", lost=lost) if lost else msg("Force quorum")
-    ):
+    if not dialogue.confirm(describe_question(plan)):
         raise Failed(msg("quorum was not forced"))
-
-
-def wait_for_leader(session: Session, plan: ForcePlan) -> str:
-    """Wait until the survivors have elected a leader, and return its name. Raises TimedOut."""
-    for _ in polling.attempts(_ELECTION_S + 2 * plan["wait_s"], _POLL_S):
-        leader = session.control.status()["leader"]
-        if leader:
-            return str(leader)
-        session.step(msg("the surviving nodes are electing a leader"))
-    raise TimedOut(
-        msg("quorum was forced, but {voters} have not elected a leader yet", voters=", ".join(plan["voters"])),
-        msg("'sundog link list' shows whether they reach each other"),
-    )
 
 
 def format_plan(plan: ForcePlan) -> str:
     """Describe the lost voters, the outcome for each group, and the risks."""
-    source = (
-        msg("version {ledger}, from {ledger_of}", ledger=plan["ledger"], ledger_of=plan["ledger_of"])
-        if plan["ledger"]
-        else msg("none is left")
-    )
-    lines = [
-        msg("surviving nodes: {survivors}", survivors=", ".join(plan["survivors"])),
-        msg("lost nodes: {lost_nodes}", lost_nodes=", ".join(plan["lost_nodes"]) or msg("none")),
-        msg("other lost votes: {lost_holders}", lost_holders=", ".join(plan["lost_holders"]) or msg("none")),
-        msg("ledger: {source}", source=source),
-        "",
-    ]
-    rows = [(name, group["owner"] or "-", _OUTCOMES[group["outcome"]]) for name, group in plan["groups"].items()]
+    lines = [*describe_voters(plan), ""]
+    rows = [(name, group["owner"] or "-", OUTCOMES[group["outcome"]]) for name, group in plan["groups"].items()]
     if rows:
         lines += [formatting.table(("GROUP", "WAS ON", "THEN"), rows), ""]
     return join("\n", [*lines, *(msg("risk: {risk}", risk=risk) for risk in describe_risks(plan))])
-
-
-def describe_risks(plan: ForcePlan) -> list[str]:
-    lost = ", ".join(plan["lost_nodes"])
-    warnings = []
-    if lost:
-        warnings += [
-            msg(
-                "Sundog does not fence {lost}, and imports pools by force. If a lost node still runs, or boots "
-                "without reaching a survivor, groups can run twice (split brain) and their pools can be "
-                "destroyed.",
-                lost=lost,
-            )
-        ]
-    warnings += [
-        msg("{node} was running groups without its coordinator. Its silence does not show that it is off.", node=node)
-        for node in plan["detached"]
-    ]
-    if plan["ledger"]:
-        warnings += [
-            msg(
-                "Whatever the cluster decided after ledger {ledger} is discarded: configuration changes, "
-                "maintenance, and which copy of the data is current.",
-                ledger=plan["ledger"],
-            )
-        ]
-    else:
-        warnings += [
-            msg(
-                "No survivor has a ledger. Maintenance, offline groups and the identities of pools are "
-                "forgotten, and pools are imported by force."
-            )
-        ]
-        warnings += (
-            [msg("The version of Sundog on {lost} is unknown. Upgrade it before it is connected.", lost=lost)]
-            if lost
-            else []
-        )
-    if lost and plan["redundant_pools"]:
-        warnings += [
-            msg(
-                "These pools have mirrors or raidz: {redundant_pools}. If the lost side wrote to devices that "
-                "the survivors cannot reach, a pool starts without those writes. Connect every device that is "
-                "left first.",
-                redundant_pools=", ".join(plan["redundant_pools"]),
-            )
-        ]
-    if plan["ledger"] and plan["config_replaced"]:
-        warnings += [
-            msg(
-                "No survivor has the last active configuration. A survivor's cluster.yaml becomes "
-                "configuration {config_version}.",
-                config_version=plan["config_version"],
-            )
-        ]
-    return warnings

@@ -11,12 +11,12 @@ from sundog.cli.parts.cause_codes import has_older_leader
 from sundog.cli.parts.command_context import Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.dry_run import warn_of_unverified_monitors
 from sundog.cli.parts.durations import parse_seconds, timeout_extension_s
-from sundog.cli.parts.group_request_outcome import is_in_use, is_online, with_owner
 from sundog.cli.parts.progress import Progress
 from sundog.control.client import Refused
 from sundog.control.maintenance_scope import is_about, scope_of
 from sundog.errors import SundogError
 from sundog.messages import join, msg
+from sundog.procedures.group_outcome import is_in_use, is_online, with_owner
 from sundog.terminal.formatting import active_nodes, describe_progress, format_age
 from sundog.terminal.vocabulary import word
 

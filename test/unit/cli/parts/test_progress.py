@@ -6,12 +6,13 @@ import time
 
 import pytest
 
-from sundog.cli.group import continues_after_interrupt, submit_all
+from sundog.cli.group import submit_all
 from sundog.cli.parts.command_context import Failed, Session
 from sundog.cli.parts.config_change import submit_change
-from sundog.cli.parts.group_request_outcome import GroupGoal
 from sundog.cli.parts.progress import CLEAR, Progress
 from sundog.control.client import Control
+from sundog.procedures.group_outcome import GroupGoal
+from sundog.procedures.session import continues_after_interrupt
 from unit.cli.test_commands import coordinator, group, sundog  # noqa: F401 (fixtures)
 
 

@@ -4,9 +4,9 @@ from typing import Any
 
 import pytest
 
-from sundog.cli.parts.group_request_outcome import GroupGoal, awaits_replica_reports, find_outcome, placement_failure
 from sundog.core.cause import legacy
 from sundog.core.cause.codes import STOP_ABORTED, Cause
+from sundog.procedures.group_outcome import GroupGoal, awaits_replica_reports, find_outcome, placement_failure
 from unit.coordinator import GIVEN_UP, group
 
 

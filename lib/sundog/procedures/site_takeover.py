@@ -1,6 +1,6 @@
-"""The steps of `sundog site takeover`.
+"""Starts the groups of a lost site at a surviving one.
 
-Each step is an ordinary request, and is derived from the cluster's present state. A repeated command therefore
+Each step is an ordinary request, and is derived from the cluster's present state. A repeated takeover therefore
 continues where an interrupted one has ended.
 """
 
@@ -9,11 +9,17 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Optional
 
 from sundog import runtime
-from sundog.cli.parts import accept_loss_option, cause_codes, forced_quorum
-from sundog.cli.parts.command_context import Session, TimedOut
-from sundog.cli.parts.site_plans import fetch_plan, rows_with
+from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Refused
 from sundog.messages import msg
+from sundog.procedures import forced_quorum, group_causes
+from sundog.procedures.session import ProcedureSession, TimedOut
+from sundog.procedures.site_groups import (
+    PLAN_TIMEOUT_S,
+    await_groups,
+    fetch_plan,
+    rows_with,
+)
 
 if TYPE_CHECKING:
     from sundog.control.replies.groups import GroupStatus
@@ -25,7 +31,7 @@ _POLL_S = 0.5
 _RETRY_FOR_S = 20.0
 
 
-def prepare(session: Session, site: str) -> tuple[SitePlan, Optional[ForcePlan]]:
+def prepare(session: ProcedureSession, site: str) -> tuple[SitePlan, Optional[ForcePlan]]:
     """Return the plan for the groups, and the one for the quorum if that must be forced. Changes nothing."""
     plan = fetch_plan(session, site, "takeover")
     force = None
@@ -54,7 +60,25 @@ def describe_risks(plan: SitePlan, force: Optional[ForcePlan]) -> list[str]:
     ]
 
 
-def await_release(session: Session, plan: SitePlan, timeout_s: float) -> dict[str, GroupStatus]:
+def describe_question(plan: SitePlan) -> str:
+    """Return the question to the operator, or an empty string if the plan changes nothing."""
+    if not rows_with(plan, "start") and not plan["needs_force"]:
+        return ""
+    return msg("Have you made sure that {lost_nodes} cannot run? Take over", lost_nodes=", ".join(plan["lost_nodes"]))
+
+
+def carry_out(session: ProcedureSession, plan: SitePlan, timeout_s: float) -> str:
+    """Force quorum if the plan says so, start its groups, and return a summary. Raises Failed, Refused."""
+    began_at = runtime.current().monotonic()
+    if plan["needs_force"]:
+        forced_quorum.carry_out(session, plan["lost_nodes"])
+        session.report(msg("quorum is forced"))
+    before = await_release(session, plan, timeout_s)
+    request_starts(session, plan)
+    return await_groups(session, plan, before, timeout_s, began_at)
+
+
+def await_release(session: ProcedureSession, plan: SitePlan, timeout_s: float) -> dict[str, GroupStatus]:
     """Wait until no lost node has a group that is to start, and return the groups' status. Raises TimedOut.
 
     A lost site takes its fence devices with it, so the operator's confirmation stands in for them.
@@ -72,14 +96,14 @@ def await_release(session: Session, plan: SitePlan, timeout_s: float) -> dict[st
             return groups
         if runtime.current().monotonic() >= deadline:
             raise TimedOut(msg("lost nodes still hold {held}", held=", ".join(held)), msg("repeat the command"))
-        unfenced = {group["owner"] for group in held.values() if group["cause"]["code"] == cause_codes.WAITS_FOR_FENCE}
+        unfenced = {group["owner"] for group in held.values() if group["cause"]["code"] == group_causes.WAITS_FOR_FENCE}
         for node in sorted(filter(None, unfenced)):
             _confirm_fencing(session, node)
         session.step(msg("waiting for the leases of the lost nodes to expire"))
         runtime.current().sleep(_POLL_S)
 
 
-def _confirm_fencing(session: Session, node: str) -> None:
+def _confirm_fencing(session: ProcedureSession, node: str) -> None:
     try:
         session.control.fence("fence-confirm", node)
         session.record_change()
@@ -89,7 +113,7 @@ def _confirm_fencing(session: Session, node: str) -> None:
             raise
 
 
-def request_starts(session: Session, plan: SitePlan) -> None:
+def request_starts(session: ProcedureSession, plan: SitePlan) -> None:
     """Request the announced starts in their order. The row of a group that is refused gets `ok` and `text`."""
     pending = {row["group"]: row for row in rows_with(plan, "start")}
     refusals = {name: msg("group {name} is not in the configuration any more", name=name) for name in pending}
@@ -111,7 +135,7 @@ def request_starts(session: Session, plan: SitePlan) -> None:
         row["text"] = msg("{name} was not started: {reason}", name=name, reason=refusals[name])
 
 
-def _request_start(session: Session, announced: SiteGroupPlan, current: SiteGroupPlan) -> str:
+def _request_start(session: ProcedureSession, announced: SiteGroupPlan, current: SiteGroupPlan) -> str:
     """Start the group as now planned, if the operator's consent covers that. Return the refusal, or an empty string."""
     name = current["group"]
     if current["action"] == "runs":
@@ -126,7 +150,7 @@ def _request_start(session: Session, announced: SiteGroupPlan, current: SiteGrou
     if group is None or group["state"] != "offline":
         return msg("its last owner has not released it")
     try:
-        if not current["loss"] or not accept_loss_option.accept(session, name, target, False).replica:
+        if not current["loss"] or not _accept_loss(session, name, target):
             session.control.request("online", name, target)
     except Refused as refused:
         if refused.code == "denied":
@@ -134,6 +158,12 @@ def _request_start(session: Session, announced: SiteGroupPlan, current: SiteGrou
         return refused.what
     session.record_change()
     return ""
+
+
+def _accept_loss(session: ProcedureSession, group: str, node: str) -> bool:
+    """Start the group on the node's outdated copy. Return False if the copy needs no consent any more."""
+    reply = session.ask(PLAN_TIMEOUT_S, op="accept-loss", group=group, node=node, by=current_user_label())
+    return bool(reply.get("replica"))
 
 
 def loses_more(current: SiteGroupPlan, announced: SiteGroupPlan) -> bool:

@@ -1,0 +1,136 @@
+"""Follows a request for a group until it has an outcome, and then waits for the first health checks."""
+
+from __future__ import annotations
+
+from contextlib import closing, suppress
+from typing import TYPE_CHECKING, Collection, Optional
+
+from sundog import runtime
+from sundog.control.client import NoDaemon, ReplyStream
+from sundog.messages import msg
+from sundog.procedures import group_causes
+from sundog.procedures.group_outcome import (
+    GoalOutcome,
+    GroupGoal,
+    aborted_stop,
+    awaits_replica_reports,
+    find_outcome,
+    has_lost_owner,
+    has_progressed,
+    placement_failure,
+    with_owner,
+)
+from sundog.procedures.session import ProcedureSession, StepDisplay, TimedOut
+from sundog.terminal.formatting import describe_progress, describe_service_cause
+from sundog.terminal.vocabulary import word
+
+if TYPE_CHECKING:
+    from sundog.control.replies.groups import GroupStatus
+    from sundog.control.replies.status import ClusterStatus
+
+QUIET_S = 1.0  # after this long without a change, check whether the request can still succeed
+PROPAGATION_S = 3.0  # within this time, an accepted request shows on every node that reaches the leader
+#: The time that the replication services of a new group get to start and to report.
+REPLICA_REPORTS_S = 20.0
+_FIRST_CHECKS_S = 5.0
+_POLL_S = 0.1
+#: The owner's last report may be from before the end of the start.
+_STARTING = (group_causes.CHECK_PENDING, group_causes.RESOURCES_CHANGING, group_causes.RESOURCE_IN_TRANSITION)
+
+
+def wait_for(session: ProcedureSession, goal: GroupGoal, lines: ReplyStream, deadline: float) -> GoalOutcome:
+    """Follow the status until the request has an outcome. Raises TimedOut at `deadline` (time.monotonic)."""
+    with closing(session):
+        return follow_status(session, goal, lines, deadline + session.timeout_extension_s([goal.before]), session)
+
+
+def follow_status(
+    session: ProcedureSession, goal: GroupGoal, lines: ReplyStream, deadline: float, progress: StepDisplay
+) -> GoalOutcome:
+    now = find_group(session.control.status(), goal)
+    recheck_at = runtime.current().monotonic() + QUIET_S
+    visible_at = runtime.current().monotonic() + PROPAGATION_S
+    reports_due_at = runtime.current().monotonic() + REPLICA_REPORTS_S
+    while True:
+        outcome = find_outcome(goal, now)
+        if outcome is not None:
+            return outcome
+        progress.step(describe_step(goal, now))
+        if runtime.current().monotonic() >= deadline:
+            if now is None:
+                state = msg("unknown")
+            elif has_lost_owner(now):
+                state = msg("without a live owner")
+            else:
+                state = word(now["state"])
+            raise TimedOut(
+                msg("{group} is {state} after the timeout; the operation continues", group=goal.group, state=state),
+                msg("see 'sundog explain {group}', 'sundog status --watch'", group=goal.group),
+            )
+        if runtime.current().monotonic() >= recheck_at:
+            # The group has not changed for a while. Check whether the request can still succeed, and reread the status
+            # in case an update crossed with the request.
+            if is_waiting_for_node(goal, now):
+                if runtime.current().monotonic() >= reports_due_at or not awaits_replica_reports(now):
+                    outcome = placement_failure(session.control.explain(goal.group))
+            elif runtime.current().monotonic() >= visible_at:
+                outcome = aborted_stop(goal, now)
+            if outcome is not None:
+                return outcome
+            latest = find_group(session.control.status(), goal)
+            recheck_at = runtime.current().monotonic() + QUIET_S
+        else:
+            status = lines.next_status(max(min(deadline, recheck_at) - runtime.current().monotonic(), 0.001))
+            latest = find_group(status, goal) if status else now
+        if has_progressed(now, latest):
+            recheck_at = runtime.current().monotonic() + QUIET_S
+        now = latest
+
+
+def describe_step(goal: GroupGoal, now: Optional[GroupStatus]) -> str:
+    """Describe the current step, for the progress line."""
+    if now is None:
+        return goal.group
+    if has_lost_owner(now):
+        return msg(
+            "{owner}, the owner of {group}, is down or cut off: {why}",
+            owner=now["owner"],
+            group=goal.group,
+            why=now["why"],
+        )
+    return describe_progress(goal.group, now) or msg(
+        "{group} is {state}: {why}", group=goal.group, state=word(now["state"]), why=now["why"]
+    )
+
+
+def find_group(status: ClusterStatus, goal: GroupGoal) -> Optional[GroupStatus]:
+    entry = status["groups"].get(goal.group)
+    return None if entry is None else with_owner(status, entry)
+
+
+def is_waiting_for_node(goal: GroupGoal, now: Optional[GroupStatus]) -> bool:
+    return goal.request != "offline" and now is not None and now["state"] == "offline"
+
+
+def wait_for_first_checks(session: ProcedureSession, groups: Collection[str]) -> None:
+    """Wait while a check of these groups has yet to pass, and name the groups for which the wait is too short.
+
+    The request has succeeded, whatever happens here.
+    """
+    clock = runtime.current()
+    until = clock.monotonic() + _FIRST_CHECKS_S
+    with suppress(NoDaemon, KeyboardInterrupt):
+        while (pending := _describe_pending(session, groups)) and clock.monotonic() < until:
+            clock.sleep(_POLL_S)
+        for line in pending:
+            session.warn(line)
+
+
+def _describe_pending(session: ProcedureSession, groups: Collection[str]) -> list[str]:
+    statuses = session.control.status()["groups"] if groups else {}
+    services = {name: one["service"] for name, one in statuses.items() if name in groups and "service" in one}
+    return [
+        msg("group {name} is {state} ({why})", name=name, state=word(one["label"]), why=describe_service_cause(one))
+        for name, one in services.items()
+        if one["code"] in _STARTING
+    ]
