@@ -319,6 +319,21 @@ def test_stop_during_a_hanging_check_counts_the_hang(tmp_path, setting, answers_
     sequence.run(tmp_path)
 
 
+@pytest.mark.full
+def test_group_whose_clients_are_blocked_is_not_logged_as_answering(tmp_path):
+    async def script(sequence):
+        def has_answered():
+            entries = sequence.cluster["n2"].entries
+            return any((one["code"], one["group"]) == ("GROUP-ANSWERS", "web") for one in entries)
+
+        blockage = sequence.faults.block_clients(None, 15, "web")
+        await asyncio.gather(blockage, run_command(sequence, "group move web --no-wait"))
+        assert not has_answered()
+        await sequence.cluster.until(has_answered, 5)
+
+    judge(tmp_path, script)
+
+
 # ---- defective products
 
 

@@ -455,7 +455,7 @@ class HealthTracker:
 
     def _store_result(self, online: OnlineRun, name: str, result: CheckResult) -> None:
         before = self._results.store(online, name, result)
-        if result.state == GOOD:
+        if result.state == GOOD and result.unavailable is None:
             self._first_results.record_good(online.group.name, name)
         if result.identities and (before is None or before.identities != result.identities):
             self._submit(IdentitiesFound(online.group.name, result.identities))
