@@ -202,7 +202,7 @@ class Daemon(LocalNode):
         self._connect_event_loop()
 
     def _connect_event_loop(self) -> None:
-        history_feed = HistoryFeed(
+        history_feed = self._history_feed = HistoryFeed(
             self,
             self.history_recorder,
             self.node_timestamps,
@@ -260,6 +260,7 @@ class Daemon(LocalNode):
         self.failfast_settings.close()
         await self.rollout.close()
         await self.control.close()
+        self._history_feed.record_silent_owners()
         self.fencer.close()
         self.health_tracker.close()
         self.execution.close()

@@ -19,6 +19,7 @@ _LAST_FRACTION = 0.25
 _LAST_S = 2.0
 #: A follower that has not heard a lost owner for more than this many leases may only have been cut off from it.
 _WITNESS_WAITS = 3
+_OVERDUE_BEATS = 2
 
 
 class HistoryFeed:
@@ -153,14 +154,36 @@ class HistoryFeed:
             return
         self._reported_at = now
         heard = {daemon.name: 0.0} if self._is_resetting(now) else {}
+        heard.update(self._measure_silences(now, wait_s))
+        if heard:
+            self._recorder.record_last_heard(heard, wait_s)
+
+    def _measure_silences(self, now: float, wait_s: float) -> dict[str, float]:
+        """Return the seconds since each other owner was last known to run."""
+        daemon = self._daemon
+        ledger = daemon.node.ledger
+        heard = {}
         for entry in ledger.groups.values():
             owner = entry.owner or ""
             if entry.state != OFFLINE and owner != daemon.name and not ledger.is_detached(owner, entry.boot_id):
                 at = self.contacts.last_known_at(owner, entry.boot_id, wait_s)
                 if at is not None and not self.contacts.is_backlog(at):
                     heard[owner] = round(now - at, 3)
-        if heard:
-            self._recorder.record_last_heard(heard, wait_s)
+        return heard
+
+    def record_silent_owners(self) -> None:
+        """Record the owners whose heartbeats are overdue, because this coordinator ends before it can lose them."""
+        daemon = self._daemon
+        with self._defects.suppress(HISTORY):
+            wait_s = daemon.node.ledger.wait_s(daemon.cluster.timing)
+            silent = {
+                owner: silent_s
+                for owner, silent_s in self._measure_silences(daemon.loop.time(), wait_s).items()
+                if daemon.node.leader in (None, daemon.name, owner)  # followers need not hear each other
+                and _OVERDUE_BEATS * daemon.cluster.timing.beat_s < silent_s < _WITNESS_WAITS * wait_s
+            }
+            if silent:
+                self._recorder.record_last_heard(silent, wait_s)
 
     def check_leader(self, now: float) -> None:
         daemon = self._daemon

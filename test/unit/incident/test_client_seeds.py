@@ -23,6 +23,7 @@ SEEDS = {
     "offline order for a group whose owner is already lost": 583100484,
     "poll comes before the exit of a failed start method": 583100395,
     "server hangs while a long fault fails its check on both nodes": 583100492,
+    "coordinator restarts while the owner is silent": 26990149,
 }
 
 
