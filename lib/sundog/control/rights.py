@@ -298,13 +298,15 @@ def _filter_health(status: Answer, groups: frozenset[str]) -> Answer:
     """Return the cluster's health, with the problems of these groups and those that the status reveals anyway."""
     if "health" not in status:
         return {}
+    visible = [
+        problem
+        for problem in status["problems"]
+        if problem["group"] in groups or problem["subject"]["kind"] == "cluster" or problem["code"] == "node-down"
+    ]
+    causes = {None, *(problem.get("id") for problem in visible)}
     return {
         "health": status["health"],
-        "problems": [
-            problem
-            for problem in status["problems"]
-            if problem["group"] in groups or problem["subject"]["kind"] == "cluster" or problem["code"] == "node-down"
-        ],
+        "problems": [one if one.get("caused_by") in causes else {**one, "caused_by": None} for one in visible],
     }
 
 

@@ -4,7 +4,15 @@ from typing import Iterator, NamedTuple
 
 from sundog.core.lead import cluster_stop
 from sundog.core.ledger import maintenance, timeouts
-from sundog.health import group_problems, redundancy, replica_problems, service_state, unfenced_vms
+from sundog.health import (
+    diagnosis,
+    group_problems,
+    redundancy,
+    replica_problems,
+    service_state,
+    silent_sites,
+    unfenced_vms,
+)
 from sundog.health.evidence import Evidence
 from sundog.health.problem import Problem, join_names, sort_worst_first
 from sundog.messages import msg
@@ -16,7 +24,7 @@ class Assessment(NamedTuple):
 
 
 def assess_health(evidence: Evidence) -> list[Problem]:
-    """Return the problems, worst first.
+    """Return the problems, worst first, each with its root cause or its next step.
 
     Without quorum the ledger may be out of date, so nothing is concluded from it about groups or standbys.
     """
@@ -41,7 +49,9 @@ def assess_health(evidence: Evidence) -> list[Problem]:
         problems += replica_problems.find_pauses(evidence)
     else:
         problems += group_problems.find_lost_groups(evidence)
-    return sort_worst_first([*problems, *redundancy.find_redundancy_problems(evidence)])
+    problems += redundancy.find_redundancy_problems(evidence)
+    sites = silent_sites.find_silent_sites(evidence, problems)
+    return diagnosis.diagnose(evidence, sort_worst_first([*problems, *sites]))
 
 
 def _cluster_problems(evidence: Evidence) -> Iterator[Problem]:
@@ -57,15 +67,12 @@ def _cluster_problems(evidence: Evidence) -> Iterator[Problem]:
             planned=True,
         )
     if not evidence.has_quorum:
-        remedy = msg("bring back the missing nodes or quorum devices; see 'sundog quorum status' on each node")
-        if len(evidence.cluster.sites) > 1:
-            remedy += "; " + msg("if a site is lost, see 'sundog site takeover --help'")
         yield Problem(
             "no-quorum",
             name,
             None,
             service_state.describe_lost_quorum(evidence),
-            remedy,
+            msg("bring back the missing nodes or quorum devices; see 'sundog quorum status'"),
             planned=is_stopped,
         )
     elif evidence.leader is None:
@@ -108,7 +115,7 @@ def _node_problems(evidence: Evidence) -> Iterator[Problem]:
                 "node-down",
                 node,
                 node,
-                msg("{node} is down or not in the cluster", node=node),
+                msg("{node} is down", node=node),
                 see_log
                 if evidence.cluster.single
                 else msg(

@@ -57,6 +57,8 @@ class NodeReport(NamedTuple):
     restarts: Mapping[str, Mapping[str, int]] = {}  # group -> resource -> restarts within its restart window
     awaited_services: Mapping[str, tuple[HostServiceProblem, ...]] = {}  # by starting group
     verdicts: Optional[Mapping[str, Verdict]] = None  # by group; None if an earlier release wrote or forwarded it
+    last_rounds: Mapping[str, str] = {}  # group -> the time of this node's copy, while no source updates it
+    kept_datasets: Mapping[str, str] = {}  # group -> the first dataset with kept data
 
 
 class ClusterView(NamedTuple):
@@ -67,6 +69,7 @@ class ClusterView(NamedTuple):
     no_standby: Mapping[str, str] = {}  # group -> why its other nodes cannot run it
     old_configuration: tuple[str, ...] = ()  # nodes
     unready_standbys: Mapping[str, Mapping[str, str]] = {}  # group -> node -> why its preflight fails
+    lost_networks: tuple[tuple[str, str], ...] = ()  # node and subnet
 
 
 class Evidence(NamedTuple):
@@ -89,6 +92,9 @@ class Evidence(NamedTuple):
     virtual_machines: Mapping[str, VirtualMachine] = {}  # by node, from its last report, however old that is
     rebooted: frozenset[str] = frozenset()  # the members whose reboot is not in the ledger yet
     failures: Mapping[str, Cause] = {}  # for the groups without a verdict: the failure in their open outage
+    observer: str = ""  # the node that has this evidence
+    has_listened: bool = True  # False: its coordinator has just started, so silence means nothing yet
+    missing_votes: tuple[str, ...] = ()  # as in the status
 
     def is_up(self, node: str) -> bool:
         """Return whether the node sends heartbeats and, if there is quorum to admit it, has joined the cluster."""

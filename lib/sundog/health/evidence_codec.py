@@ -15,10 +15,12 @@ from sundog.units import HostServiceProblem
 
 #: The exceptions that the readers raise for malformed values.
 MALFORMED = (AttributeError, IndexError, KeyError, OverflowError, TypeError, ValueError)
+_REPORTED_FIELDS = Problem._fields.index("occurrences") + 1
 
 
 def write_report(report: NodeReport) -> dict[str, Any]:
     plain = report._asdict()
+    plain["problems"] = [problem[:_REPORTED_FIELDS] for problem in report.problems]
     if report.verdicts is not None:
         plain["verdicts"] = {
             group: [one.state, one.cause.as_json(), one.epoch] for group, one in report.verdicts.items()
@@ -52,6 +54,8 @@ def read_report(plain: Mapping[str, Any]) -> NodeReport:
             for group, counts in plain.get("restarts", {}).items()
         },
         verdicts=_read_verdicts(plain.get("verdicts")),
+        last_rounds=_texts(plain.get("last_rounds", {})),
+        kept_datasets=_texts(plain.get("kept_datasets", {})),
     )
 
 
@@ -93,6 +97,7 @@ def read_view(plain: Mapping[str, Any]) -> ClusterView:
         _texts(plain["no_standby"]),
         tuple(map(str, plain["old_configuration"])),
         {str(group): _texts(reasons) for group, reasons in plain.get("unready_standbys", {}).items()},
+        tuple((str(one[0]), str(one[1])) for one in plain.get("lost_networks", ())),
     )
 
 

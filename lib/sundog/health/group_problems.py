@@ -8,7 +8,6 @@ from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group.service_verdict import FAILED, INTERRUPTED, SERVING
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry
-from sundog.core.placement import manual_standbys
 from sundog.core.placement.constraints import violated_constraint
 from sundog.core.placement.node_load import LoadIndex
 from sundog.health import service_state
@@ -131,11 +130,7 @@ def _describe_outage(name: str, entry: GroupEntry, service: ServiceState, eviden
                 group=name,
                 owner=owner,
             ),
-            msg(
-                "{explain}; if you have verified that {owner} is powered off, run 'sundog fence confirm {owner}'",
-                explain=explain,
-                owner=owner,
-            ),
+            explain,
             name,
         )
     if entry.state == STOP_FAILED:
@@ -174,17 +169,7 @@ def _describe_outage(name: str, entry: GroupEntry, service: ServiceState, eviden
             planned=True,
         )
     if entry.state == OFFLINE:
-        up = [node for node in evidence.cluster.nodes if evidence.is_up(node)]
-        group = evidence.cluster.groups[name]
-        takeover = manual_standbys.takeover_remedy(group, entry, up)
-        if entry.replica and not entry.replica.source and not manual_standbys.is_home_site_lost(group, entry, up):
-            takeover = ""  # the standby may have the oldest copy, or none; `explain` compares them
-        remedy = (
-            msg("{explain}; {takeover}", explain=explain, takeover=takeover)
-            if takeover and entry.cause.code == codes.NO_NODE
-            else explain
-        )
-        return Problem("group-down", name, None, message, remedy, name)
+        return Problem("group-down", name, None, message, explain, name)
     return Problem("group-recovering", name, None, message, msg("if this lasts, {explain}", explain=explain), name)
 
 

@@ -1,6 +1,6 @@
 """A health problem, the order of problems, and the overall health that follows from them."""
 
-from typing import Any, Iterable, NamedTuple, Optional, Sequence
+from typing import Any, Iterable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.health.problem_codes import CRITICAL, DEGRADED, OK, PROBLEM_TYPES, STOPPED
 from sundog.messages import msg
@@ -10,12 +10,15 @@ _MAX_NAMES = 6
 
 #: Code, name of the subject, and node or "". It identifies a problem while the problem lasts.
 Key = tuple[str, str, str]
+#: An `action` with its fields. docs/reference/health.md lists them.
+NextStep = Mapping[str, str]
 
 
 class Problem(NamedTuple):
     """One problem. `name` names its subject, and `planned` is true if it follows from an operator's request.
 
-    `occurrences` is 0 for a problem whose repetitions are not counted.
+    `occurrences` is 0 for a problem whose repetitions are not counted. The fields after it are conclusions that each
+    node draws by itself, so reports omit them.
     """
 
     code: str
@@ -26,6 +29,14 @@ class Problem(NamedTuple):
     group: Optional[str] = None
     planned: bool = False
     occurrences: int = 0
+    is_critical: bool = False  # whatever the severity of its code
+    site: Optional[Mapping[str, Any]] = None  # as in the status
+    caused_by: Optional[str] = None  # the `id` of its root cause
+    next_step: Optional[NextStep] = None
+
+    @property
+    def id(self) -> str:
+        return f"{self.code}/{PROBLEM_TYPES[self.code].subject}/{self.name}" + (f"@{self.node}" if self.node else "")
 
     @property
     def key(self) -> Key:
@@ -33,7 +44,7 @@ class Problem(NamedTuple):
 
     @property
     def severity(self) -> str:
-        return PROBLEM_TYPES[self.code].severity
+        return CRITICAL if self.is_critical else PROBLEM_TYPES[self.code].severity
 
     def as_json(self, since: float, since_s: float) -> dict[str, Any]:
         """Return the problem as the status has it.
@@ -43,7 +54,7 @@ class Problem(NamedTuple):
         kind = PROBLEM_TYPES[self.code]
         return {
             "code": self.code,
-            "severity": kind.severity,
+            "severity": self.severity,
             "subject": {"kind": kind.subject, "name": self.name},
             "node": self.node,
             "group": self.group,
@@ -54,6 +65,10 @@ class Problem(NamedTuple):
             "planned": self.planned,
             "incident": kind.incident,
             "alert_after_s": kind.alert_after_s,
+            "id": self.id,
+            "caused_by": self.caused_by,
+            "next_step": self.next_step,
+            **({"site": self.site} if self.site else {}),
             **({"count": self.occurrences} if self.occurrences else {}),
         }
 
@@ -71,7 +86,7 @@ def sort_worst_first(problems: Iterable[Problem]) -> list[Problem]:
     unique: dict[Key, Problem] = {}
     for problem in problems:
         unique.setdefault(problem.key, problem)
-    return sorted(unique.values(), key=lambda problem: (_RANKS[problem.code], problem.key))
+    return sorted(unique.values(), key=lambda problem: (not problem.is_critical, _RANKS[problem.code], problem.key))
 
 
 def overall_health(problems: Sequence[Problem]) -> str:

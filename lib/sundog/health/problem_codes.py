@@ -13,6 +13,8 @@ WARNING = "warning"
 UNKNOWN = "unknown"
 #: Worst first.
 SEVERITIES = (CRITICAL, WARNING, UNKNOWN)
+#: One outage passes through several of these problems and nodes while the group is retried.
+OUTAGE_CODES = ("group-owner-down", "group-down", "group-stop-failed", "group-unhealthy", "group-recovering")
 
 
 class ProblemType(NamedTuple):
@@ -66,12 +68,18 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "group-blocked": ProblemType(CRITICAL, "group", 10, "Pacemaker has blocked a resource, and does not recover it"),
     "node-unclean": ProblemType(CRITICAL, "node", 30, "a Pacemaker node is lost, and is not fenced yet"),
     "cluster-stopped": ProblemType(WARNING, "cluster", 0, "an operator ran `sundog cluster stop`"),
+    "site-unreachable": ProblemType(
+        WARNING, "site", 30, "no node of another site answers; critical if that costs a group or quorum", incident=True
+    ),
     "node-down": ProblemType(WARNING, "node", 30, "a node is down or not in the cluster", incident=True),
     "node-detached": ProblemType(WARNING, "node", 0, "a node runs its groups without a coordinator"),
     "vote-lost": ProblemType(
         WARNING, "vote", 15, "a witness, quorum disk, ping tie-breaker or running node does not vote"
     ),
     "vote-unreachable": ProblemType(WARNING, "vote", 15, "one node cannot reach a quorum device that others reach"),
+    "network-lost": ProblemType(
+        WARNING, "network", 15, "a node is cut off from a network in which clients reach its groups"
+    ),
     "link-lost": ProblemType(WARNING, "link", 15, "a heartbeat link does not work between nodes that are up"),
     "fence-device-failed": ProblemType(WARNING, "fence-device", 15, "a fence device failed its last test"),
     "no-standby": ProblemType(WARNING, "group", 60, "none of the group's other nodes could take it over"),

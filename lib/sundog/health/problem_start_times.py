@@ -6,9 +6,7 @@ The collecting node's times replace a node's own, so that all nodes show the sam
 from typing import Iterable, Mapping, NamedTuple
 
 from sundog.health.problem import Key
-
-#: One outage passes through several of these problems and nodes while the group is retried.
-_OUTAGE_CODES = ("group-owner-down", "group-down", "group-stop-failed", "group-unhealthy", "group-recovering")
+from sundog.health.problem_codes import OUTAGE_CODES
 
 
 class Onset(NamedTuple):
@@ -38,6 +36,6 @@ class Onsets:
 def _identify_trouble(key: Key) -> Key:
     """Return the same key for all problems that continue one another."""
     code, name, _ = key
-    if code in _OUTAGE_CODES:
+    if code in OUTAGE_CODES:
         return "group-down", name, ""
     return (code, name, "") if code == "failure-recorded" else key

@@ -30,8 +30,6 @@ _VOTE_REASONS = {
     REINITIALISED: msg("it was re-initialised and is not admitted again yet"),
     NOT_ADMITTED: msg("it is not admitted as a voter yet"),
 }
-#: These keep every group off a node.
-_HOST_PROBLEMS = ("host-unhealthy", "state-disk-full")
 _KINDS = {"disk": msg("quorum disk"), "witness": msg("witness"), "zookeeper": msg("ZooKeeper ensemble")}
 
 
@@ -41,10 +39,11 @@ def find_redundancy_problems(evidence: Evidence) -> Iterator[Problem]:
     yield from _vote_problems(evidence, view, reports)
     if not evidence.has_quorum:
         return
+    yield from _network_problems(evidence, view)
     yield from _link_problems(evidence, reports)
     yield from _fence_device_problems(reports)
     yield from _standby_problems(evidence, view)
-    yield from _unready_standby_problems(evidence, view, reports)
+    yield from _unready_standby_problems(evidence, view)
 
 
 def read_faults(evidence: Evidence) -> ClusterCondition:
@@ -157,6 +156,18 @@ def _describe_voter(evidence: Evidence, name: str) -> str:
     return msg("node {name}", name=name) if name in evidence.cluster.nodes else msg("voter {name}", name=name)
 
 
+def _network_problems(evidence: Evidence, view: ClusterView) -> Iterator[Problem]:
+    for node, subnet in view.lost_networks:
+        if evidence.is_up(node):
+            yield Problem(
+                "network-lost",
+                subnet,
+                node,
+                msg("{node} is cut off from network {network}", node=node, network=subnet),
+                msg("check the cable, switch port and VLAN of {node}", node=node),
+            )
+
+
 def _link_problems(evidence: Evidence, reports: Reports) -> Iterator[Problem]:
     """Yield one problem for each broken link.
 
@@ -253,16 +264,14 @@ def _standby_problems(evidence: Evidence, view: ClusterView) -> Iterator[Problem
         )
 
 
-def _unready_standby_problems(evidence: Evidence, view: ClusterView, reports: Reports) -> Iterator[Problem]:
-    """Yield a problem for each standby whose preflight fails, unless another problem already says why."""
-    explained = {failure["node"] for failure in evidence.layout_failures}
-    explained.update(node for node, report in reports.items() for one in report.problems if one.code in _HOST_PROBLEMS)
+def _unready_standby_problems(evidence: Evidence, view: ClusterView) -> Iterator[Problem]:
+    """Yield a problem for each standby whose preflight fails, while the group has another that is ready."""
     for name, reasons in view.unready_standbys.items():
         entry = evidence.ledger.groups.get(name, NEW_ENTRY)
         if name in view.no_standby or entry.state != ONLINE or entry.strays:
             continue
         for node, reason in reasons.items():
-            if node != entry.owner and node not in explained and evidence.is_up(node):
+            if node != entry.owner and evidence.is_up(node):
                 yield Problem(
                     "standby-not-ready",
                     name,

@@ -34,6 +34,23 @@ def find_node_problems(node: str, replicas: Iterable[Replica], ledger: Ledger) -
                 yield from _standby_problems(replica, standby, ledger)
 
 
+def list_last_rounds(node: str, replicas: Iterable[Replica], ledger: Ledger) -> dict[str, str]:
+    """Return the time of each complete copy on `node` whose source is lost. Other times change with every round."""
+    rounds = {}
+    for replica in replicas:
+        copy = replica["copies"].get(node, {})
+        source = ledger.members.get(replica["source"])
+        has_source = replica.get("has_quorum", True) and source is not None and source.joined
+        if not has_source and "last_round" in copy and copy["state"] == "complete":
+            rounds[replica["group"]] = copy["last_round"]
+    return rounds
+
+
+def list_kept_datasets(node: str, replicas: Iterable[Replica]) -> dict[str, str]:
+    """Return the first kept dataset of each group on `node`."""
+    return {one["group"]: kept[0]["name"] for one in replicas if (kept := one["copies"].get(node, {}).get("kept"))}
+
+
 def find_pauses(evidence: Evidence) -> Iterator[Problem]:
     for name, group in evidence.cluster.groups.items():
         if group.replica is not None and is_paused(evidence.ledger, name):

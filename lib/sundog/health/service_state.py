@@ -94,6 +94,15 @@ def read_with_quorum(group: str, evidence: Evidence) -> ServiceState:
     return service
 
 
+def find_failure(group: str, evidence: Evidence) -> codes.Cause:
+    """Return the cause that names the group's failed resource and monitor: the owner's, or else the ledger's."""
+    entry = evidence.ledger.groups.get(group, NEW_ENTRY)
+    verdict = (evidence.reports.get(entry.owner or "", NodeReport()).verdicts or {}).get(group)
+    if verdict is not None and verdict.epoch == entry.epoch and verdict.state == FAILED:
+        return verdict.cause
+    return entry.cause
+
+
 def is_serving(state: str) -> Optional[bool]:
     """Return the field `serving` of the status for this state."""
     return None if state in (UNVERIFIED, UNKNOWN) else state == SERVING

@@ -49,7 +49,7 @@ def test_a_manual_node_is_no_failover_target_without_sites():
 @pytest.mark.parametrize("is_replicated", [False, True])
 def test_a_group_waits_for_a_request_after_the_loss_of_its_site(is_replicated):
     world = start(is_replicated=is_replicated).power_off("n1").power_off("n2").run(10)
-    assert "sundog site takeover west" in problems(world)["group-down"].remedy
+    assert "sundog site takeover west" in problems(world)["site-unreachable"].remedy
     await_online(request(world, "n4"), "n4")
 
 

@@ -26,10 +26,27 @@ class NodeSoftware(TypedDict):
     detached: Annotated[bool, "True if the node runs its groups without a coordinator."]
 
 
+class StandbyGroup(TypedDict):
+    """A group for which a node stands by. The problems say if the node is not ready."""
+
+    group: Annotated[str, "The group."]
+    manual: Annotated[bool, "True if the node takes over only on request."]
+    lag_s: NotRequired[Annotated[Optional[float], "Only with a replica on the node: its lag; null if unknown."]]
+
+
+class StandbyRole(TypedDict):
+    """The groups of other nodes that may run on a node."""
+
+    count: Annotated[int, "Their number."]
+    groups: Annotated[list[StandbyGroup], "The first five, beginning with the replicated ones."]
+
+
 class NodeStatus(NodeLiveness, NodeSoftware):
     """A node in the status."""
 
     site: NotRequired[Annotated[str, "Only in a cluster with sites: the node's site."]]
+    votes: NotRequired[Annotated[int, "1 if the node is a voter now, else 0."]]
+    standby_for: NotRequired[Annotated[StandbyRole, "The groups for which it stands by."]]
     kind: NotRequired[Annotated[str, "Only for a node that has no vote: `remote` or `guest`."]]
     condition: NotRequired[
         Annotated[str, "Only under another cluster manager: `unclean`, `pending` or `shutdown`, if one applies."]
@@ -103,10 +120,30 @@ class ProblemSubject(TypedDict):
     name: Annotated[str, "Its name. A health check is named GROUP.NAME, or NAME for a host monitor."]
 
 
+class SurvivingCopy(TypedDict):
+    """The newest copy of a group's data outside a silent site."""
+
+    group: Annotated[str, "The group."]
+    node: Annotated[str, "The node that has the copy."]
+    site: Annotated[str, "That node's site."]
+    last_round: Annotated[str, "The time of its data, in UTC."]
+
+
+class SilentSite(TypedDict):
+    """The groups of a site that does not answer."""
+
+    groups: Annotated[list[str], "The groups that should be online, and last ran there."]
+    copies: Annotated[list[SurvivingCopy], "Their known copies."]
+
+
 class ProblemExtras(TypedDict):
     """Fields that only some problems have."""
 
     count: NotRequired[Annotated[int, "Only for a failure under Pacemaker: the fail count, which is at least 1."]]
+    id: NotRequired[Annotated[str, "The problem's ID. Releases before 0.4.0 lack it and the next two fields."]]
+    caused_by: NotRequired[Annotated[Optional[str], "The `id` of its root cause; null for a root cause."]]
+    next_step: NotRequired[Annotated[Optional[dict[str, str]], "For a root cause: an `action` with its fields."]]
+    site: NotRequired[Annotated[SilentSite, "Only for `site-unreachable`."]]
 
 
 class HealthProblem(ProblemExtras):
@@ -146,6 +183,15 @@ class ClusterManager(TypedDict):
     version: Annotated[str, "Its version; empty if unknown."]
 
 
+class VoteTotals(TypedDict):
+    """The votes, as the replying node counts them."""
+
+    present: Annotated[int, "The votes that count now."]
+    total: Annotated[int, "All votes."]
+    needed: Annotated[int, "The votes that make a quorum."]
+    missing: Annotated[list[str], "The voters that do not count now."]
+
+
 class ClusterExtras(TypedDict):
     """Fields that only some clusters have."""
 
@@ -158,6 +204,7 @@ class ClusterExtras(TypedDict):
             "`request` or the name of another field, as in `request:restart` and `maintain:fail_over`.",
         ]
     ]
+    votes: NotRequired[Annotated[VoteTotals, "Absent under another cluster manager."]]
     missing_votes: NotRequired[
         Annotated[list[str], "Without a leader: the nodes and quorum devices whose votes this node cannot get."]
     ]

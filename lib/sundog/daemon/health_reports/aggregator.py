@@ -19,7 +19,7 @@ from sundog.daemon.config.unit_setup_failures import LayoutReports
 from sundog.daemon.health_reports.exception_guard import HEALTH, HISTORY, InternalErrors
 from sundog.daemon.health_reports.groups_without_standby_cache import StandbySearch
 from sundog.daemon.health_reports.local_report import LocalReportBuilder
-from sundog.daemon.status.quorum import QuorumContext, explain_no_leader
+from sundog.daemon.status.quorum import QuorumContext, explain_no_leader, list_missing_votes
 from sundog.daemon.timestamps.service_times import ServiceTimes
 from sundog.health import assessment, core_evidence, evidence_codec, redundancy, service_state, unfenced_vms
 from sundog.health.assessment import Assessment
@@ -77,6 +77,7 @@ class HealthAggregator:
         self._own = own
         self._name = daemon.name
         self._clock = daemon.loop.time
+        self._started_at = self._clock()
         self._defects = defects
         self.older: set[str] = set()
         self._reports: dict[str, ReceivedReport] = {}
@@ -132,6 +133,8 @@ class HealthAggregator:
             reports,
             older=tuple(sorted(self.older)),
             rebooted=rebooted,
+            observer=self._name,
+            has_listened=has_quorum or now - self._started_at >= node.links.patience_s,
             virtual_machines={
                 name: VirtualMachine(item.report.hypervisor, item.report.system_uuid)
                 for name, item in self._reports.items()
@@ -142,6 +145,7 @@ class HealthAggregator:
             evidence = evidence._replace(
                 view=self._current_view(now, has_quorum),
                 waits=explain_no_leader(daemon),
+                missing_votes=tuple(list_missing_votes(daemon)),
                 layout_failures=daemon.layouts.failures(),
             )
         with self._defects.suppress(HISTORY):

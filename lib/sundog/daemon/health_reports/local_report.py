@@ -92,6 +92,7 @@ class LocalReportBuilder:
         report = core_evidence.core_report(daemon.node, daemon.loop.time())
         resources: dict[str, dict[str, str]] = {}
         verdicts = self._list_verdicts()
+        replicas = daemon.replica_statuses().values()
         problems = [
             *self._describe_for_earlier_releases(verdicts),
             *self._group_problems(resources),
@@ -102,12 +103,14 @@ class LocalReportBuilder:
             *find_ping_target_problems(self._name, daemon.pinger.state()),
             *daemon.data_errors.problems(),
             *daemon.drills.problems(),
-            *replica_problems.find_node_problems(self._name, daemon.replica_statuses().values(), daemon.node.ledger),
+            *replica_problems.find_node_problems(self._name, replicas, daemon.node.ledger),
         ]
         report = report._replace(
             problems=self._limit_problems(problems),
             resources=resources,
             verdicts=verdicts,
+            last_rounds=replica_problems.list_last_rounds(self._name, replicas, daemon.node.ledger),
+            kept_datasets=replica_problems.list_kept_datasets(self._name, replicas),
             awaited_services={
                 name: tuple(awaited)
                 for name, track in daemon.execution.tracks.items()

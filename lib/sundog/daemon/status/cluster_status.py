@@ -39,6 +39,7 @@ from sundog.daemon.status import disk_heartbeats, forecast_inputs, maintenance
 from sundog.daemon.status.drills import build_drill_status
 from sundog.daemon.status.progress import describe_progress
 from sundog.daemon.status.quorum import QuorumContext, explain_no_leader, list_missing_votes
+from sundog.daemon.status.standbys import build_standby_role
 from sundog.daemon.timestamps.group_state_times import GroupTimestamps
 from sundog.daemon.timestamps.node_state_times import NodeTimestamps, was_proven_off
 from sundog.daemon.timestamps.service_times import format_utc
@@ -47,6 +48,7 @@ from sundog.health import service_state
 from sundog.health.assessment import Assessment
 from sundog.health.evidence import Evidence, NodeReport
 from sundog.health.redundancy import read_faults
+from sundog.health.votes import count_votes
 from sundog.messages import msg
 from sundog.net.heartbeat_links import HeartbeatLinks
 
@@ -89,6 +91,7 @@ def build_status(
     ledger = node.ledger
     lease_until = node.lease_until
     load = LoadIndex(daemon.rollout.cluster).update(ledger.groups)
+    votes = count_votes(assessment.evidence, assessment.problems)
     return {
         "cluster": daemon.cluster.name,
         "node": daemon.name,
@@ -97,6 +100,12 @@ def build_status(
         "config_version": ledger.config_version,
         "waits": explain_no_leader(daemon),
         "missing_votes": list_missing_votes(daemon),
+        "votes": {
+            "present": votes.present,
+            "total": len(votes.names),
+            "needed": votes.needed,
+            "missing": list(votes.missing),
+        },
         "maintenance": maintenance.maintenance_rows(ledger) + maintenance.multiplier_rows(ledger),
         "timeouts": maintenance.active_timeouts(ledger, daemon.cluster.timing),
         "lease_s": None
@@ -109,6 +118,8 @@ def build_status(
                     **_node_status(daemon, name, now),
                     **maintenance.node_software(ledger, name, daemon.name),
                     **({"site": spec.site} if spec.site else {}),
+                    "votes": int(name in votes.names),
+                    "standby_for": build_standby_role(name, assessment.evidence, replicas),
                 },
             )
             for name, spec in daemon.cluster.nodes.items()

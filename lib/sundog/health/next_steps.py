@@ -1,0 +1,97 @@
+"""Chooses the one action that an operator can take about a root cause, and words it as the remedy."""
+
+from typing import Optional, Sequence
+
+from sundog.core.cause import codes
+from sundog.core.lead import cluster_stop
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE
+from sundog.core.placement import manual_standbys
+from sundog.health import service_state
+from sundog.health.evidence import Evidence, NodeReport
+from sundog.health.problem import NextStep, Problem
+from sundog.health.votes import VoteCount
+from sundog.messages import join, msg
+
+#: The text that follows the problem's own remedy. For any other action, that remedy already names the command.
+_ADVICE = {
+    "site-takeover": msg("if you have verified that the silent site is down, run 'sundog site takeover {site}'"),
+    "force-quorum": msg("if you have verified that the silent nodes are powered off, run 'sundog quorum force'"),
+    "fence-confirm": msg("if you have verified that {node} is powered off, run 'sundog fence confirm {node}'"),
+    "restart": msg("after the repair, run 'sundog resource restart {group}.{resource}'"),
+}
+
+
+def add_next_step(root: Problem, consequences: Sequence[Problem], evidence: Evidence, votes: VoteCount) -> Problem:
+    """Return the root cause with its next step, if it has one."""
+    step = _choose_takeover(root, evidence) or _choose_release([root, *consequences], evidence, votes)
+    step = step or _choose_group_step(root, consequences, evidence)
+    advice = _advise_manual_standby(root, evidence)
+    if step is not None and step["action"] in _ADVICE:
+        advice = _ADVICE[step["action"]].format(**step)
+    elif step is not None and step["action"] == "clear" and root.code == "group-down":
+        repair = msg("remove the cause, then run 'sundog group clear {name}'", name=root.name)
+        advice = join("; ", filter(None, (repair, advice)))
+    return root._replace(next_step=step, remedy=join("; ", (root.remedy, advice)) if advice else root.remedy)
+
+
+def _choose_takeover(root: Problem, evidence: Evidence) -> Optional[NextStep]:
+    """Name the surviving site that can run the most of the groups that will not start by themselves.
+
+    A lost quorum also stops the groups of the survivors, and a forced quorum alone starts no replicated group.
+    """
+    if root.site is None or not root.is_critical:
+        return None
+    names = root.site["groups"]
+    if not names and evidence.ledger.version and not cluster_stop.is_stopped(evidence.ledger):
+        names = sorted(evidence.cluster.groups.keys() & evidence.ledger.groups.keys())
+    sites: list[str] = []
+    for name in names:
+        group = evidence.cluster.groups[name]
+        entry = evidence.ledger.groups[name]
+        is_automatic = any(map(evidence.is_up, manual_standbys.automatic_nodes(group, entry)))
+        if not (evidence.has_quorum and is_automatic):
+            sites += dict.fromkeys(evidence.cluster.nodes[node].site for node in group.nodes if evidence.is_up(node))
+    return {"action": "site-takeover", "site": max(dict.fromkeys(sites), key=sites.count)} if sites else None
+
+
+def _choose_release(problems: Sequence[Problem], evidence: Evidence, votes: VoteCount) -> Optional[NextStep]:
+    """Return the step that ends a wait for silent voters, or for a fence device."""
+    for problem in problems:
+        if problem.code == "no-quorum":
+            # Without a consequence, the silence is too short to tell a lost site from lost nodes.
+            is_certain = evidence.has_listened and len(problems) > 1 and votes.present < votes.needed
+            return (
+                {"action": "force-quorum"} if is_certain and evidence.ledger.version and not problem.planned else None
+            )
+        entry = evidence.ledger.groups.get(problem.name, NEW_ENTRY)
+        if problem.code == "group-owner-down" and entry.cause.code == codes.WAITS_FOR_FENCE:
+            return {"action": "fence-confirm", "node": problem.node or ""}
+    return None
+
+
+def _choose_group_step(root: Problem, consequences: Sequence[Problem], evidence: Evidence) -> Optional[NextStep]:
+    group = root.group or ""
+    entry = evidence.ledger.groups.get(group, NEW_ENTRY)
+    has_failures = any(one.code == "failure-recorded" and one.group == group for one in consequences)
+    is_kept_down = root.code == "group-down" and has_failures and entry.cause.code == codes.NO_NODE
+    if root.code in ("group-stop-failed", "failure-recorded") or is_kept_down:
+        return {"action": "clear", "group": group}
+    if root.code == "group-unhealthy" and entry.is_unhealthy:  # before that, the owner restarts it by itself
+        failure = service_state.find_failure(group, evidence)
+        if failure.resource and failure.code != codes.CLIENTS_BLOCKED:
+            return {"action": "restart", "group": group, "resource": failure.resource}
+    if root.code == "replica-kept-data":
+        dataset = evidence.reports.get(root.node or "", NodeReport()).kept_datasets.get(group)
+        if dataset:
+            return {"action": "discard-kept", "group": group, "node": root.node or "", "dataset": dataset}
+    return None
+
+
+def _advise_manual_standby(root: Problem, evidence: Evidence) -> str:
+    entry = evidence.ledger.groups.get(root.name, NEW_ENTRY)
+    if root.code != "group-down" or entry.state != OFFLINE or entry.cause.code != codes.NO_NODE:
+        return ""
+    if entry.replica and not entry.replica.source:
+        return ""  # the standby may have the oldest copy, or none; `explain` compares them
+    up = [node for node in evidence.cluster.nodes if evidence.is_up(node)]
+    return manual_standbys.takeover_remedy(evidence.cluster.groups[root.name], entry, up)

@@ -1,0 +1,79 @@
+"""Finds the sites of which no node answers, with the groups that ran there and the copies that are left."""
+
+from typing import Iterator, Optional, Sequence
+
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
+from sundog.core.placement.manual_standbys import home_node
+from sundog.health import votes
+from sundog.health.evidence import Evidence
+from sundog.health.problem import Problem, join_names
+from sundog.messages import join, msg, msg_plural
+
+
+def find_silent_sites(evidence: Evidence, problems: Sequence[Problem]) -> Iterator[Problem]:
+    """Yield a problem for each other site whose nodes are all down. It is critical if it costs a group or quorum."""
+    if not evidence.has_listened:
+        return
+    down = {problem.name: problem for problem in problems if problem.code == "node-down"}
+    for site, nodes in evidence.cluster.sites.items():
+        if evidence.observer in nodes or not all(node in down for node in nodes):
+            continue
+        if all(down[node].planned for node in nodes):
+            continue
+        groups = _list_stranded_groups(evidence, nodes)
+        copies = [copy for group in groups if (copy := _find_newest_copy(evidence, group))]
+        yield Problem(
+            "site-unreachable",
+            site,
+            None,
+            join("; ", _describe(site, groups, copies)),
+            msg("check the power at site {site}, and the network to it", site=site),
+            is_critical=bool(groups) or _has_cost_quorum(evidence, site, problems),
+            site={"groups": groups, "copies": copies},
+        )
+
+
+def _list_stranded_groups(evidence: Evidence, nodes: Sequence[str]) -> list[str]:
+    """Return the groups that should be online, and last ran on one of these nodes."""
+    stranded = []
+    for name, group in sorted(evidence.cluster.groups.items()):
+        entry = evidence.ledger.groups.get(name, NEW_ENTRY)
+        last_node = home_node(group, entry) if entry.state == OFFLINE else entry.owner
+        if entry.epoch and last_node in nodes and (entry.wanted == ONLINE or entry.restarter):
+            stranded.append(name)
+    return stranded
+
+
+def _find_newest_copy(evidence: Evidence, group: str) -> Optional[dict[str, str]]:
+    rounds = [
+        (report.last_rounds[group], node)
+        for node, report in evidence.reports.items()
+        if group in report.last_rounds and node in evidence.cluster.nodes and evidence.is_up(node)
+    ]
+    if not rounds:
+        return None
+    last_round, node = max(rounds)
+    return {"group": group, "node": node, "site": evidence.cluster.nodes[node].site, "last_round": last_round}
+
+
+def _has_cost_quorum(evidence: Evidence, site: str, problems: Sequence[Problem]) -> bool:
+    """Return whether the return of this site alone would restore quorum."""
+    count = votes.count_votes(evidence, problems)
+    at_site = sum(votes.find_site(evidence.cluster, voter) == site for voter in count.missing)
+    return not evidence.has_quorum and count.present < count.needed <= count.present + at_site
+
+
+def _describe(site: str, groups: Sequence[str], copies: Sequence[dict[str, str]]) -> Iterator[str]:
+    yield msg("site {site} does not answer", site=site)
+    if groups:
+        yield msg("{groups} ran there", groups=join_names(groups))
+    if copies:
+        oldest = min(copies, key=lambda copy: copy["last_round"])
+        yield msg_plural(
+            "the copy of {group} at site {site} is from {time}",
+            "the oldest copy, that of {group} at site {site}, is from {time}",
+            len(copies),
+            group=oldest["group"],
+            site=oldest["site"],
+            time=oldest["last_round"].replace("T", " ").replace("Z", " UTC"),
+        )
