@@ -8,7 +8,7 @@ from simulation.world import World
 from simulation.world_builder import with_group
 from sundog.config.fields import PoolName
 from sundog.config.model import Cluster, DiskHolder, Group, PingArbiter, Resource
-from sundog.core.messages.events import PreflightChecked
+from sundog.core.messages.events import PreflightChecked, RolloutFailed
 from sundog.core.vote import voters
 
 
@@ -231,6 +231,23 @@ def test_leader_that_cannot_activate_the_configuration_steps_down() -> None:
     assert world.await_reply(world.ask("online", "web")).ok
     world.run(until=lambda: world.online("web"), within_s=20)
     assert world.leader() != "n1" and not world.resets
+
+
+@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("tie_breaker", ["disk", "witness", "arbiter"])
+def test_owner_whose_rollout_has_failed_resigns_and_keeps_its_lease(tie_breaker: str, seed: int) -> None:
+    world = getattr(ConfigurableWorld(seed).nodes("n1", "n2"), tie_breaker)()
+    world.group("web", on="n1").group("db", on="n1").settle().run(5).lead_elsewhere("n2")
+    take_offline(world, "web")
+    world.lagging = {"n1"}
+    world.apply_and_wait(with_pool(world.cluster, "web", "other"), "n2")
+    assert world.await_reply(world.ask("online", "web")).ok
+    version = world.invariants.latest.config_version
+    world.machines["n1"].handle_event(RolloutFailed(version - 1))
+    assert world.run(1).leader() == "n1"
+    world.machines["n1"].handle_event(RolloutFailed(version))
+    world.run(until=lambda: world.online("web") == "n2", within_s=5)
+    assert world.run(3).online("db") == "n1" and not world.resets
 
 
 def test_lagging_nodes_do_not_pass_the_leadership_back_and_forth() -> None:
