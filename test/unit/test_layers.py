@@ -55,7 +55,7 @@ clusterpro:    config control language resource secret system
 rehearsal:     config core incident resource
 drill:         config replication resource scripts solaris system
 trial:         config resource solaris system
-console:       clusterpro config control core journal language net resource solaris system
+console:       clusterpro config control core journal language net procedures resource solaris system
 alertd:        alert config control incident resource system
 joining:       config control net quorum resource secret solaris system
 witness:       config language net quorum system

@@ -22,7 +22,7 @@ from sundog.procedures.group_outcome import (
     GroupGoal,
     find_outcome,
 )
-from sundog.procedures.group_wait import find_group, wait_for, wait_for_first_checks
+from sundog.procedures.group_wait import await_success, find_group, require_group, wait_for, wait_for_first_checks
 from sundog.procedures.session import continues_after_interrupt
 from sundog.terminal import formatting
 from sundog.terminal.vocabulary import word
@@ -564,26 +564,14 @@ def run_request(
         )
         return
     with session.control.open(op="watch") as lines:
-        earlier = session.control.status()["groups"]
-        before = earlier.get(group)
-        if before is None:
-            raise Failed(
-                msg("there is no group {group}", group=group),
-                msg("see 'sundog status'"),
-                code=cause_codes.UNKNOWN_GROUP,
-            )
-        goal = GroupGoal(request, group, node, before)
+        status = session.control.status()
+        earlier = status["groups"]
+        goal = GroupGoal(request, group, node, require_group(status, group))
         send_request(session, request, group, node, anyway)
         session.record_change(is_change(goal, anyway))
         with continues_after_interrupt(f"{group}: " + _name_request(request)):
-            outcome = wait_for(session, goal, lines, begin + timeout)
+            text = await_success(session, goal, lines, begin + timeout)
     took = runtime.current().monotonic() - begin
-    if not outcome.ok:
-        raise Failed(
-            outcome.text,
-            outcome.remedy or msg("see 'sundog explain {group}' and 'sundog log'", group=group),
-            code=outcome.code,
-        )
     later = session.control.status()["groups"]
     now = later.get(group)
     state, owner = (now["state"], now["owner"]) if now else (None, None)
@@ -598,7 +586,7 @@ def run_request(
     ]
     wait_for_first_checks(session, [group])
     session.print_result(
-        join("\n", [msg("{text}, after {took:.1f} s", text=outcome.text, took=took), *others]),
+        join("\n", [msg("{text}, after {took:.1f} s", text=text, took=took), *others]),
         {"ok": True, "group": group, "state": state, "owner": owner, "elapsed_s": round(took, 3)},
     )
 

@@ -1,21 +1,16 @@
 """`sundog resource`: lists resources, and restarts or suspends one while the rest of its group keeps running."""
 
-import math
 from typing import Sequence
 
 import click
 
-from sundog import runtime
 from sundog.cli.group import wait_options
 from sundog.cli.parts import completion, recovery_suspension, resource_table
-from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
-from sundog.cli.parts.durations import timeout_extension_s
+from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.group_patterns import match_groups
-from sundog.control.audit_user_name import current_user_label
 from sundog.control.operation_table import MAX_RESTART_WAIT_S
 from sundog.messages import msg
-from sundog.procedures.group_wait import wait_for_first_checks
-from sundog.procedures.session import continues_after_interrupt
+from sundog.procedures import resource_restart
 
 
 @click.group(epilog=EXITS)
@@ -81,51 +76,9 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
             param_hint="'--timeout'",
         )
     group, name = recovery_suspension.resolve_active_name(session, "resource", resource)
-    if wait:
-        timeout = min(timeout + timeout_extension_s([session.control.status()["groups"][group]]), MAX_RESTART_WAIT_S)
-    label = recovery_suspension.label(group, name)
-    begin = runtime.current().monotonic()
-    with continues_after_interrupt(msg("the restart of {resource}", resource=label)):
-        answer = resource_table.send_request(
-            session,
-            f"sundog group restart {group}",
-            math.ceil(timeout) if wait else 0,
-            op="resource-restart",
-            group=group,
-            resource=name,
-            by=current_user_label(),
-        )
-    took = runtime.current().monotonic() - begin
-    node = answer["node"]
-    session.record_change()
-    session.facts.update(group=group, resource=name, node=node, resources=answer["resources"], result=answer["result"])
-    if answer["result"] == "failed":
-        raise Failed(
-            msg(
-                "the restart of {resource} failed on {node}: {reason}",
-                resource=label,
-                node=node,
-                reason=answer["reason"],
-            ),
-            msg("see 'sundog status {group}' and 'sundog log'", group=group),
-        )
-    if answer["result"] == "running" and wait:
-        raise TimedOut(
-            msg("{resource} is still restarting on {node}", resource=label, node=node),
-            msg("follow it with 'sundog status --watch'"),
-        )
-    if wait:
-        wait_for_first_checks(session, [group])
-    text = (
-        msg("{resource} restarted on {node} in {took:.1f} s", resource=label, node=node, took=took)
-        if wait
-        else msg("{resource} is restarting on {node}", resource=label, node=node)
-    )
-    dependents = ", ".join(other for other in answer["resources"] if other != name)
-    session.print_result(
-        msg("{text}; with its dependents {dependents}", text=text, dependents=dependents) if dependents else text,
-        {"ok": True, **session.facts, "elapsed_s": round(took, 3)},
-    )
+    with resource_table.explain_older_coordinator(f"sundog group restart {group}"):
+        text = resource_restart.carry_out(session, group, name, timeout, wait)
+    session.print_result(text, {"ok": True, **session.facts})
 
 
 @command.command(epilog=EXITS)

@@ -45,7 +45,21 @@ ACTION_TIMEOUT_S = 900.0
 MAX_STREAMS_PER_USER = 32
 _KEEP_ALIVE_S = 5.0
 #: The request fields that are written to the journal. Other fields may hold a configuration.
-_JOURNALLED_FIELDS = ("request", "group", "groups", "node", "name", "monitor", "user", "rights", "remove", "reason")
+_JOURNALLED_FIELDS = (
+    "request",
+    "group",
+    "groups",
+    "node",
+    "name",
+    "monitor",
+    "user",
+    "rights",
+    "remove",
+    "reason",
+    "resource",
+    "site",
+    "dry_run",
+)
 _SINGLE_SIGN_ON_REMEDY = msg(
     "your rights come from oidc.rights in console.yaml, which a node with an earlier version of Sundog ignores"
 )

@@ -21,6 +21,7 @@ from sundog.console.builder import routes as builder
 from sundog.console.middleware import SECURITY_HEADERS, SecurityMiddleware
 from sundog.console.request_context import ConsoleState, HttpRefusal
 from sundog.console.service_remedies import log_command
+from sundog.console.tasks import routes as tasks
 from sundog.messages import msg
 
 MAX_CONNECTIONS = 512
@@ -32,6 +33,7 @@ def create_application(console: ConsoleState) -> Starlette:
     app = Starlette(
         routes=[
             *login.routes(),
+            *tasks.routes(),
             *api.routes(),
             *administration.routes(),
             *metrics.routes(),

@@ -6,6 +6,8 @@ from sundog.console.administration.issued_tokens import ACCESS_LEVELS
 from sundog.console.coordinator_connections import PORT
 from sundog.console.login.sessions import COOKIE
 from sundog.console.operation_summaries import SUMMARIES
+from sundog.console.tasks.offers import OFFERS
+from sundog.console.tasks.replies import TaskReply, TasksReply
 from sundog.control.operation_table import COMMAND, OPERATIONS, REQUIRED, ROOT, Operation, RequestField
 from sundog.control.replies.access import UserRights
 from sundog.control.replies.common import ErrorReply, Reply
@@ -88,6 +90,7 @@ def build_description() -> Plain:
         "security": [{"session": []}, {"token": []}],
         "paths": {
             **_console_paths(),
+            **_task_paths(),
             **_token_paths(),
             **_connection_paths(),
             **{
@@ -128,7 +131,7 @@ def build_description() -> Plain:
                     status_time={"type": ["number", "null"]},
                     silent=build_schema(list[SilentNode]),
                 ),
-                **build_components(replies),
+                **build_components([*replies, TaskReply, TasksReply]),
             },
         },
     }
@@ -209,6 +212,50 @@ def _console_paths() -> Plain:
         "/metrics": {
             "get": _describe_method(
                 "get-metrics", "The metrics in Prometheus's text format", _content(_TEXT, "text/plain"), 401, 403
+            )
+        },
+    }
+
+
+def _task_paths() -> Plain:
+    path = "/api/v1/clusters/{cluster}/tasks"
+    task = _content(build_schema(TaskReply))
+    refusals = (401, 403, 404, 502)
+    with_id = [*_CLUSTER_PARAMETER, {"name": "id", "in": "path", "required": True, "schema": _TEXT}]
+    bodies = [
+        _request_schema({"procedure": RequestField(allowed=(name,)), **offer.fields}) for name, offer in OFFERS.items()
+    ]
+    return {
+        path: {
+            "get": _describe_method(
+                "list-tasks",
+                str(TasksReply.__doc__),
+                _content(build_schema(TasksReply)),
+                *refusals,
+                parameters=_CLUSTER_PARAMETER,
+            ),
+            "post": _describe_method(
+                "create-task",
+                "The new task, which changes nothing until it is confirmed",
+                task,
+                400,
+                429,
+                *refusals,
+                security=_WRITE_SECURITY,
+                parameters=_CLUSTER_PARAMETER,
+                requestBody={"required": True, **_content({"oneOf": bodies})},
+            ),
+        },
+        path + "/{id}": {"get": _describe_method("get-task", "The task", task, *refusals, parameters=with_id)},
+        path + "/{id}/confirm": {
+            "post": _describe_method(
+                "confirm-task",
+                "The task has started, now or at an earlier confirmation",
+                task,
+                409,
+                *refusals,
+                security=_WRITE_SECURITY,
+                parameters=with_id,
             )
         },
     }

@@ -21,6 +21,7 @@ from sundog.console.login.oidc_account_mapping import granted_rights
 from sundog.console.login.rate_limit import LoginRateLimiter
 from sundog.console.login.sessions import Session, Sessions
 from sundog.console.settings import ConsoleSettings
+from sundog.console.tasks.task import ConsoleTask
 from sundog.console.translations import add_translations, page_language
 from sundog.control.rights import CONSOLE_USER, Rights
 from sundog.errors import SundogError
@@ -85,6 +86,7 @@ class ConsoleState:
         self.attempts = LoginRateLimiter()
         self.oidc = OidcClient(settings.provider) if settings.provider else None
         self.streams: dict[str, set[asyncio.Event]] = {}  # by the session's name
+        self.tasks: list[ConsoleTask] = []
         for name in self.added_clusters.names():
             self.reconnect(name)
 

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 _POLL_S = 0.2
 _ELECTION_S = 30.0  # in addition to the cluster's timeouts
-OUTCOMES = {
+_OUTCOMES = {
     "starts": msg("starts on a surviving node"),
     "runs": msg("keeps running"),
     "offline": msg("stays offline"),
@@ -31,6 +31,7 @@ def request_plan(session: ProcedureSession, dry_run: bool, lost: Optional[list[s
 
     `lost` lists the nodes that the operator has confirmed as lost.
     """
+    session.step(msg("asking the other nodes for their state"))
     while True:
         answer = session.control.ask(op="quorum-force", dry_run=dry_run, lost=lost, by=current_user_label())
         session.record_change(answer["changed"])
@@ -127,6 +128,11 @@ def carry_out(session: ProcedureSession, lost: Optional[list[str]]) -> tuple[For
     plan = request_plan(session, False, lost)
     session.facts["force"] = plan
     return plan, wait_for_leader(session, plan)
+
+
+def describe_groups(plan: ForcePlan) -> list[tuple[str, str, str]]:
+    """Return each group with its last owner and its outcome."""
+    return [(name, group["owner"] or "-", _OUTCOMES[group["outcome"]]) for name, group in plan["groups"].items()]
 
 
 def describe_voters(plan: ForcePlan) -> list[str]:

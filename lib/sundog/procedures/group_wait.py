@@ -20,7 +20,7 @@ from sundog.procedures.group_outcome import (
     placement_failure,
     with_owner,
 )
-from sundog.procedures.session import ProcedureSession, StepDisplay, TimedOut
+from sundog.procedures.session import Failed, ProcedureSession, StepDisplay, TimedOut
 from sundog.terminal.formatting import describe_progress, describe_service_cause
 from sundog.terminal.vocabulary import word
 
@@ -36,6 +36,21 @@ _FIRST_CHECKS_S = 5.0
 _POLL_S = 0.1
 #: The owner's last report may be from before the end of the start.
 _STARTING = (group_causes.CHECK_PENDING, group_causes.RESOURCES_CHANGING, group_causes.RESOURCE_IN_TRANSITION)
+
+
+def require_group(status: ClusterStatus, group: str) -> GroupStatus:
+    if group not in status["groups"]:
+        raise Failed(msg("there is no group {group}", group=group), msg("see 'sundog status'"), code="unknown-group")
+    return status["groups"][group]
+
+
+def await_success(session: ProcedureSession, goal: GroupGoal, lines: ReplyStream, deadline: float) -> str:
+    """Like `wait_for`, but return the text of a success. Raises Failed, TimedOut."""
+    outcome = wait_for(session, goal, lines, deadline)
+    if not outcome.ok:
+        remedy = outcome.remedy or msg("see 'sundog explain {group}' and 'sundog log'", group=goal.group)
+        raise Failed(outcome.text, remedy, code=outcome.code)
+    return outcome.text
 
 
 def wait_for(session: ProcedureSession, goal: GroupGoal, lines: ReplyStream, deadline: float) -> GoalOutcome:

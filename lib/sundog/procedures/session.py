@@ -59,6 +59,15 @@ class ProcedureSession(ABC):
         control.answer_s = within_s
         return control.ask(**request)
 
+    @typed_by_operation
+    def ask_as_step(self, within_s: float, step: str, **request: Any) -> Any:
+        """Like `ask`, and show `step` until the reply arrives."""
+        self.step(step)
+        control = self.control
+        control.answer_s = within_s
+        control.waits = lambda: self.step(step)
+        return control.ask(**request)
+
     def record_change(self, changed: bool = True) -> None:
         """Add the field `changed` to all later JSON output, including errors. Once true, it stays true."""
         self.facts["changed"] = changed or self.facts.get("changed", False)

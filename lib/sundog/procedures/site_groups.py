@@ -42,11 +42,7 @@ _ACTIONS = {
 
 @typed_by_operation
 def ask_with_progress(session: ProcedureSession, step: str, **request: Any) -> Any:
-    session.step(step)
-    control = session.control
-    control.answer_s = PLAN_TIMEOUT_S
-    control.waits = lambda: session.step(step)
-    return control.ask(**request)
+    return session.ask_as_step(PLAN_TIMEOUT_S, step, **request)
 
 
 def fetch_plan(session: ProcedureSession, site: str, request: str) -> SitePlan:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import Failed, Session
 from sundog.messages import join, msg
-from sundog.procedures.forced_quorum import OUTCOMES, describe_question, describe_risks, describe_voters
+from sundog.procedures.forced_quorum import describe_groups, describe_question, describe_risks, describe_voters
 from sundog.terminal import formatting
 
 if TYPE_CHECKING:
@@ -31,7 +31,7 @@ def confirm(session: Session, plan: ForcePlan) -> None:
 def format_plan(plan: ForcePlan) -> str:
     """Describe the lost voters, the outcome for each group, and the risks."""
     lines = [*describe_voters(plan), ""]
-    rows = [(name, group["owner"] or "-", OUTCOMES[group["outcome"]]) for name, group in plan["groups"].items()]
+    rows = describe_groups(plan)
     if rows:
         lines += [formatting.table(("GROUP", "WAS ON", "THEN"), rows), ""]
     return join("\n", [*lines, *(msg("risk: {risk}", risk=risk) for risk in describe_risks(plan))])

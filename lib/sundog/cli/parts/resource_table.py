@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Sequence
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any, Iterator, Sequence
 
 from sundog.cli.parts.cause_codes import is_unknown_operation
 from sundog.cli.parts.command_context import Failed, Session
@@ -25,8 +26,14 @@ def send_request(session: Session, instead: str, wait_s: float = 0, **request: A
     """
     if wait_s:
         request["wait_s"] = wait_s
-    try:
+    with explain_older_coordinator(instead):
         return session.ask(wait_s + REPLY_TIMEOUT_S, **request)
+
+
+@contextmanager
+def explain_older_coordinator(instead: str) -> Iterator[None]:
+    try:
+        yield
     except Refused as refused:
         if not is_unknown_operation(refused):
             raise

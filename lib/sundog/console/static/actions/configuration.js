@@ -115,6 +115,7 @@ export function change(cluster, op, args, base, { command, done, undone, merge, 
   const isOutdated = () => activeVersion() !== base;
   openDialog(cluster, {
     ...action,
+    showsSteps: true,
     fields: [{ name: "comment", label: t("Comment (optional)"), maxlength: 1000 },
       ...undone ? [flagField("keep", t("Keep the change even if a healthy group fails"))] : []],
     preview: () => renderReply(forecast, (answer) => isOutdated()
@@ -138,7 +139,7 @@ export function change(cluster, op, args, base, { command, done, undone, merge, 
       refusedFor = answer.fields?.active_version ?? 0;
       if (refusedFor) return { ...answer, remedy: "" };
       if (answer.rolled_back) undone?.(answer.version);
-      if (answer.rolled_back || answer.not_rolled_back) return failure(answer);
+      if (answer.rolled_back || answer.not_rolled_back) return { ...failure(answer), isFinal: true };
       if (answer.ok) done?.(answer.version);
       return answer;
     },

@@ -6,6 +6,7 @@ import { translate, t } from "../base/language.js";
 import { logExcerpt } from "../base/log-excerpt.js";
 import { invalidateQueries } from "../base/query.js";
 import { path } from "../base/route.js";
+import { changingLines, recordSteps, stepLog } from "../base/step-log.js";
 import { banner, button, checkbox, commandLine, labelled, errorBanner, select } from "../base/widgets.js";
 
 const UNITS = { s: 1, m: 60, h: 3600, d: 86400 };
@@ -23,6 +24,8 @@ let running = 0;
  * With `result(answer)` the dialog stays open and shows the result. `follow(cluster)` shows the progress afterwards.
  * With `next(answer, values)` the action only prepares another action. With `once`, it cannot be repeated from its
  * result. `consent` is a `flagField` below the preview that must be ticked.
+ * With `needsQuorum` it cannot be confirmed while the cluster has no leader. With `showsSteps`, the cluster's events
+ * take the place of the preview once it is sent. After a reply that `isFinal`, the dialog can only be closed.
  * Without `run`, the dialog only informs. `cluster` is null for an action on the console itself.
  */
 export function openDialog(cluster, action) {
@@ -30,6 +33,8 @@ export function openDialog(cluster, action) {
   open = { key: ++opened, name: cluster?.name, action, values, busy: false, answer: null };
   redraw();
 }
+
+export const isShown = (action) => open?.action === action;
 
 export const reasonField = () => ({ name: "reason", label: t("Reason"), required: true, pattern: ".*\\S.*" });
 export const flagField = (name, label) => ({ name, label, value: false });
@@ -62,7 +67,7 @@ function control(values, field) {
 
 async function submit(event, current) {
   const [action, values] = [current.action, { ...current.values }];
-  Object.assign(current, { busy: true, answer: null });
+  Object.assign(current, { busy: true, answer: null, steps: action.showsSteps && recordSteps() });
   const command = action.command?.(values);
   running++;
   const answer = await action.run(values).finally(() => running--);
@@ -92,15 +97,22 @@ function failureTitle(action, answer) {
   return answer.lost ? t("No reply") : t("Failed: {text}", { text: action.confirm });
 }
 
-function dialogBody({ name, action, values, busy, answer }, cluster) {
+/** Another cluster manager decides for itself what it does without quorum. */
+const lacksQuorum = (action, cluster) => action.needsQuorum && !cluster.status.leader && !cluster.status.manager;
+
+function dialogBody({ name, action, values, busy, answer, steps }, cluster) {
+  const showsSteps = steps && (busy || answer?.isFinal);
   const isUnknown = name && !(isCurrent() && cluster?.reachable);
   return h("div.dialog-body",
     isUnknown && banner("warn", t("The current state of this cluster is unknown.")),
-    !(action.once && answer?.ok) && [
+    lacksQuorum(action, cluster) && banner("bad", t("This needs quorum, and the cluster has none.")),
+    !(action.once && answer?.ok) && !showsSteps && [
       action.text && h("p", { id: "action-text" }, action.text),
       (action.fields ?? []).map((field) => control(values, field)),
     ],
-    h("div.stack", { "aria-live": "polite" }, action.preview?.(values, cluster)),
+    h("div.stack", { "aria-live": "polite" }, showsSteps
+      ? stepLog([...steps(cluster, !busy), ...busy ? changingLines(cluster) : []])
+      : action.preview?.(values, cluster)),
     action.consent && control(values, action.consent),
     action.command && h("div.field", h("span", t("Equivalent command")), commandLine(action.command(values))),
     h("div.stack", { "aria-live": "polite" },
@@ -114,13 +126,14 @@ export function actionDialog() {
   const current = open;
   const { action, values, busy, answer } = current;
   const cluster = live.clusters.get(current.name);
-  const isSpent = action.once && answer?.ok;
+  const isSpent = (action.once && answer?.ok) || answer?.isFinal;
   const lacksConsent = action.consent && !values[action.consent.name];
-  const blocked = Boolean(busy || isSpent || lacksConsent) || action.ready?.(values, cluster) === false;
+  const blocked = Boolean(busy || isSpent || lacksConsent || lacksQuorum(action, cluster))
+    || action.ready?.(values, cluster) === false;
   const props = {
     key: current.key,
     "aria-labelledby": "action",
-    "aria-describedby": action.run ? null : "action-text",
+    "aria-describedby": action.run || !action.text ? null : "action-text",
     created: (dialog) => dialog.showModal(),
     onclose: () => { if (open === current) open = null; },
   };
@@ -133,7 +146,8 @@ export function actionDialog() {
     h("div.dialog-head", h("h2", { id: "action" }, action.title), current.name && h("span.tag", current.name)),
     dialogBody(current, cluster),
     h("div.dialog-foot",
-      button(busy || answer?.ok || !action.run ? t("Close") : t("Cancel"), closeDialog),
+      button(busy || isSpent || answer?.ok || !action.run ? t("Close") : t("Cancel"), closeDialog,
+        { class: answer?.isFinal && "primary" }),
       action.run && !isSpent && h("button", confirmProps, action.confirm))));
 }
 

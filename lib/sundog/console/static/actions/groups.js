@@ -7,9 +7,11 @@ import { formatExactDuration, t, translate } from "../base/language.js";
 import { actionMenu } from "../base/menu.js";
 import { query } from "../base/query.js";
 import { stateName } from "../base/states.js";
+import { recordSteps, stepLog } from "../base/step-log.js";
 import { renderReply, banner, button, marked, state } from "../base/widgets.js";
 import { openDialog, flagField } from "./dialog.js";
 import { resumeButton, suspend } from "./maintenance.js";
+import { planTask } from "./task.js";
 import { actionButton, greyedButton, optionField } from "./unsupported.js";
 
 const MAX_SHOWN = 5;
@@ -75,6 +77,7 @@ function requestOutcome(before, group, verb, target) {
 function followRequest(cluster, names, verb, label, target) {
   const before = live.clusters.get(cluster.name).status.groups;
   const outcomes = new Map();
+  const steps = recordSteps(names.length > MAX_SHOWN ? [] : names);
   return (now) => {
     const { groups } = now.status;
     const known = names.filter((name) => before[name] && groups[name]);
@@ -86,7 +89,8 @@ function followRequest(cluster, names, verb, label, target) {
       h("p", translate(groups[name].why)),
       h("p", h("strong", name), " ", stateName(groupState(now.status, name)), " ", nodesOf(groups[name]).join(", "))));
     const others = names.filter((name) => !failed.includes(name));
-    return [failed.slice(0, MAX_SHOWN).map(failure), remainderNote(failed), progress(now, others)];
+    const log = stepLog(steps(now, known.every((name) => outcomes.get(name))));
+    return [failed.slice(0, MAX_SHOWN).map(failure), remainderNote(failed), progress(now, others), log];
   };
 }
 
@@ -123,7 +127,7 @@ function request(cluster, verb, names, target = "") {
   let follow;
   openDialog(cluster, {
     title: `${label}: ${names.length > MAX_SHOWN ? t("{n} groups", { n: names.length }) : names.join(", ")}`,
-    confirm: label, danger: verb === "offline",
+    confirm: label, danger: verb === "offline", needsQuorum: true,
     text: describeRequest(cluster.status, verb),
     fields: [
       verb === "move" && nodeField,
@@ -156,24 +160,11 @@ export async function waitForGroups(clusterName, names, holds) {
   return false;
 }
 
-function restart(cluster, group) {
-  const now = () => live.clusters.get(cluster.name).status.groups[group];
-  let follow;
-  openDialog(cluster, {
-    title: `${t("Restart")}: ${group}`, confirm: t("Restart"), danger: true,
-    preview: (_, present) => forecasts(present, [group], "offline"),
-    command: () => ["group", "restart", group],
-    async run() {
-      const before = now();
-      follow = followRequest(cluster, [group], "restart", t("Restart"));
-      const answer = await callOperation(cluster.name, "request", { request: "restart", group });
-      if (!answer.ok) return answer;
-      await waitForGroups(cluster.name, [group], (item) => item.epoch > before.epoch || item.state === "stop-failed"
-        || (item.cause.code === "stop-aborted" && (item.why !== before.why || item.since !== before.since)));
-      return now().epoch > before.epoch ? answer : { ok: false, error: now().why, remedy: `sundog explain ${group}` };
-    },
-    follow: (present) => follow(present),
-  });
+/** Restarts a group, or only one of its resources. */
+export function restart(cluster, group, resource) {
+  planTask(cluster, "restart", { group, resource }, resource
+    ? { text: t("Restarts the resource and its dependents on their node. The rest of the group keeps running.") }
+    : { preview: (now) => forecasts(now, [group], "offline") });
 }
 
 function plainButton(cluster, group, verb, label, text) {

@@ -13,6 +13,7 @@ import { openDialog, flagField } from "./dialog.js";
 import { expectedDuration, noForecastNote } from "./groups.js";
 import { maintenancePeriod } from "./maintenance.js";
 import { removeMember } from "./members.js";
+import { regainQuorumButton } from "./sites.js";
 import { actionButton } from "./unsupported.js";
 
 /** Lists every group of the node, those that cannot move first. A coordinator of an earlier release has no preview. */
@@ -49,6 +50,7 @@ function drain(cluster, node) {
   openDialog(cluster, {
     title: `${t("Drain")}: ${node}`,
     confirm: t("Drain"),
+    needsQuorum: true,
     text: describeDrain(cluster),
     fields: maintenancePeriod.fields(cluster, "maintain", ""),
     preview: (_, now) => drainPreview(now, node),
@@ -80,6 +82,7 @@ function fence(cluster, node) {
   openDialog(cluster, {
     title: `${t("Fence")}: ${node}`,
     confirm: t("Fence"),
+    needsQuorum: true,
     text: t("Everything that runs on this node is killed at once."),
     ...confirmByName(node, flagField("force", t("Fence even if the cluster loses quorum"))),
     preview: (_, now) => renderReply(query(now, "simulate", { fail: node }), outcome),
@@ -92,7 +95,7 @@ function fence(cluster, node) {
   });
 }
 
-function confirmOff(cluster, node) {
+export function confirmOff(cluster, node) {
   openDialog(cluster, {
     title: `${t("Confirm power-off")}: ${node}`, confirm: t("Confirm power-off"), ...confirmByName(node),
     text: [
@@ -100,6 +103,8 @@ function confirmOff(cluster, node) {
       " ",
       t("If it is only hung, it may write at the same time as the next owner and destroy the pools."),
     ],
+    needsQuorum: true,
+    preview: (_, now) => !now.status.leader && regainQuorumButton(now),
     command: () => ["fence", "confirm", node, "--yes"],
     run: () => callOperation(cluster.name, "fence", { request: "fence-confirm", node }),
   });

@@ -111,12 +111,13 @@ export function replicaButtons(cluster, name) {
 }
 
 export function discardButton(cluster, group, { node, name, used_bytes: size }) {
+  const sizeIn = (now) => size ?? query(now, "replicas", { group })?.replicas?.[0]?.copies[node]?.kept
+    .find((kept) => kept.name === name)?.used_bytes;
   return hasRight(cluster, "configure") && button(t("Discard"), () => openDialog(cluster, {
     title: `${t("Discard")}: ${name}`, confirm: t("Discard"), danger: true,
-    text: t("This dataset on {node} ({size}) may hold the only copy of some writes.",
-      { node, size: formatBytes(size) }),
-    fields: [flagField("accepted", t("Destroy it. This cannot be undone."))],
-    ready: ({ accepted }) => Boolean(accepted),
+    preview: (_, now) => h("p", t("This dataset on {node} ({size}) may hold the only copy of some writes.",
+      { node, size: formatBytes(sizeIn(now)) })),
+    consent: flagField("accepted", t("Destroy it. This cannot be undone.")),
     command: () => ["replica", "discard", group, name, "--node", node],
     run: () => runTask(cluster, "replica-discard", { group, name, node }),
     follow: (_, answer) => taskResult(answer),

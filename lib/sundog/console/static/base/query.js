@@ -31,6 +31,13 @@ export function query(cluster, op, args = {}, { once = false, revision } = {}) {
   return cached([cluster.name, op, args, once], cluster, once, ask, revision);
 }
 
+/** Like `query`, for the events since a moment on this browser's clock, which may differ from the cluster's. */
+export function queryJournalSince(cluster, began, groups, once) {
+  const since = () => `${Math.ceil((Date.now() - began) / 1000) + 1}s`;
+  const ask = () => callOperation(cluster.name, "journal", { since: since(), groups: groups.join(), lines: 200 });
+  return cached([cluster.name, "journal", began, once], cluster, once, ask);
+}
+
 /** Like `query`, for a GET request to the console itself. */
 export const consoleQuery = (path) => cached([path], null, false, () => call("GET", path));
 

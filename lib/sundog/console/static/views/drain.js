@@ -8,6 +8,7 @@ import { drainOf, groupsOn, liveGroupState, nodesOf } from "../base/health.js";
 import { formatTime, translate, t } from "../base/language.js";
 import { isStale, query } from "../base/query.js";
 import { link } from "../base/route.js";
+import { journalLines, stepLog } from "../base/step-log.js";
 import { banner, button, card, commandLine, empty, loading, marked, row, state, table } from "../base/widgets.js";
 
 const STEPS = ["blocked", "moving", "waiting", "done"];
@@ -94,6 +95,11 @@ function verdict(cluster, node, answer, rows) {
     hazards.map(({ message, remedy }) => h("p", translate(message), "; ", translate(remedy))));
 }
 
+function drainSteps(cluster, drain) {
+  const since = new Date(drain.since * 1000).toISOString();
+  return stepLog(journalLines(query(cluster, "journal", { since, lines: 200 })));
+}
+
 export function drainPage(cluster, node) {
   const { status } = cluster;
   if (!Object.hasOwn(status.nodes, node)) return empty(t("there is no node {node}", { node }));
@@ -112,5 +118,6 @@ export function drainPage(cluster, node) {
   return card(`${t("Drain")}: ${node}`, tools,
     h("p.muted", details ?? t("{node} is not being drained.", { node })),
     verdict(cluster, node, answer, rows),
-    rows.length > 0 && [drain && progress, groupTable(cluster, rows, drain)]);
+    rows.length > 0 && [drain && progress, groupTable(cluster, rows, drain)],
+    drain?.since && drainSteps(cluster, drain));
 }

@@ -2,6 +2,7 @@
 import { allow, balance, preflight, rehearse, sendEvent, start, stop, testAlert } from "../actions/cluster.js";
 import { openDialog, history } from "../actions/dialog.js";
 import { describeSuspension, stretch, suspend } from "../actions/maintenance.js";
+import { forceQuorumButton, switchoverButton, takeoverButton } from "../actions/sites.js";
 import { checkHost, collect } from "../actions/support.js";
 import { actionButton } from "../actions/unsupported.js";
 import { hasRight } from "../base/api.js";
@@ -9,8 +10,10 @@ import { isSupported, whyUnsupported } from "../base/capabilities.js";
 import { h } from "../base/dom.js";
 import { formatTime, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
+import { hasSites, nodesBySite } from "../base/sites.js";
 import { renderReply, card, commandLine, empty, marked, row, state, table } from "../base/widgets.js";
 import { maintenanceBanners } from "./overview.js";
+import { tasksCard } from "./tasks.js";
 
 function tasks(cluster) {
   const canConfigure = hasRight(cluster, "configure");
@@ -45,6 +48,21 @@ function tasks(cluster) {
   return h("div.pair",
     card(t("Maintenance"), null, h("ul.tasks", maintenance)),
     card(t("Readiness"), null, h("ul.tasks", readiness)));
+}
+
+function disasterRecovery(cluster) {
+  const { status } = cluster;
+  const sites = hasSites(status) ? [...nodesBySite(status).keys()] : [];
+  const line = (text, buttons) => buttons.some(Boolean) && h("li", h("span", text), h("div.tools", buttons));
+  const lines = [
+    line(t("Moves all groups to one site, without any loss of data."),
+      sites.map((site) => switchoverButton(cluster, { site }))),
+    line(t("Starts the groups of a lost site at the surviving one. The last writes may be lost."),
+      sites.map((site) => takeoverButton(cluster, { site }))),
+    line(t("Continues with the surviving nodes after most votes are lost."),
+      [status.mode !== "single" && forceQuorumButton(cluster)]),
+  ];
+  return lines.some(Boolean) && card(t("Disaster recovery"), null, h("ul.tasks", lines));
 }
 
 function describeHold({ awaits }) {
@@ -88,6 +106,8 @@ export function operations(cluster) {
   return [
     h("div.stack", maintenanceBanners(cluster)),
     canManage && tasks(cluster),
+    disasterRecovery(cluster),
+    tasksCard(cluster),
     card(t("Alerts"), commandLine("alert", "list"),
       renderReply(query(cluster, "alerts"), (answer) => alerts(cluster, answer.alerts))),
     card(t("Remote clusters"),

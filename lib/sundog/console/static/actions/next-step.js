@@ -1,0 +1,63 @@
+// The dialog for each action that the cluster's health can name as a problem's `next_step`.
+import { hasRight } from "../base/api.js";
+import { isSupported } from "../base/capabilities.js";
+import { t } from "../base/language.js";
+import { button } from "../base/widgets.js";
+import { drillButton } from "../views/drills.js";
+import { start, testAlert } from "./cluster.js";
+import { openDialog } from "./dialog.js";
+import { bringOnline, clearButton, moveGroup, restart } from "./groups.js";
+import { confirmOff, testFence } from "./hosts.js";
+import { resumeButton } from "./maintenance.js";
+import { discardButton, resumeReplicationButton } from "./replicas.js";
+import { forceQuorumButton, startDespiteSilentSite, switchoverButton, takeoverButton } from "./sites.js";
+
+const may = (cluster, right, key, group) => hasRight(cluster, right, group) && isSupported(cluster, key, group);
+
+function startCluster(cluster) {
+  const title = t("Start the cluster");
+  const text = t("Starts the groups of a stopped cluster.");
+  return may(cluster, "manage", "request:start-cluster")
+    && button(title, () => openDialog(cluster, { title, text, confirm: title, ...start(cluster) }));
+}
+
+function endMaintenance(cluster, step) {
+  const held = cluster.status.maintenance?.find(({ what }) => what === step.what);
+  return held && resumeButton(cluster, held, t("End maintenance"));
+}
+
+const BUTTONS = {
+  "site-takeover": takeoverButton,
+  "site-switchover": switchoverButton,
+  "force-quorum": forceQuorumButton,
+  "start-cluster": startCluster,
+  "end-maintenance": endMaintenance,
+  "start-despite-silent-site": (cluster, { group }) => may(cluster, "configure", "start-despite-silent-site", group)
+    && button(t("Start without waiting"), () => startDespiteSilentSite(cluster, group)),
+  "restart": (cluster, { group, resource }) =>
+    may(cluster, "manage", resource ? "resource-restart" : "request:restart", group)
+    && button(t("Restart"), () => restart(cluster, group, resource)),
+  "clear": (cluster, { group }) =>
+    may(cluster, "manage", "request:clear", group) && clearButton(cluster, group, t("Clear")),
+  "online": (cluster, { group }) =>
+    may(cluster, "manage", "request:online", group) && button(t("Bring online"), () => bringOnline(cluster, group)),
+  "move": (cluster, { group }) =>
+    may(cluster, "manage", "request:move", group) && button(t("Move"), () => moveGroup(cluster, group)),
+  "drill": (cluster, { group, node }) => may(cluster, "manage", "drill", group) && drillButton(cluster, group, node),
+  "replica-resume": (cluster, { group }) =>
+    may(cluster, "manage", "replica-resume", group) && resumeReplicationButton(cluster, group),
+  "discard-kept": (cluster, { group, node, dataset }) => discardButton(cluster, group, { node, name: dataset }),
+  "fence-confirm": (cluster, { node }) =>
+    may(cluster, "configure", "fence") && button(t("Confirm power-off"), () => confirmOff(cluster, node)),
+  "fence-test": (cluster, { node }) =>
+    may(cluster, "configure", "fence-test") && button(t("Test"), () => testFence(cluster, node)),
+  "alert-test": (cluster, { alert }) =>
+    may(cluster, "manage", "alert-test") && button(t("Test"), () => testAlert(cluster, alert)),
+};
+
+/** Returns the button that opens the step's dialog, or null if the step is unknown or the user may not take it. */
+export function nextStepButton(cluster, step, props = {}) {
+  const found = BUTTONS[step?.action]?.(cluster, step) || null;
+  if (found) Object.assign(found.props, props);
+  return found;
+}

@@ -1,0 +1,139 @@
+// The dialog of a task. The console makes the plan and carries it out; this page only shows, confirms and follows it.
+import { call, session } from "../base/api.js";
+import { h } from "../base/dom.js";
+import { t, translate } from "../base/language.js";
+import { invalidateQueries } from "../base/query.js";
+import { stepLog } from "../base/step-log.js";
+import { banner, button, errorBanner, loading, row, table } from "../base/widgets.js";
+import { flagField, isShown, openDialog } from "./dialog.js";
+
+const POLL_MS = 500;
+const POLL_TIMEOUT_MS = 15000;
+const FINAL_STATES = ["done", "failed", "expired"];
+
+/** The label and the equivalent command of each procedure, from its fields. */
+const PROCEDURES = {
+  "site-switchover": ({ site }) => [t("Switch over to {site}", { site }), ["site", "switchover", site]],
+  "site-takeover": ({ site }) => [t("Take over at {site}", { site }), ["site", "takeover", site]],
+  "force-quorum": () => [t("Force quorum"), ["quorum", "force"]],
+  "restart": ({ group, resource }) =>
+    [t("Restart"), resource ? ["resource", "restart", `${group}.${resource}`] : ["group", "restart", group]],
+};
+
+export const tasksPath = (cluster) => `clusters/${encodeURIComponent(cluster.name)}/tasks`;
+export const taskLabel = (procedure, fields) => PROCEDURES[procedure](fields)[0];
+const taskCommand = (procedure, fields) => PROCEDURES[procedure](fields)[1];
+
+export function taskTitle({ procedure, fields }) {
+  const subject = [fields.group, fields.resource].filter(Boolean).join(".");
+  return [taskLabel(procedure, fields), subject].filter(Boolean).join(": ");
+}
+
+/** Returns whether this browser has confirmed the task, and has not shown its result yet. */
+export const isAwaited = (task) => localStorage.awaitedTask === task.id;
+
+/** Returns an object whose `task` and `error` are kept current for as long as `isWanted(it)` holds. */
+function followTask(cluster, firstReply, isWanted) {
+  const view = {};
+  firstReply.then(async (answer) => {
+    while (isWanted(view)) {
+      view.error = answer.ok ? null : answer;
+      view.task = answer.task ?? view.task;
+      if (!view.task || answer.code === "not-found") return;
+      if (FINAL_STATES.includes(view.task.state)) {
+        if (isAwaited(view.task)) delete localStorage.awaitedTask;
+        return invalidateQueries();
+      }
+      await new Promise((resume) => setTimeout(resume, POLL_MS));
+      const path = `${tasksPath(cluster)}/${view.task.id}`;
+      if (!session.ended) answer = await call("GET", path, undefined, AbortSignal.timeout(POLL_TIMEOUT_MS));
+    }
+  });
+  return view;
+}
+
+function planView({ heads, rows, notes, risks }) {
+  const line = ([group, ...cells]) => row(group, group, ...cells.map(translate));
+  return [
+    rows.length > 0 && h("div.task-plan", table(t("Plan"), heads.map(translate), rows.map(line))),
+    notes.length > 0 && h("div", notes.map((text) => h("p", translate(text)))),
+    risks.length > 0 && banner("warn", h("ul.risks", risks.map((text) => h("li", translate(text))))),
+  ];
+}
+
+function stepsView({ task, error }) {
+  const isBusy = !error && !FINAL_STATES.includes(task.state);
+  return stepLog(task.steps.map(({ time, kind, text }, index) => {
+    const tone = isBusy && index === task.steps.length - 1 ? "busy" : "idle";
+    return { time, text: translate(text), tone: kind === "warning" ? "warn" : tone };
+  }));
+}
+
+function runView(view) {
+  const { task, error } = view;
+  if (!task) return error ? errorBanner(error) : loading();
+  const hasWarning = task.steps.some(({ kind }) => kind === "warning");
+  return [
+    task.plan.rows.length > 0 && h("details", h("summary", t("Confirmed plan")), h("div.stack", planView(task.plan))),
+    stepsView(view),
+    error && errorBanner(error),
+    !error && task.state === "running" && h("p.muted", t("The task continues if you close this page.")),
+    task.state === "done" && banner(hasWarning ? "warn" : "good", h("strong", translate(task.text))),
+    task.failure && errorBanner({ ...task.failure, title: t("Failed: {text}", { text: taskTitle(task) }) }),
+  ];
+}
+
+/** Opens the log of a confirmed task. */
+export function showTask(cluster, task) {
+  const view = followTask(cluster, call("GET", `${tasksPath(cluster)}/${task.id}`), () => isShown(action));
+  const action = {
+    title: taskTitle(task),
+    preview: () => runView(view),
+    command: () => taskCommand(task.procedure, task.fields),
+  };
+  openDialog(cluster, action);
+}
+
+/**
+ * Opens the plan of a procedure. `options` are `flagField`s for its further fields; a change makes a new plan.
+ * `text` and `preview(cluster)` add to the plan.
+ */
+export function planTask(cluster, procedure, fields, { options = [], text, preview } = {}) {
+  const fieldsOf = (values) => ({ ...fields, ...Object.fromEntries(options.map(({ name }) => [name, values[name]])) });
+  let [view, plannedFor] = [{}, null];
+  const currentView = (values) => {
+    const request = { procedure, ...fieldsOf(values) };
+    if (plannedFor === JSON.stringify(request)) return view;
+    plannedFor = JSON.stringify(request);
+    values.verified = false;
+    view = followTask(cluster, call("POST", tasksPath(cluster), request), (one) => one === view && isShown(action));
+    return view;
+  };
+  const action = {
+    title: taskTitle({ procedure, fields }), confirm: taskLabel(procedure, fields), text, fields: options,
+    danger: procedure !== "site-switchover",
+    get consent() {
+      const names = view.task?.state === "planned" && view.task.plan.lost_nodes.join(", ");
+      return names ? flagField("verified", t("I have made sure that {names} cannot run.", { names })) : null;
+    },
+    preview(values, now) {
+      const { task, error } = currentView(values);
+      // The reply to the confirmation may have been lost.
+      if (task?.started) return runView(view);
+      const failure = error ?? task?.failure;
+      return [
+        preview?.(now),
+        task?.plan ? planView(task.plan) : !failure && [task && stepsView(view), loading()],
+        failure && [errorBanner(failure), h("p", button(t("Plan again"), () => { plannedFor = null; }))],
+      ];
+    },
+    ready: (values) => currentView(values).task?.state === "planned",
+    command: (values) => taskCommand(procedure, fieldsOf(values)),
+    run() {
+      localStorage.awaitedTask = view.task.id;
+      return call("POST", `${tasksPath(cluster)}/${view.task.id}/confirm`).finally(invalidateQueries);
+    },
+    next: ({ task }) => showTask(cluster, task),
+  };
+  openDialog(cluster, action);
+}

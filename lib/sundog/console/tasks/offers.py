@@ -1,0 +1,114 @@
+"""The procedures that the console offers: their fields, and the presentation of their plans."""
+
+from typing import Callable, Collection, Iterable, Mapping, NamedTuple, Optional, Sequence
+
+from sundog import runtime
+from sundog.console.tasks.replies import TaskPlan
+from sundog.control.operation_table import CONFIGURE, MANAGE, OPTIONAL_TEXT, TEXT, RequestField
+from sundog.control.replies.sites import SitePlan
+from sundog.messages import msg
+from sundog.procedures import forced_quorum, group_wait, resource_restart, site_groups, site_switchover, site_takeover
+from sundog.procedures.group_outcome import GroupGoal
+from sundog.procedures.monitor_warnings import find_unverified_monitors
+from sundog.procedures.session import Failed, ProcedureSession
+
+_STEP_TIMEOUT_S = 300.0
+
+
+class Proposal(NamedTuple):
+    """A plan, and the function that carries out exactly that plan. With a `refusal`, the plan is only shown."""
+
+    plan: TaskPlan
+    carry_out: Callable[[ProcedureSession], str]
+    refusal: Optional[Failed] = None
+
+
+class ProcedureOffer(NamedTuple):
+    """`propose` takes a session and the fields. `right` is the least for a confirmation; a step may need more."""
+
+    propose: Callable[..., Proposal]
+    fields: Mapping[str, RequestField]
+    right: str
+
+
+def _propose_switchover(session: ProcedureSession, site: str) -> Proposal:
+    plan = site_switchover.prepare(session, site)
+    risks = site_switchover.describe_switchover_risks(plan)
+    risks += _list_monitor_warnings(session, site_switchover.find_targets(plan))
+    proposal = Proposal(_present_site(plan, risks), lambda run: site_switchover.carry_out(run, plan, _STEP_TIMEOUT_S))
+    try:
+        site_groups.require_no_blocked_group(plan)
+    except Failed as refusal:
+        return proposal._replace(refusal=refusal)
+    return proposal
+
+
+def _propose_takeover(session: ProcedureSession, site: str) -> Proposal:
+    plan, force = site_takeover.prepare(session, site)
+    shown = _present_site(plan, site_takeover.describe_risks(plan, force))
+    return Proposal(shown, lambda run: site_takeover.carry_out(run, plan, _STEP_TIMEOUT_S))
+
+
+def _propose_forced_quorum(session: ProcedureSession) -> Proposal:
+    plan = forced_quorum.request_plan(session, dry_run=True)
+    shown = _present(
+        forced_quorum.describe_risks(plan),
+        forced_quorum.describe_voters(plan),
+        (msg("Group"), msg("Last owner"), msg("Effect")),
+        forced_quorum.describe_groups(plan),
+        plan["lost_nodes"],
+    )
+    return Proposal(shown, lambda run: forced_quorum.describe_result(*forced_quorum.carry_out(run, plan["lost_nodes"])))
+
+
+def _propose_restart(session: ProcedureSession, group: str, resource: str) -> Proposal:
+    group_wait.require_group(session.control.status(), group)
+    if resource:
+        return Proposal(_present(), lambda run: resource_restart.carry_out(run, group, resource, _STEP_TIMEOUT_S))
+    return Proposal(_present(_list_monitor_warnings(session, [group])), lambda run: _restart_group(run, group))
+
+
+def _restart_group(session: ProcedureSession, group: str) -> str:
+    """The leader carries out the whole restart on one request."""
+    with session.control.open(op="watch") as lines:
+        goal = GroupGoal("restart", group, "", group_wait.require_group(session.control.status(), group))
+        session.control.request("restart", group, "")
+        text = group_wait.await_success(session, goal, lines, runtime.current().monotonic() + _STEP_TIMEOUT_S)
+    group_wait.wait_for_first_checks(session, [group])
+    return text
+
+
+def _list_monitor_warnings(session: ProcedureSession, groups: Collection[str]) -> list[str]:
+    warnings = find_unverified_monitors(session, session.control.status())
+    return [line for group in groups for line in warnings.get(group, ())]
+
+
+def _present_site(plan: SitePlan, risks: Sequence[str]) -> TaskPlan:
+    heads = msg("Group"), msg("From"), msg("To"), msg("Effect"), msg("Data loss")
+    rows = map(site_groups.describe_row, plan["groups"])
+    return _present(risks, site_groups.describe_reasons(plan), heads, rows, plan["lost_nodes"])
+
+
+def _present(
+    risks: Sequence[str] = (),
+    notes: Sequence[str] = (),
+    heads: Sequence[str] = (),
+    rows: Iterable[Sequence[str]] = (),
+    lost_nodes: Sequence[str] = (),
+) -> TaskPlan:
+    return {
+        "heads": list(heads),
+        "rows": [list(row) for row in rows],
+        "notes": list(notes),
+        "risks": list(risks),
+        "lost_nodes": list(lost_nodes),
+    }
+
+
+#: The names are those of the actions in a problem's `next_step`.
+OFFERS = {
+    "site-switchover": ProcedureOffer(_propose_switchover, {"site": TEXT}, MANAGE),
+    "site-takeover": ProcedureOffer(_propose_takeover, {"site": TEXT}, MANAGE),
+    "force-quorum": ProcedureOffer(_propose_forced_quorum, {}, CONFIGURE),
+    "restart": ProcedureOffer(_propose_restart, {"group": TEXT, "resource": OPTIONAL_TEXT}, MANAGE),
+}

@@ -1,0 +1,83 @@
+"""The dialogs of long operations, at a fake site that has no quorum."""
+
+import pytest
+from playwright.sync_api import expect
+
+from lab.console.window import open_window
+from unit.console.console_server import serve
+from unit.console.lost_site import lost_site_at
+
+
+@pytest.fixture
+def west(tmp_path_factory):
+    with lost_site_at(tmp_path_factory.mktemp("west") / "control") as site:
+        yield site
+
+
+@pytest.fixture
+def window(browser, west, tmp_path):
+    with serve({"shop": [west.server.server_address]}, tmp_path) as console, open_window(browser, console) as opened:
+        opened.go("cluster/shop/operations")
+        yield opened
+
+
+def open_step(window, **step):
+    window.page.evaluate(
+        """async (step) => {
+        const {live} = await import("/static/base/api.js");
+        const {nextStepButton} = await import("/static/actions/next-step.js");
+        nextStepButton(live.clusters.get("shop"), step).props.onclick(); }""",
+        step,
+    )
+
+
+def log_event(west, text):
+    west.server.entries.append({"time": "2026-01-01T00:00:00Z", "code": "X", "severity": "notice", "text": text})
+
+
+def test_a_takeover_needs_consent_starts_once_and_survives_a_reload(window, west):
+    window.button("Take over at west").click()
+    expect(window.dialog).to_contain_text("at most 40 s of writes")
+    confirm = window.button("Take over at west", window.dialog)
+    expect(confirm).to_be_disabled()
+    assert window.findings() == []
+    window.field("I have made sure that n1 cannot run.").check()
+    confirm.dblclick()
+    expect(window.field("Steps")).to_contain_text("db is starting on n2")
+    window.page.reload()
+    window.button("Show steps", window.main.locator(".banner")).click()
+    expect(window.field("Steps")).to_contain_text("quorum is forced")
+    west.finish_start()
+    expect(window.dialog).to_contain_text("site west runs 1 of 1 groups")
+    assert window.field("Steps").inner_text().count("db is starting") == 1
+    assert window.findings() == []
+    assert [one["op"] for one in west.changes()] == ["quorum-force", "accept-loss"]
+
+
+def test_a_power_off_cannot_be_confirmed_until_there_is_quorum(window, west):
+    open_step(window, action="fence-confirm", node="n1")
+    window.field("Type n1 to confirm").fill("n1")
+    expect(window.dialog).to_contain_text("This needs quorum")
+    expect(window.button("Confirm power-off", window.dialog)).to_be_disabled()
+    west.show_group()
+    expect(window.button("Confirm power-off", window.dialog)).to_be_enabled()
+
+
+def test_a_start_despite_a_silent_site_needs_consent(window, west):
+    west.show_group(state="offline")
+    west.server.answers["start-despite-silent-site"] = {"text": ""}
+    open_step(window, action="start-despite-silent-site", group="db")
+    expect(window.dialog).not_to_contain_text("This needs quorum")
+    expect(window.button("Start without waiting", window.dialog)).to_be_disabled()
+    window.dialog.get_by_role("checkbox").check()
+    window.confirm("Start without waiting")
+    assert [one["group"] for one in west.server.asked if one["op"] == "start-despite-silent-site"] == ["db"]
+
+
+def test_a_move_shows_its_steps(window, west):
+    west.finish_start()
+    open_step(window, action="move", group="db")
+    window.confirm("Move")
+    for text in ("db stops", "db starts"):
+        log_event(west, text)
+        expect(window.field("Steps")).to_contain_text(text)
