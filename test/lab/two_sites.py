@@ -96,6 +96,8 @@ def describe_lab(name: str, disks: dict[str, str]) -> dict[str, Any]:
             "dns": describe_host(53, "west"),
             "office": describe_host(200, "office"),
             "local": describe_host(200, "east"),
+            "mail": describe_host(25, "east"),
+            "client": describe_host(25, "west"),  # the west's mail server, and the operator's browser
         },
         "routers": {"wan": {**describe_host(254, "east", "west", "office"), "round-trip": "80ms", "limit": "4M"}},
     }

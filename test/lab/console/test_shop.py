@@ -130,7 +130,9 @@ def test_restart_brings_a_group_back_on_the_same_node(window, ask, lab):
     window.go("cluster/shop/groups/db")
     window.choose("Restart")
     assert_commands_parse(window.dialog)
-    window.confirm("Restart")
+    window.button("Restart", window.dialog).click()
+    expect(window.dialog.get_by_role("status")).to_contain_text(f"db is online on {host}")
+    window.confirm("Close")
     assert wait_for_owner(lab, "db") == host and ask("status")["status"]["groups"]["db"]["epoch"] > epoch
 
 
@@ -144,6 +146,8 @@ def test_maintenance_begins_and_ends_by_clicks(window, ask, lab):
     ):
         window.go(f"cluster/shop/{view}")
         perform_action(window, name, row and window.row(row), Reason="it's <b>patch</b> day")
+        if name == "Drain":
+            expect(window.main.get_by_role("log")).to_contain_text("db")
         window.go("cluster/shop/overview")
         expect(window.main.locator(".banner")).to_contain_text("it's <b>patch</b> day")
         wait_for(f"{host} is empty", lambda: host not in (wait_for_owner(lab, "db"), wait_for_owner(lab, "web")), 60)
@@ -190,10 +194,12 @@ def test_a_change_that_fails_is_rolled_back_and_its_draft_stays(window, ask, ale
     expect(window.main).to_contain_text("Valid, not applied yet")
     fill_in(window, "Review and apply")
     window.button("Apply", window.dialog).click()
+    expect(window.dialog.get_by_role("log")).to_contain_text(f"configuration {before['version'] + 1}")
     expect(window.dialog).to_contain_text(
         re.compile("The change was rolled back: db: .*monitor none fails"), timeout=120_000
     )
-    window.confirm("Cancel")
+    expect(window.dialog.locator(".dialog-foot button")).to_have_text(["Close"])
+    window.confirm("Close")
     until(lambda: ask("export")["version"] == before["version"] + 2)
     assert ask("export")["source"] == before["source"]
     expect(window.field("cluster.yaml")).to_have_value(wrong)
