@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, Callable, Mapping
 
 import click
 
-from sundog.cli.parts import completion, site_plans
+from sundog.cli.parts import completion, site_abandon, site_plans
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.cli.parts.dry_run import warn_of_unverified_monitors
 from sundog.cli.parts.durations import parse_seconds
@@ -161,3 +161,20 @@ def await_groups(
 ) -> None:
     """Wait for each requested group, and print the result. Kept for callers of release 0.3.0."""
     _print_summary(session, site_groups.await_groups(session, plan, before, timeout_s, began_at))
+
+
+@command.command(epilog=EXITS)
+@site_options
+def abandon(session: Session, site: str, dry_run: bool, yes: bool, timeout: float) -> None:
+    """Give up the takeover by SITE, before the sites reconnect.
+
+    Run it at SITE after a test or a mistake. All groups stop there, and the forced quorum is undone. When the sites
+    reconnect, the other site keeps running, and the writes at SITE become kept data. After an interruption, keep the
+    sites apart, and run it again.
+
+    \b
+    Examples:
+      sundog site abandon west --dry-run
+      sundog site abandon west
+    """
+    site_abandon.abandon_takeover(session, site, dry_run, yes, timeout)

@@ -208,6 +208,13 @@ CLUSTER: dict[str, JournalCode] = {
         "quorum was forced without this node, so it discards its own ledger and joins the surviving nodes",
         msg("if groups ran on this node after quorum was forced, check their data"),
     ),
+    "TAKEOVER-ABANDONED": JournalCode(
+        542,
+        WARNING,
+        "the node",
+        "a forced quorum was given up, so this node restarts its coordinator with the ledger from before",
+        msg("reconnect the sites when 'sundog site abandon' has succeeded"),
+    ),
     "MAINTENANCE": JournalCode(
         114,
         WARNING,

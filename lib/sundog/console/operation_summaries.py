@@ -54,6 +54,7 @@ SUMMARIES = {
     "accept-loss": "Start a group on stale devices or an outdated replica",
     "site-plan": "Preview the switchover or takeover of a site",
     "site-switchover": "Move all groups to a site",
+    "site-abandon": "Give up a takeover before the sites reconnect",
     "replicas": "List the replicated datasets",
     "replica-sync": "Send a replica's latest writes to its standbys now",
     "replica-verify": "Compare the standbys' copies with the source",

@@ -478,6 +478,19 @@ OPERATIONS: dict[str, Operation] = {
         "Begins to move all groups to a site. `nodes` has the target of each group that `site-plan` moves "
         "or starts; the request is refused if that plan has changed",
     ),
+    "site-abandon": Operation(
+        COMMAND,
+        CONFIGURE,
+        {
+            "site": TEXT,
+            "dry_run": RequestField("flag", False),
+            "takeover": OPTIONAL_TEXT,
+            "wait_s": RequestField("number", 300),
+            "by": OPTIONAL_TEXT,
+        },
+        "Stops all groups within `wait_s`, and then gives up the site's takeover, which restarts its coordinators. "
+        "A dry run with the plan's `takeover` shows the progress",
+    ),
     "site-report": Operation(
         COMMAND, ROOT, {"request": _SITE_REQUEST}, "Between nodes: reports readiness and copies, for `site-plan`"
     ),

@@ -114,7 +114,8 @@ class HeartbeatSender:
             return
         self._following.record_heartbeat(now, self._seq)
         leader = self._state.leader
-        for node in self._voting.roll.heartbeat_recipients(self._seq) if leader is None else [leader]:
+        recipients = self._voting.roll.heartbeat_recipients(self._seq) if leader is None else [leader]
+        for node in self._state.other_nodes() if body.abandoned else recipients:
             self._out.append(Send(node, body))
 
     def build_heartbeat(self, now: float) -> Heartbeat:
@@ -148,6 +149,7 @@ class HeartbeatSender:
             strays=self.strays if self._state.ledger.format >= formats.THIRD else None,
             generation=self._state.ledger.generation,
             replicas=self.replicas.build_beats(now),
+            abandoned=self._state.former.list_unrecorded(self._state.ledger),
             lease_shortened_in=self._state.shortening.confirmed_version(self._state.ledger),
             lost_networks=self.lost_networks if self._state.ledger.format >= formats.FIFTH else (),
         )

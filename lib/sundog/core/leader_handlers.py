@@ -78,6 +78,7 @@ class LeaderHandlers:
                 voting.roll.acknowledgement_ages(now),
                 locations=voting.roll.locator.locations,
             )
+            leadership.abandoned = self._state.former.abandoned
             ledger = leadership.plan(
                 now,
                 self._state.cluster,

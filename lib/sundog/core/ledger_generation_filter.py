@@ -11,6 +11,8 @@ way.
 A node that has lost its vote file has no ledger to discard. If no chosen one arrives, it enters once a quorum device
 shows it any ledger of the generation, and stays without a ledger. An election then finds the newest one, even if no
 other node has it.
+
+An abandoned generation supersedes none. Its frames are ignored too, and their sender is told so in a heartbeat.
 """
 
 from dataclasses import replace
@@ -22,7 +24,7 @@ from sundog.core.ledger import forced_quorum_generations
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import NEVER
 from sundog.core.messages import events
-from sundog.core.messages.effects import Send
+from sundog.core.messages.effects import Effect, JournalMessage, RestartCoordinator, Send, SetDeadline, Store, VoteState
 from sundog.core.messages.frames import NO_BALLOT, Block, Blocks, Body, Elected, Grant, Heartbeat, LedgerIs, Write
 from sundog.core.node_state import NodeState
 from sundog.core.vote import paxos, ping_tie_breaker, voters
@@ -55,6 +57,8 @@ class GenerationFilter:
         """Return whether the frame belongs to this node's generation. Any other frame is handled completely here."""
         ours = self._state.ledger.generation
         theirs = generation_of(body)
+        if self._screen_abandoned(now, event.sender, body, theirs):
+            return False
         if theirs is None:
             # This frame carries no generation. A reply to a write is safe, because it counts only for the ballot of
             # that write.
@@ -82,6 +86,31 @@ class GenerationFilter:
             self._confirmed_boots.add((event.sender, event.boot_id))
         return True
 
+    def _screen_abandoned(self, now: float, sender: str, body: Body, theirs: Optional[int]) -> bool:
+        """Learn of abandoned generations. Return whether the frame, or this node, belongs to one."""
+        state = self._state
+        former = state.former
+        former.note_contact(sender, state.ledger)
+        if isinstance(body, Heartbeat) and body.abandoned:
+            former.learn(body.abandoned)
+            if state.leadership is not None:
+                state.leadership.dirty = True
+        elif isinstance(body, LedgerIs):
+            former.follow_ledger(body.ledger, self._voting.generation)
+        if not former.abandoned:
+            return False
+        if theirs is not None and former.is_abandoned(theirs):
+            if self._claim_reply_slot(now, sender):
+                beat = self._heartbeats.build_heartbeat(now)
+                state.out.append(Send(sender, replace(beat, abandoned=former.abandoned)))
+            return True
+        has_abandoned_block = isinstance(body, Blocks) and bool(self._find_abandoned_writers(body.blocks))
+        return has_abandoned_block or former.is_abandoned(self._voting.generation)
+
+    def _find_abandoned_writers(self, blocks: tuple[Block, ...]) -> list[str]:
+        is_abandoned = self._state.former.is_abandoned
+        return [one.writer for one in blocks if is_abandoned(forced_quorum_generations.ballot_generation(one.mbal))]
+
     def _claim_reply_slot(self, now: float, node: str) -> bool:
         """Return whether a reply may be sent now, and record it if so.
 
@@ -96,8 +125,17 @@ class GenerationFilter:
 
     def screen_blocks(self, now: float, event: events.DiskReplied) -> events.DiskReplied:
         """Return the result of a device read, with blocks of other generations reduced to their disk heartbeat."""
+        if event.blocks is not None:
+            self._state.former.note_contact(event.device, self._state.ledger)
         if not event.blocks:
             return event
+        writers = self._find_abandoned_writers(event.blocks) if self._state.former.abandoned else []
+        if writers:
+            # Each of these slots may have held a vote. The device has none until their writers have restored them.
+            if self._state.name in writers and self._claim_reply_slot(now, event.device):
+                self._voting.restore_slot(now, event.device)
+            error = msg("it holds a vote that {node} cast in an abandoned takeover", node=writers[0])
+            return replace(event, blocks=None, error=error)
         latest = forced_quorum_generations.ballot_generation(max(block.mbal for block in event.blocks))
         if forced_quorum_generations.supersedes(latest, self._voting.generation):
             self._leave_generation(now, latest)
@@ -128,6 +166,8 @@ class GenerationFilter:
     def _leave_generation(self, now: float, generation: int) -> None:
         """Leave our generation because a later one exists. Its decisions and leases are no longer valid."""
         state = self._state
+        if generation != self._voting.generation:
+            state.former.keep_vote(self._voting, state.digest)
         self._voting.leave_generation(now, generation)
         self._confirmed_boots.clear()
         if state.remaining_lease_s(now) > 0:
@@ -183,6 +223,24 @@ class GenerationFilter:
             frame = LedgerIs(ledger, forced_quorum_generations.first_ballot(ledger.generation))
             self._state.out += [Send(node, frame) for node in self._state.other_nodes()]
 
+    def return_to_former(self, stored: VoteState) -> list[Effect]:
+        """Return the last effects of a run whose generation was abandoned, in place of all others of this step."""
+        state = self._state
+        restored = state.former.restore(stored)
+        text = msg(
+            "the takeover was abandoned: {node} returns to its ledger {version} from before quorum was forced",
+            node=state.name,
+            version=restored.ledger.version,
+        )
+        notice = replace(self._heartbeats.build_heartbeat(state.now), abandoned=restored.abandoned)
+        return [
+            Store(restored),
+            JournalMessage("TAKEOVER-ABANDONED", "warning", text, "", state.name),
+            *(Send(node, notice) for node in state.other_nodes()),
+            *(effect for effect in state.out if isinstance(effect, SetDeadline) and not state.agent.active),
+            RestartCoordinator(text),
+        ]
+
     # ---- input for `sundog quorum force`
 
     def build_survivor_report(self, now: float) -> Survivor:
@@ -216,6 +274,7 @@ class GenerationFilter:
             state.remaining_lease_s(now),
             heard,
             self._reachable_voters(now),
+            None if state.former.vote is None else replace(state.former.vote, blocks={}),
         )
 
     def _reachable_voters(self, now: float) -> dict[str, str]:

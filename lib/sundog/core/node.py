@@ -64,6 +64,7 @@ class Node:
         self.boot = boot
         self.voting = state.voting
         self.links = state.links
+        self.former = state.former
         self.disk_relay = DiskRelay(state)
         self._out = state.out
         self._peers = state.peers
@@ -80,6 +81,7 @@ class Node:
         self._hearing = FrameHandlers(state, self._heartbeats, self._leading, self._generation, self._proofs)
         self.counters = self._hearing.counters
         self._stored = stored
+        self._has_ended = False
         self._reported: tuple[object, ...] = ()
         self._handlers = build_dispatch_table(
             events.Event, "on_", self, self._hearing, self._tending, self._generation, self._replicas, self._proofs
@@ -216,6 +218,8 @@ class Node:
 
     def wake_at(self, now: float) -> float:
         """Return the earliest time at which a Tick can have an effect, at most one heartbeat interval from now."""
+        if self._has_ended:
+            return now + self._state.timing.beat_s
         voting = self.voting
         at = self._heartbeats.next_at
         if voting.quiet_until < at:
@@ -230,6 +234,8 @@ class Node:
 
     def step(self, now: float, event: events.Event) -> list[Effect]:
         """Process an event at time `now` of this node's clock. Return the effects, to be carried out in order."""
+        if self._has_ended:
+            return []
         self._state.now = now
         self._leading.proposed = False
         if type(event) is events.FrameReceived and event.body is None and now < self.wake_at(now):
@@ -254,6 +260,9 @@ class Node:
             self._finish_step(now)
         if self._state.timing is not timing:
             self._heartbeats.next_at = now
+        if self.former.is_abandoned(self.voting.generation):
+            self._has_ended = True
+            return self._generation.return_to_former(self._stored)
         effects = self._out.copy()
         self._out.clear()
         self.disk_relay.attach_notes(now, effects)
@@ -262,12 +271,16 @@ class Node:
             voting.blocks is not self._stored.blocks
             or voting.highest != self._stored.highest_ballot
             or self.ledger is not self._stored.ledger
+            or self.former.vote is not self._stored.former
+            or self.former.abandoned != self._stored.abandoned
         ):
             self._stored = replace(
                 self._stored,
                 blocks=voting.blocks,
                 highest_ballot=voting.highest,
                 ledger=self.ledger,
+                former=self.former.vote,
+                abandoned=self.former.abandoned,
                 distrust=self._stored.distrust if voting.roll.distrust else "",
             )
             effects.insert(0, Store(self._stored))

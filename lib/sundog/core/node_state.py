@@ -19,6 +19,7 @@ from sundog.core.messages import events
 from sundog.core.messages.effects import Deactivate, Effect, JournalMessage, VoteState
 from sundog.core.messages.frames import Block, Heartbeat
 from sundog.core.replica import lag_bound
+from sundog.core.vote.former_generation import FormerGeneration
 from sundog.core.vote.voting import Voting
 from sundog.messages import msg
 
@@ -47,6 +48,7 @@ class NodeState:
         self.peers = Membership(cluster.nodes, cluster.timing.timeout_s)
         self.peers.learn_ledger(self.ledger)
         self.voting = Voting(cluster, name, boot, stored, self.peers, self.out)
+        self.former = FormerGeneration(stored)
         self.fork = SplitBrainResolver(cluster, name)
         self.agent = GroupAgent(
             name,
@@ -116,6 +118,7 @@ class NodeState:
         """Act on this chosen ledger from now on. A ledger of a later generation may have a lower version than ours."""
         self.peers.learn_ledger(ledger)
         self.ledger = ledger
+        self.former.follow_ledger(ledger, self.voting.generation)
         self.agent.adopt_from_ledger(ledger)
         self.voting.roll.learn_ledger(ledger)
         self.following.note_version(ledger.version)

@@ -34,6 +34,10 @@ class SplitBrainLost(SundogError):
     """This node has lost a split brain and has set its vote file aside. The next run starts without the file."""
 
 
+class VoteRestored(SundogError):
+    """The vote file holds the vote of an earlier generation again, with which the next run starts."""
+
+
 class EffectRunner:
     """Maps each class of effect to the method that carries it out."""
 
@@ -60,6 +64,7 @@ class EffectRunner:
             effects.FetchConfig: self._fetch_config,
             effects.JournalMessage: self._journal,
             effects.ExitMisconfigured: self._leave,
+            effects.RestartCoordinator: lambda effect: daemon.terminate(VoteRestored(effect.reason)),
             effects.DiscardVoteFile: self._forget,
             effects.SetReplicaOrders: lambda orders: daemon.set_replica_orders(orders),
         }

@@ -9,7 +9,7 @@ import hashlib
 import json
 import os
 import threading
-from typing import Any, Iterable, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, Callable, Iterable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.atomic_files import rename, write_atomically
 from sundog.errors import SundogError
@@ -42,7 +42,9 @@ def bucket_of(record: Entry) -> str:
 
 
 class HistoryStore:
-    def __init__(self, directory: str, cluster: str) -> None:
+    def __init__(self, directory: str, cluster: str, is_abandoned: Callable[[int], bool] = lambda _: False) -> None:
+        self._is_abandoned = is_abandoned  # takes a generation of the ledger
+        self._generations: set[int] = set()
         self._directory = directory
         self._cluster = cluster
         self._path = os.path.join(directory, history_files.HISTORY)
@@ -124,6 +126,7 @@ class HistoryStore:
     def _insert(self, entries: Iterable[Entry]) -> list[Entry]:
         added: dict[Order, Entry] = {}
         for entry in entries:
+            self._generations.add(history_merge.version(entry)[0])
             key = history_merge.record_key(entry)
             rank = history_merge.record_rank(entry)
             if not self._is_foreign(entry) and (key not in self._records or rank < self._records[key].rank):
@@ -138,12 +141,21 @@ class HistoryStore:
                 )
                 self._toggle_digest(self._records[key])
                 added[key] = entry
+        self._drop_abandoned()
         if len(self._records) > history_merge.MAX_RECORDS:
             for key in sorted(self._records, key=lambda stored_key: self._records[stored_key].position)[
                 : -history_merge.MAX_RECORDS
             ]:
                 self._drop(key)
         return [entry for key, entry in added.items() if key in self._records]
+
+    def _drop_abandoned(self) -> None:
+        """Drop the records of abandoned takeovers, which a node that had not yet learned of that may have sent."""
+        for generation in list(filter(self._is_abandoned, self._generations)):
+            self._generations.remove(generation)
+            self._is_file_complete = False
+            for key in [key for key, item in self._records.items() if item.position[0] == generation]:
+                self._drop(key)
 
     def _drop(self, key: Order) -> None:
         if key in self._records:

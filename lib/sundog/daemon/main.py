@@ -25,6 +25,7 @@ from sundog.core.ledger import formats, incarnation
 from sundog.core.member.join import is_member
 from sundog.core.messages.events import Boot
 from sundog.core.node import Node
+from sundog.daemon.abandoned_records import set_aside_abandoned_records
 from sundog.daemon.boot_identity import load_boot_id, load_stored_state, set_aside_cloned_vote_file
 from sundog.daemon.components import Daemon
 from sundog.daemon.config import key_history, manual_edits
@@ -37,7 +38,7 @@ from sundog.daemon.config_changes import preflight
 from sundog.daemon.config_changes.startup_reconciliation import ConfigReplaced, StartupReconciler
 from sundog.daemon.control_server import ControlServer
 from sundog.daemon.drills.controller import DrillController
-from sundog.daemon.effect_handlers import SplitBrainLost
+from sundog.daemon.effect_handlers import SplitBrainLost, VoteRestored
 from sundog.daemon.failure_output import FailureOutputRecorder
 from sundog.daemon.fence_devices.delegation import fence_through_neighbours
 from sundog.daemon.fence_devices.shared_findings import SharedFindings
@@ -178,6 +179,7 @@ class DaemonRun:
         stored = load_stored_state(
             self.store, *(os.path.join(directory, "incarnation") for directory in (paths.var, paths.run))
         )
+        set_aside_abandoned_records(paths.var, stored)
         self.boot = Boot(load_boot_id(os.path.join(paths.run, "boot_id")), stored.incarnation, host.hostid())
         self.racks = QuorumDeviceRegistry(os.path.join(paths.var, "holders"))
         self.cluster = replace(self.cluster.at_node(self.name), retired=self.racks.devices)
@@ -214,7 +216,7 @@ class DaemonRun:
         if self.crash is not None:
             log_line("".join(traceback.format_exception(type(self.crash), self.crash, self.crash.__traceback__)))
             return RETRY
-        if isinstance(self.exit_reason, (SplitBrainLost, ConfigReplaced)):
+        if isinstance(self.exit_reason, (SplitBrainLost, VoteRestored, ConfigReplaced)):
             return RETRY
         return OK if self.exit_reason is None else MISCONFIGURED
 
@@ -530,7 +532,7 @@ class DaemonRun:
         daemon.journal.follow(output.on_journal_entry)
         daemon.history = HistorySync(
             loop,
-            HistoryStore(paths.var, cluster.name),
+            HistoryStore(paths.var, cluster.name, self.node.former.is_abandoned),
             daemon.history_recorder,
             daemon.peers,
             lambda: self.node.ledger,

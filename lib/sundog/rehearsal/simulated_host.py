@@ -62,6 +62,7 @@ class RehearsalHost:
             effects.Restart: self._restart,
             effects.SetReplicaOrders: lambda given: self.replication.take_orders(given.orders),
             effects.ExitMisconfigured: lambda _: self.kill_coordinator(),
+            effects.RestartCoordinator: lambda _: self.kill_coordinator(),
             effects.DiscardVoteFile: lambda _: self.kill_coordinator(),
         }
 

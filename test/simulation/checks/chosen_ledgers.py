@@ -45,8 +45,13 @@ class LedgerChain:
 
     def supersede(self) -> None:
         """Stop reporting chosen versions after a forced quorum. The chain is still checked for divergence."""
+        self._listeners = self._on_chosen, self._on_bound
         self._on_chosen = lambda before, after: None
         self._on_bound = lambda writer: None
+
+    def resume(self) -> None:
+        """Report chosen versions again, because the forced quorum was abandoned."""
+        self._on_chosen, self._on_bound = self._listeners
 
     def record_node_vote(self, holder: str, life: str, before: dict[str, Block], after: dict[str, Block]) -> None:
         """Record the blocks that a node has just made durable as a voter."""

@@ -4,6 +4,7 @@ Each forced quorum begins a new generation of the ledger, with its own chain of 
 
 * F1: A node does not start a group or fence a node on the basis of a superseded generation.
 * F2: A generation begins with the ledger of the best-informed survivor, and keeps its settings and failures.
+* F3: A node returns to an earlier generation only if the later one runs no group, and has admitted no lost node.
 
 A node cannot know of a later generation until one of its frames arrives, and nothing protects against that. In a storm,
 the simulated operator therefore powers such a host off before it acts, as docs/disaster-recovery.md requires.
@@ -38,7 +39,7 @@ class ForcedQuorums:
         return self.chains[forced_quorum_generations.ballot_generation(ballot)]
 
     def is_stale(self, machine: "Machine") -> bool:
-        return machine.stored.ledger.generation < self.invariants.latest.generation
+        return machine.stored.ledger.generation != self.invariants.latest.generation
 
     # ---- the command
 
@@ -117,6 +118,10 @@ class ForcedQuorums:
     def _skips_a_generation(self, new: Ledger, known: Ledger) -> bool:
         """Return whether `new` may continue from a later generation than any survivor has entered."""
         return any(known.generation < generation < new.generation for generation in self.chains)
+
+    def check_abandoned(self, machine: "Machine", chain: LedgerChain) -> None:
+        if chain.latest.active_owners() or chain.latest.rejoined:
+            self.invariants.fail("F3", f"{machine.key} leaves a generation that is still in use")
 
     # ---- F1
 

@@ -36,6 +36,7 @@ from simulation.fault_script import Script
 from simulation.hardware.storage import Pool, SimulatedQuorumDevice
 from sundog.config.model import Timing
 from sundog.core.cause import codes
+from sundog.core.ledger.forced_quorum_generations import ballot_generation
 from sundog.core.ledger.ledger import (
     LEGAL_TRANSITIONS,
     OFFLINE,
@@ -241,9 +242,25 @@ class Invariants:
         """
         return machine.node is not None and machine.node.ledger.is_detached(machine.name, machine.boot_id)
 
+    def _check_return(self, machine: "Machine", left: int) -> None:
+        """Check F3 when a node leaves a generation for an earlier one, and switch to that chain."""
+        chain = self.generations.chains[left]
+        self.generations.check_abandoned(machine, chain)
+        self.forget_machine(machine)
+        if self.ballots is chain:
+            chain.supersede()
+            self.ballots = self.generations.chains[machine.stored.ledger.generation]
+            self.ballots.resume()
+            self.epochs = {name: (entry.epoch, entry.boot_id) for name, entry in self.latest.groups.items()}
+            self._replaced_boots.clear()
+
     # ---- I3, I6: the ledger
 
     def check_store(self, machine: "Machine", before: VoteState) -> None:
+        left = ballot_generation(before.highest_ballot)
+        if ballot_generation(machine.stored.highest_ballot) < left:
+            self._check_return(machine, left)
+            return
         if machine.stored.blocks is before.blocks:
             return
         if machine.stored.ledger.generation > before.ledger.generation:
@@ -300,6 +317,8 @@ class Invariants:
         """Check after each step that the node's ledger is a chosen one, and that a new leader is entitled to lead."""
         node = machine.node
         assert node is not None
+        if node.former.is_abandoned(node.voting.generation):
+            return  # this run only stores its former vote, which `check_store` checks
         ledger = node.ledger
         previous = self._last_ledger.get(machine.key)
         if ledger is not previous:

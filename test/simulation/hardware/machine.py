@@ -70,6 +70,7 @@ class Machine(SimulatedHost):
             effects.FetchConfig: self._fetch_config,
             effects.JournalMessage: self._journal,
             effects.ExitMisconfigured: self._leave,
+            effects.RestartCoordinator: self._restart_coordinator,
             effects.DiscardVoteFile: self._discard_ledger,
             effects.SetReplicaOrders: self._set_replica_orders,
         }
@@ -462,6 +463,10 @@ class Machine(SimulatedHost):
     def _leave(self, effect: effects.ExitMisconfigured) -> None:
         self.left = effect.reason
         self.kill_daemon()
+
+    def _restart_coordinator(self, effect: effects.RestartCoordinator) -> None:
+        self.kill_daemon()
+        self.later(0.3, self.start_daemon)
 
     def _discard_ledger(self, effect: effects.DiscardVoteFile) -> None:
         """Discard the vote file and exit. SMF restarts the coordinator."""

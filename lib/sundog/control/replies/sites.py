@@ -49,6 +49,33 @@ class SiteSwitchoverReply(Reply):
     refused: Annotated[list[str], "The groups that it has refused, because the cluster has changed since the check."]
 
 
+class AbandonedGroup(TypedDict):
+    """A group that has run at the site since its takeover."""
+
+    group: Annotated[str, "The group."]
+    node: Annotated[str, "Its present or last owner."]
+    stops: Annotated[bool, "True if it is still active."]
+    dataset: Annotated[Optional[str], "The replicated dataset whose new writes become kept data; null if none do."]
+    dns_resources: Annotated[list[str], "Its `hostname` resources, whose names still point at this site."]
+
+
+class AbandonPlan(TypedDict):
+    """The effects of abandoning a takeover."""
+
+    site: Annotated[str, "The site that has taken over."]
+    takeover: Annotated[str, "The ID of the takeover."]
+    decided: Annotated[bool, "True if the takeover is abandoned on this node."]
+    pending_nodes: Annotated[list[str], "The nodes that are not known to have abandoned it."]
+    groups: Annotated[list[AbandonedGroup], "Empty once it is decided."]
+    wait_s: Annotated[float, "The time to allow for its last frames to expire, before the sites reconnect."]
+
+
+class SiteAbandonReply(Reply):
+    """The state before the request."""
+
+    plan: Annotated[AbandonPlan, "The plan."]
+
+
 class SiteReportReply(Reply):
     """The readiness of one node to start each group."""
 

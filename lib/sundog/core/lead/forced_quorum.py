@@ -6,7 +6,7 @@ survivors elect a leader, which frees the groups of the lost nodes once their le
 vote of every voter that responds again.
 """
 
-from dataclasses import replace
+from dataclasses import field, replace
 from typing import Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster
@@ -16,6 +16,7 @@ from sundog.core.ledger import forced_quorum_generations, formats
 from sundog.core.ledger.forced_quorum_generations import ForcedQuorum
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.core.ledger.timeouts import Timeouts
+from sundog.core.messages.effects import FormerVote
 from sundog.core.messages.frames import Block
 from sundog.core.vote import paxos, voters
 from sundog.records import dataclass
@@ -50,6 +51,7 @@ class Survivor:
     lease_s: float  # the remaining time of its lease
     heard: Mapping[str, str]  # node -> a link on which that node was heard within the timeout
     answering: Mapping[str, str]  # voter -> store ID, for itself, the quorum devices that it reads, and the tie-breaker
+    former: Optional[FormerVote] = field(default=None, metadata=formats.IN_FIFTH)  # without its blocks
 
 
 @dataclass(frozen=True)
@@ -145,6 +147,8 @@ def build_first_ledger(cluster: Cluster, survivors: Sequence[Survivor], now_us: 
         voters=_surviving_voters(cluster, ledger, survivors),
         next_voters={},
         chosen_alone_by="",
+        # The decision to abandon the old generation may have been accepted without being chosen.
+        abandoned=tuple(one for one in old.abandoned if one != old.generation),
         distrusted={voter: store_id for voter, store_id in old.distrusted.items() if voter not in by_name},
         timeouts=old.timeouts or Timeouts(timeout_s, timeout_s, timeout_s),
     )

@@ -1,6 +1,7 @@
 """Removes from the ledger what it can no longer know about the copies of replicated datasets (rule 21)."""
 
 from dataclasses import replace
+from typing import Collection
 
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
@@ -47,6 +48,25 @@ def after_forced_quorum(entry: GroupEntry, runs_on: bool) -> GroupEntry:
         record.dataset, record.max_loss_s, basis=basis, paused=record.paused, sharers=record.sharers
     )
     return replace(state_transitions.begin_stop(entry, Cause(codes.SOURCE_UNKNOWN)), replica=unknown, graceful=False)
+
+
+def after_abandoned_takeover(ledger: Ledger, survivors: Collection[str]) -> Ledger:
+    """Return the ledger that does not count on these nodes' copies, which may hold the writes of their takeover.
+
+    If the source is one of them, the group may have moved to another.
+    """
+    entries = {}
+    for name, entry in ledger.groups.items():
+        record = entry.replica
+        if record is None:
+            continue
+        if record.source in survivors and len(record.copy_nodes(survivors)) > 1:
+            entries[name] = after_forced_quorum(entry, runs_on=False)
+            continue
+        for node in survivors:
+            record = record.without_standby(node)
+        entries[name] = replace(entry, replica=record)
+    return ledger.with_groups(entries)
 
 
 def without_removed_replicas(ledger: Ledger) -> Ledger:

@@ -18,6 +18,7 @@ from sundog.core.lead.fence_status import FenceTracker
 from sundog.core.lead.planning_types import Departure, LeaderView, PlanDraft
 from sundog.core.lead.split_brain import SplitBrainView
 from sundog.core.ledger import lease
+from sundog.core.ledger.forced_quorum_generations import Abandonment
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.lease_expiry import BootEnd
 from sundog.core.member.membership import Membership
@@ -63,6 +64,7 @@ class Leadership:
         self.ballot = ballot
         self.elected_at = now
         self.led_at = led_at
+        self.abandoned: tuple[Abandonment, ...] = ()
         self.long_leased_at = led_at  # as in LeaderView
         self.dirty = True  # an event may have changed the plan
         self.plan_at = now
@@ -117,6 +119,7 @@ class Leadership:
             configured_s=configured_s,
             retimed_at=self._retimed_at,
             long_leased_at=self.long_leased_at,
+            abandoned=self.abandoned,
             cold_start=self._cold_start,
             unchanged_inputs=self._unchanged_inputs,
             load=self._load[1],

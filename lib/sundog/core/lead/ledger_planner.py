@@ -15,6 +15,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group import exclusive_resources, pool_device_records
 from sundog.core.lead import (
+    abandoned_takeover,
     cluster_stop,
     config_change_probation,
     coordinator_detach,
@@ -87,6 +88,7 @@ def make_plan(
     if not ledger.config_version:
         draft.ledger = replace(ledger, config_version=1, config_digest=view.cluster.digest)
     interrupted = view.cold_start.interrupted_groups(view.cluster, ledger, view.peers)
+    draft.ledger = abandoned_takeover.record_abandoned(draft.ledger, view.abandoned)
     _admit_nodes(view, draft)
     draft.ledger = forced_quorum.prune_written_off(draft.ledger)
     present = _change_voters(view, draft, present)

@@ -10,6 +10,7 @@ from sundog.core.lead.backoff import GroupBackoff
 from sundog.core.lead.condition_timer import Stopwatch
 from sundog.core.lead.fence_status import BootKey, FenceTracker
 from sundog.core.ledger import formats
+from sundog.core.ledger.forced_quorum_generations import Abandonment
 from sundog.core.ledger.ledger import NEW_ENTRY, GroupEntry, Ledger
 from sundog.core.member import lease_expiry
 from sundog.core.member.membership import NEVER, Membership
@@ -68,6 +69,7 @@ class LeaderView:
     takeover_requests: set[str] = field(default_factory=set)
     retries: defaultdict[str, GroupRetries] = field(default_factory=lambda: defaultdict(GroupRetries))  # by group
     long_leased_at: float = float("inf")  # like `led_at`, for long leases only
+    abandoned: tuple[Abandonment, ...] = ()  # the abandoned generations that this node has heard of
 
     def formats_by_node(self) -> dict[str, int]:
         """Return the newest ledger format that each node has announced in its heartbeats."""

@@ -7,6 +7,7 @@ view, which later steps of the plan act on. QueryStandbys has no handler here, b
 from typing import Any, Callable, Mapping, Optional, Union
 
 from sundog.core.lead import (
+    abandoned_takeover,
     cluster_stop,
     config_change_probation,
     coordinator_detach,
@@ -29,6 +30,7 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.member import join
 from sundog.core.messages.query_replies import Findings
 from sundog.core.messages.requests import (
+    AbandonTakeover,
     AcceptDataLoss,
     AcceptIdentity,
     ApplyConfiguration,
@@ -142,6 +144,10 @@ def _pause_replica(request: PauseReplica, context: RequestContext) -> RequestOut
 
 def _stop_or_start_cluster(request: Union[StopCluster, StartCluster], context: RequestContext) -> RequestOutcome:
     return cluster_stop.stop_or_start(request, context.view.cluster, context.ledger)
+
+
+def _abandon_takeover(request: AbandonTakeover, context: RequestContext) -> RequestOutcome:
+    return abandoned_takeover.end_generation(request.generation, context.base_digest, context.ledger)
 
 
 def _open_failback_window(request: OpenFailbackWindow, context: RequestContext) -> RequestOutcome:
@@ -328,6 +334,7 @@ _HANDLERS: Mapping[type, Callable[[Any, RequestContext], RequestOutcome]] = {
     ClearGroups: _clear_groups,
     StopCluster: _stop_or_start_cluster,
     StartCluster: _stop_or_start_cluster,
+    AbandonTakeover: _abandon_takeover,
     OpenFailbackWindow: _open_failback_window,
     ApplyConfiguration: _apply_configuration,
     BeginProbation: _change_probation,

@@ -11,6 +11,8 @@ from sundog.records import dataclass
 
 _BALLOTS_PER_GENERATION = 1 << 64
 _MICROSECONDS = 1_000_000
+#: The number of abandoned generations that ledgers and nodes remember.
+MAX_ABANDONED = 4
 
 
 @dataclass(frozen=True)
@@ -24,6 +26,14 @@ class ForcedQuorum:
     survivors: Mapping[str, int]  # node -> the incarnation of the coordinator that took part
     #: The members whose recorded boot the operator has declared ended. Each stays listed until it is admitted again.
     written_off: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True)
+class Abandonment:
+    """The fact that a generation was given up, and so supersedes no other (core/lead/abandoned_takeover.py)."""
+
+    generation: int
+    survivors: tuple[str, ...] = ()  # empty if it was learned from a ledger that has dealt with their copies
 
 
 def next_generation(known: int, now_us: int) -> int:

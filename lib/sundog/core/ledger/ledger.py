@@ -274,6 +274,8 @@ class Ledger:
     long_leases: Mapping[str, LongLease] = field(default_factory=dict, metadata=formats.IN_FIFTH)  # by node
     fence_records: Mapping[str, FenceRecord] = field(default_factory=dict, metadata=formats.IN_FIFTH)  # by node
     locations: VoterLocations = field(default=NO_LOCATIONS, metadata=formats.IN_FIFTH)
+    # The generations that were given up. A generation ends with the ledger that lists it.
+    abandoned: tuple[int, ...] = field(default=(), metadata=formats.IN_FIFTH)
 
     @property
     def voter_names(self) -> set[str]:
@@ -288,6 +290,13 @@ class Ledger:
     def written_off(self) -> tuple[str, ...]:
         """The members that a forced quorum has declared to be off, and that have not joined again."""
         return () if self.forced is None else self.forced.written_off
+
+    @property
+    def rejoined(self) -> list[str]:
+        """The members and voters that have been admitted since quorum was forced without them."""
+        if self.forced is None:
+            return []
+        return sorted({*self.members, *self.voter_names}.difference(self.forced.survivors, self.written_off))
 
     def timing(self, configured: Cluster) -> Timing:
         """Return the timing for a node that has this configuration."""

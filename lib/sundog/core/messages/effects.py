@@ -8,11 +8,25 @@ from typing import Any, Mapping, NamedTuple, Optional, Union
 
 from sundog.config.model import FenceLevel
 from sundog.core.cause.codes import NO_CAUSE, Cause
+from sundog.core.ledger import formats
+from sundog.core.ledger.forced_quorum_generations import Abandonment
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Ballot, Block, Body
 from sundog.core.messages.query_replies import Findings
 from sundog.core.messages.replicas import ReplicaOrder, ReplicaPermit
 from sundog.records import dataclass
+
+
+@dataclass(frozen=True)
+class FormerVote:
+    """The vote with which a node has left its previous generation, and returns if the later one is abandoned."""
+
+    blocks: Mapping[str, Block]
+    highest_ballot: Ballot
+    ledger: Ledger
+    distrust: str
+    config: str  # the digest of the node's configuration at that time
+    contact: str = ""  # the first node or quorum device, other than a survivor, that may have seen the later generation
 
 
 @dataclass(frozen=True)
@@ -25,6 +39,8 @@ class VoteState:
     store_id: str = ""  # random, created with the file; ends in voters.AFTER_LOSS_SUFFIX if an earlier file was lost
     incarnation: int = 0  # of the coordinator that wrote this state
     distrust: str = ""  # the reason why this store ID must never vote again; empty if it may vote
+    former: Optional[FormerVote] = field(default=None, metadata=formats.IN_FIFTH)
+    abandoned: tuple[Abandonment, ...] = field(default=(), metadata=formats.IN_FIFTH)
 
 
 @dataclass(frozen=True)
@@ -235,6 +251,13 @@ class DiscardVoteFile:
 
 
 @dataclass(frozen=True)
+class RestartCoordinator:
+    """Start again from the state that was stored last. This run of the core has no further effects."""
+
+    reason: str
+
+
+@dataclass(frozen=True)
 class SetReplicaOrders:
     """Give the replication service its orders, which replace all earlier ones. ReplicasReported reports its state.
 
@@ -264,5 +287,6 @@ Effect = Union[
     JournalMessage,
     ExitMisconfigured,
     DiscardVoteFile,
+    RestartCoordinator,
     SetReplicaOrders,
 ]

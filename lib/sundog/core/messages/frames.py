@@ -11,6 +11,7 @@ from sundog.core.cause import legacy, sentences
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger import formats
 from sundog.core.ledger.failure_causes import Recheck
+from sundog.core.ledger.forced_quorum_generations import Abandonment
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.messages.query_replies import Findings
@@ -161,6 +162,8 @@ class Heartbeat:
     lost_networks: tuple[LostNetwork, ...] = field(default=(), metadata=formats.IN_FIFTH)
     # `LongLease.ended_in`, once failfast enforces a short lease on the sender (core/member/lease_shortening.py)
     lease_shortened_in: int = field(default=0, metadata=formats.IN_FIFTH)
+    # those that the sender's ledger lacks, or that the receiver does not seem to know
+    abandoned: tuple[Abandonment, ...] = field(default=(), metadata=formats.IN_FIFTH)
 
 
 @dataclass(frozen=True)

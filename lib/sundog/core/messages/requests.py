@@ -134,6 +134,13 @@ class StartCluster:
 
 
 @dataclass(frozen=True)
+class AbandonTakeover:
+    """End this generation of the ledger in favour of the one before it (core/lead/abandoned_takeover.py)."""
+
+    generation: int
+
+
+@dataclass(frozen=True)
 class OpenFailbackWindow:
     """Report that the failback window of these groups is open now. The core has no wall clock."""
 
@@ -357,6 +364,7 @@ LeaderRequest = Union[
     PauseReplica,
     StopCluster,
     StartCluster,
+    AbandonTakeover,
     OpenFailbackWindow,
     ApplyConfiguration,
     BeginProbation,

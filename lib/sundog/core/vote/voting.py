@@ -518,6 +518,12 @@ class Voting:
         if survives or self.alone.has_yielded:
             self.alone.restore_vote()  # any writes that this store has lost belonged to another generation
 
+    def restore_slot(self, now: float, device: str) -> None:
+        """Replace our block of an abandoned generation on a quorum device. A candidate or leader does so anyway."""
+        if self.writer.phase == IDLE and device in self.disks.by_name:
+            block = self.writer.next_block(self.leads, self.sends_disk_heartbeat)
+            self._out.append(WriteDisk(device, self.writer.register_write(now, block), block))
+
     # ---- with a ping tie-breaker
 
     def handle_ping_round(self, now: float, began_at: float) -> None:

@@ -96,9 +96,19 @@ class ConfigHistory:
             if summary is None or not summary.matches_digest(cluster.digest):
                 self._write_summary(VersionSummary(version, now, change, digest=cluster.digest))
             for number in self._version_numbers():
-                for suffix in ("", _SUMMARY) if number <= version - MAX_VERSIONS else ():
-                    with contextlib.suppress(FileNotFoundError):
-                        os.unlink(self._path(number) + suffix)
+                if number <= version - MAX_VERSIONS:
+                    self._delete(number)
+
+    def discard_after(self, version: int) -> None:
+        """Delete the later versions. Raises OSError."""
+        for number in self._version_numbers():
+            if number > version:
+                self._delete(number)
+
+    def _delete(self, version: int) -> None:
+        for suffix in ("", _SUMMARY):
+            with contextlib.suppress(FileNotFoundError):
+                os.unlink(self._path(version) + suffix)
 
     def save_summary(self, summary: VersionSummary) -> None:
         """Store a summary, unless this node has a better one. Raises OSError."""

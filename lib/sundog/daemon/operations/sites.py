@@ -36,7 +36,7 @@ _MAX_SKEW_S = 2.0
 
 async def plan_for_site(call: ClientCall, site: str, request: str) -> Answer:
     daemon = call.daemon
-    _require_site(daemon, site)
+    require_site(daemon, site)
     planning = _plan_takeover if request == "takeover" else _plan_switchover
     return {"ok": True, "plan": await planning(daemon, site)}
 
@@ -44,7 +44,7 @@ async def plan_for_site(call: ClientCall, site: str, request: str) -> Answer:
 async def switch_site_over(call: ClientCall, site: str, nodes: Mapping[str, str], by: str) -> Answer:
     """All moves are one change of the ledger. The leader therefore orders them, and needs no client to finish them."""
     daemon = call.daemon
-    _require_site(daemon, site)
+    require_site(daemon, site)
     call.log_request(by, describe_request("site switchover", site))
     rows = (await call.await_while_connected(_plan_switchover(daemon, site)))["groups"]
     targets = {row["group"]: row["target"] for row in rows if row["action"] in (MOVE, START)}
@@ -61,7 +61,7 @@ async def report_for_site(call: ClientCall, request: str) -> Answer:
     return await _build_report(call.daemon, request)
 
 
-def _require_site(daemon: Daemon, site: str) -> None:
+def require_site(daemon: Daemon, site: str) -> None:
     if site not in daemon.cluster.sites:
         remedy = (
             msg("sites are {sites}", sites=", ".join(daemon.cluster.sites))
@@ -138,7 +138,7 @@ async def _plan_switchover(daemon: Daemon, site: str) -> SitePlan:
     blockers = await group_request_preview.blockers_by_group(daemon, daemon.cluster, ledger, leaving)
     replies = await _gather_reports(daemon, "switchover", [name for name in daemon.members() if name in members])
     nodes = await _gather_conditions(daemon, replies, asks_leader=True)
-    _require_site(daemon, site)
+    require_site(daemon, site)
     steps = [
         replace(step, action=BLOCKED, target=None, reason=join("; ", blockers[step.group]))
         if step.action == MOVE and blockers.get(step.group)
@@ -222,7 +222,7 @@ def _describe_steps(daemon: Daemon, steps: Sequence[SiteStep], replies: Mapping[
             "action": step.action,
             "source": daemon.node.ledger.groups.get(step.group, NEW_ENTRY).owner,
             "target": step.target,
-            "reason": step.reason,
+            "reason": step.reason or _warn_of_abandoned_writes(daemon, step),
             "replicated": daemon.node.ledger.groups.get(step.group, NEW_ENTRY).replica is not None,
             "loss": _describe_loss(daemon, step, replies.get(step.target or "", {})),
         }
@@ -230,11 +230,24 @@ def _describe_steps(daemon: Daemon, steps: Sequence[SiteStep], replies: Mapping[
     ]
 
 
+def _warn_of_abandoned_writes(daemon: Daemon, step: SiteStep) -> str:
+    if step.loses_after is None or not _has_abandoned_writes(daemon, step):
+        return ""
+    return msg("its copy may hold the writes of an abandoned takeover, and has had no round since")
+
+
+def _has_abandoned_writes(daemon: Daemon, step: SiteStep) -> bool:
+    """Return whether the target has abandoned a takeover, and has been without a leader since."""
+    return any(step.target in one.survivors for one in daemon.node.former.list_unrecorded(daemon.node.ledger))
+
+
 def _describe_loss(daemon: Daemon, step: SiteStep, report: Answer) -> Optional[SiteLoss]:
     """The source may have been writing until now. A round that arrived before its time shows that clocks differ."""
     record = daemon.node.ledger.groups.get(step.group, NEW_ENTRY).replica
     if step.loses_after is None or record is None:
         return None
+    if _has_abandoned_writes(daemon, step):
+        return {"dataset": record.dataset, "last_round": None, "at_most_s": None}  # its last round may be its own
     now = runtime.current().time()
     source_now = max(now, report.get("source_clocks", {}).get(step.group, now))
     age_s = source_now - step.loses_after

@@ -1,0 +1,74 @@
+"""Keeps a node's way back to the generation that it has left, and its list of abandoned generations (rule 16).
+
+A node casts no vote in a generation after it has left it. If it returns with the vote that it had then, the other
+voters see no more than a node that was cut off and has restarted.
+"""
+
+from dataclasses import replace
+from typing import Iterable
+
+from sundog.core.ledger import formats
+from sundog.core.ledger.forced_quorum_generations import MAX_ABANDONED, Abandonment
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.messages.effects import FormerVote, VoteState
+from sundog.core.vote import paxos
+from sundog.core.vote.voting import Voting
+
+
+class FormerGeneration:
+    """The node stores `vote` and `abandoned` whenever they are replaced."""
+
+    def __init__(self, stored: VoteState) -> None:
+        self.vote = stored.former
+        self.abandoned = stored.abandoned
+
+    def keep_vote(self, voting: Voting, config_digest: str) -> None:
+        """Keep the vote before the node leaves its generation, if every node can learn of an abandonment."""
+        ledger = voting.roll.ledger
+        newest = paxos.newest_block(voting.blocks.values())
+        # No election reads the older ledgers, and the vote file has no room for all of them twice.
+        blocks = {
+            writer: block if block is newest or writer == voting.name else block.with_ledger(None)
+            for writer, block in voting.blocks.items()
+        }
+        vote = FormerVote(blocks, voting.highest, ledger, voting.roll.distrust, config_digest)
+        self.vote = vote if ledger.format >= formats.FIFTH else None
+
+    def note_contact(self, name: str, ledger: Ledger) -> None:
+        """Record that a node or a quorum device has been heard, and so may have heard this node."""
+        if self.vote is not None and not self.vote.contact and ledger.forced and name not in ledger.forced.survivors:
+            self.vote = replace(self.vote, contact=name)
+
+    def follow_ledger(self, ledger: Ledger, generation: int) -> None:
+        """Learn from a chosen ledger. `generation` is the latest that this node has heard of."""
+        survivors = tuple(sorted(ledger.forced.survivors)) if ledger.forced else ()
+        self.learn(Abandonment(one, survivors if one == ledger.generation else ()) for one in ledger.abandoned)
+        if self.vote is not None and ledger.generation == generation and ledger.rejoined:
+            self.vote = None
+
+    def learn(self, heard: Iterable[Abandonment]) -> None:
+        news = [one for one in heard if not self.is_abandoned(one.generation)]
+        if news:
+            self.abandoned = tuple(sorted((*self.abandoned, *news), key=lambda one: one.generation)[-MAX_ABANDONED:])
+
+    def is_abandoned(self, generation: int) -> bool:
+        return bool(self.abandoned) and any(one.generation == generation for one in self.abandoned)
+
+    def list_unrecorded(self, ledger: Ledger) -> tuple[Abandonment, ...]:
+        """Return the abandoned generations that the other nodes cannot learn from this ledger."""
+        return tuple(one for one in self.abandoned if one.generation not in ledger.abandoned)
+
+    def restore(self, stored: VoteState) -> VoteState:
+        """Return the state with the former vote. Without one, the node continues as after the loss of its vote file."""
+        vote = self.vote
+        if vote is None:
+            return VoteState(incarnation=stored.incarnation, abandoned=self.abandoned)
+        return replace(
+            stored,
+            blocks=vote.blocks,
+            highest_ballot=vote.highest_ballot,
+            ledger=vote.ledger,
+            distrust=stored.distrust or vote.distrust,
+            former=None,
+            abandoned=self.abandoned,
+        )
