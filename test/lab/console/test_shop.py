@@ -203,6 +203,8 @@ def test_a_change_that_fails_is_rolled_back_and_its_draft_stays(window, ask, ale
     until(lambda: ask("export")["version"] == before["version"] + 2)
     assert ask("export")["source"] == before["source"]
     expect(window.field("cluster.yaml")).to_have_value(wrong)
+    expect(window.main).to_contain_text("This draft failed, and was rolled back")
+    expect(window.button("Review and apply")).not_to_have_class("primary")
     expect(window.main).not_to_contain_text("was applied while you were editing")
 
 

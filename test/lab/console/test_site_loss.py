@@ -77,7 +77,7 @@ def take_over(window, japanese):
 
     window.field("I have made sure that n1, n2 cannot run.").check()
     window.button("Take over at west", window.dialog).click()
-    japanese.button("手順を表示").click()
+    japanese.button("経過を表示").click()
     expect(window.field("Steps")).to_contain_text("quorum is forced")
     save_screenshots("running", en=window, ja=japanese)
     expect(window.dialog).to_contain_text("site west runs 1 of 1 groups", timeout=TASK_MS)

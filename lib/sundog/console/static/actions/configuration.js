@@ -155,7 +155,7 @@ export function applyDraft(cluster, draft) {
   const { [MAIN]: source, ...files } = sent;
   change(cluster, "apply", { source, files }, draft.version, { title: t("Apply the configuration"), confirm: t("Apply"),
     command: (yes) => ["apply", MAIN, yes], done: (version) => draft.applied(sent, version),
-    undone: (version) => draft.restored(version), merge: () => draft.merge() });
+    undone: (version) => draft.restored(sent, version), merge: () => draft.merge() });
 }
 
 export function versions(cluster) {

@@ -1,7 +1,7 @@
 // The dialog of a task. The console makes the plan and carries it out; this page only shows, confirms and follows it.
 import { call, session } from "../base/api.js";
 import { h } from "../base/dom.js";
-import { t, translate } from "../base/language.js";
+import { t, tIn, translate } from "../base/language.js";
 import { invalidateQueries } from "../base/query.js";
 import { stepLog } from "../base/step-log.js";
 import { banner, button, errorBanner, loading, row, table } from "../base/widgets.js";
@@ -15,7 +15,7 @@ const FINAL_STATES = ["done", "failed", "expired"];
 const PROCEDURES = {
   "site-switchover": ({ site }) => [t("Switch over to {site}", { site }), ["site", "switchover", site]],
   "site-takeover": ({ site }) => [t("Take over at {site}", { site }), ["site", "takeover", site]],
-  "force-quorum": () => [t("Force quorum"), ["quorum", "force"]],
+  "force-quorum": () => [tIn("action", "Force quorum"), ["quorum", "force"]],
   "restart": ({ group, resource }) =>
     [t("Restart"), resource ? ["resource", "restart", `${group}.${resource}`] : ["group", "restart", group]],
 };

@@ -161,8 +161,13 @@ class Draft {
   }
 
   /** The draft's change was rolled back: `version` is a copy of the configuration that it is based on. */
-  restored(version) {
+  restored(sent, version) {
     this.set(this.files, { base: this.base, version });
+    this.failedFiles = sent;
+  }
+
+  get wasRolledBack() {
+    return this.files === this.failedFiles;
   }
 
   type(text) {

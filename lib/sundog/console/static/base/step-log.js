@@ -19,15 +19,15 @@ function followEnd(log) {
   scroll();
 }
 
-/** A line has `text`, `tone` and, unless it describes the present, `time`. */
+/** A line has `text`, `tone` and, unless it describes the present, `time`. An event also has its `host`. */
 export function stepLog(lines) {
   const props = { key: "steps", role: "log", tabindex: 0, "aria-label": t("Steps"), created: followEnd };
-  return lines.length > 0 && h("div.step-log", props, lines.map(({ time, tone, text }) =>
-    h("p", h("time", time && formatTime(time).slice(-8)), marked(text, tone))));
+  return lines.length > 0 && h("div.step-log", props, lines.map(({ time, host, tone, text }) =>
+    h("p", h("time", time && formatTime(time).slice(-8)), h("span.muted", host), marked(text, tone))));
 }
 
 export const journalLines = (answer) => (answer?.entries ?? []).map((entry) =>
-  ({ time: entry.time, tone: SEVERITY_TONES[entry.severity] ?? "idle", text: eventText(entry) }));
+  ({ time: entry.time, host: entry.host, tone: SEVERITY_TONES[entry.severity] ?? "idle", text: eventText(entry) }));
 
 /** Returns a line for each group that is stopping, starting or being verified now. */
 export function changingLines({ status }) {

@@ -58,6 +58,7 @@ function problems(draft) {
 function validationStatus(draft) {
   if (!draft.settled) return h("span.state.busy", { "aria-busy": true }, t("Checking…"));
   if (!draft.report.usable) return h("span.state.bad", t("The draft has errors"));
+  if (draft.wasRolledBack) return h("span.state.warn", t("This draft failed, and was rolled back"));
   if (!draft.name) return h("span.state.good", t("Valid"));
   return h("span.state.good", draft.changed ? t("Valid, not applied yet") : t("Same as the active configuration"));
 }
@@ -72,7 +73,7 @@ function toolbar(cluster, draft) {
     button(t("Export"), () => draft.export()),
     // The click may also commit an edit in a field, which must run first in the queue.
     cluster && button(t("Review and apply"), () => draft.enqueue(() => applyDraft(cluster, draft)),
-      { class: "primary" })));
+      { class: !draft.wasRolledBack && "primary" })));
 }
 
 /** Renders the builder. Without a cluster, it edits a file for export. */
