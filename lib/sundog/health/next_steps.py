@@ -19,12 +19,35 @@ _ADVICE = {
     "fence-confirm": msg("if you have verified that {node} is powered off, run 'sundog fence confirm {node}'"),
     "restart": msg("after the repair, run 'sundog resource restart {group}.{resource}'"),
 }
+#: The problems whose action needs no further evidence, and the fields of that action.
+_ROUTINE_STEPS = {
+    "cluster-stopped": ("start-cluster",),
+    "group-needs-start": ("online", "group"),
+    "group-misplaced": ("move", "group"),
+    "action-failed": ("clear", "group"),
+    "drill-overdue": ("drill", "group", "node"),
+    "replica-paused": ("replica-resume", "group"),
+    "fence-device-failed": ("fence-test", "node"),
+    "fence-device-untested": ("fence-test", "node"),
+    "alert-channel-failed": ("alert-test", "alert"),
+    "maintenance": ("end-maintenance", "what"),
+}
+
+
+def choose_routine_step(problem: Problem) -> Optional[NextStep]:
+    """Return the step that follows from the problem alone, also under another cluster manager."""
+    if problem.code not in _ROUTINE_STEPS:
+        return None
+    action, *names = _ROUTINE_STEPS[problem.code]
+    known = {"group": problem.group, "node": problem.node, "alert": problem.name, "what": problem.name}
+    fields = {name: known[name] or "" for name in names}
+    return {"action": action, **fields} if all(fields.values()) else None
 
 
 def add_next_step(root: Problem, consequences: Sequence[Problem], evidence: Evidence, votes: VoteCount) -> Problem:
     """Return the root cause with its next step, if it has one."""
     step = _choose_takeover(root, evidence) or _choose_release([root, *consequences], evidence, votes)
-    step = step or _choose_group_step(root, consequences, evidence)
+    step = step or _choose_group_step(root, consequences, evidence) or choose_routine_step(root)
     advice = _advise_manual_standby(root, evidence)
     if step is not None and step["action"] in _ADVICE:
         advice = _ADVICE[step["action"]].format(**step)

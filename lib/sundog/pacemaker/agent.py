@@ -14,6 +14,7 @@ from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.offload.child_process import ChildRunner
 from sundog.daemon.tasks import in_thread
 from sundog.errors import NotPermitted, SundogError
+from sundog.health.next_steps import choose_routine_step
 from sundog.health.problem import Problem, overall_health, sort_worst_first
 from sundog.health.problem_start_times import Onset, Onsets
 from sundog.incident.cluster_clock import ClusterClock
@@ -153,7 +154,7 @@ class PacemakerAgent:
         )
         now = Onset(self.loop.time(), int(time.time()))
         self._onsets.follow((problem.key for problem in problems), now, is_complete=True)
-        return problems
+        return [problem._replace(next_step=choose_routine_step(problem)) for problem in problems]
 
     def status(self) -> ClusterStatus:
         now = self.loop.time()

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from playwright.sync_api import expect
 
-from lab.console import shop_site
+from lab.console import shop_site, troubles
 from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
 from lab.console.window import DESKTOP, PHONE, Window, chromium, open_window
 from sundog.health.problem import Problem
@@ -29,6 +29,7 @@ VARIANTS = ["-".join(parts) for parts in itertools.product(("en", "ja"), ("light
 OTHER_PAGES = {
     "clusters": "",
     "group": "cluster/shop/groups/web",
+    "group-history": "cluster/shop/groups/web/history",
     "drain": "cluster/shop/hosts/n2",
     "new-builder": "builder",
     "tokens": "tokens",
@@ -53,6 +54,8 @@ WIZARDS = {
         ],
     ),
 }
+#: The troubles that the manual shows, and the names of their images.
+TROUBLE_IMAGES = {"dead-owner": "overview", "lost-site": "lost-site"}
 #: Plots and previews are drawn a moment after their replies.
 DRAWING_MS = 300
 
@@ -141,7 +144,6 @@ def take_manual_images(window, pages):
         save(window, IMAGES / f"{name}.png")
 
     select_variant(window, "en-light-desktop")
-    take("overview", pages["overview"])
     take("incident", pages["incident"])
     take("what-if", pages["what-if"], 640)
     take("availability", pages["availability"], 440)
@@ -172,6 +174,19 @@ def take_list_of_clusters(stack, browser, scratch):
     save(window, IMAGES / "clusters.png")
 
 
+def take_troubles(browser, scratch, options):
+    """Take the overview and the group's page during each recorded trouble. This needs no lab."""
+    for name in troubles.TROUBLES:
+        with troubles.open_console(browser, name, scratch / name) as window:
+            for variant in options.variant or VARIANTS:
+                select_variant(window, variant)
+                for page, place in (("group", "groups/db"), ("overview", "overview")):
+                    window.go(f"cluster/shop/{place}")
+                    save(window, options.folder / f"{name}-{page}.{variant}.png", True)
+                if options.manual and name in TROUBLE_IMAGES and variant == VARIANTS[0]:
+                    save(window, IMAGES / f"{TROUBLE_IMAGES[name]}.png")
+
+
 def main():
     parser = argparse.ArgumentParser(
         description=__doc__, epilog="Example: PYTHONPATH=lib:test python %(prog)s /tmp/pages --manual"
@@ -180,12 +195,16 @@ def main():
     parser.add_argument("--variant", action="append", choices=VARIANTS, help="take only this variant; may be repeated")
     parser.add_argument("--manual", action="store_true", help="also replace the screenshots in docs/images")
     parser.add_argument("--axe", action="store_true", help="also check each page with axe-core")
+    parser.add_argument("--troubles", action="store_true", help="take only the troubles of two sites, without a lab")
     options = parser.parse_args()
     status = 0
     options.folder.mkdir(parents=True, exist_ok=True)
     with ExitStack() as stack:
         scratch = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         browser = stack.enter_context(chromium())
+        take_troubles(browser, scratch, options)
+        if options.troubles:
+            return status
         lab = stack.enter_context(shop_site.running_shop(scratch))
         console = stack.enter_context(serve({"shop": shop_site.control_sockets(lab)}, scratch))
         window = stack.enter_context(open_window(browser, console))

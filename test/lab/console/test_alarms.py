@@ -15,6 +15,7 @@ STATUS = healthy_status("shop", ["n1", "n2"], ["db"])
 SUSPENSION = {"what": "db", "done": "suspended", "scope": {"node": "", "group": "db", "name": ""}}
 MESSAGE = "the whole story; with clauses"
 REMEDY = "run 'a command'"
+STEPS = {"failure-recorded": {"action": "clear", "group": "db"}}
 
 
 @pytest.fixture(scope="module")
@@ -39,41 +40,40 @@ def console(shop, web1, tmp_path_factory):
 
 
 def status_with(*codes, **group):
-    problems = [Problem(code, "db", "n1", MESSAGE, REMEDY, "db") for code in codes]
+    problems = [Problem(code, "db", "n1", MESSAGE, REMEDY, "db", next_step=STEPS.get(code)) for code in codes]
     return {
         **STATUS,
         "health": overall_health(problems),
         "problems": [problem.as_json(1767225600, 5) for problem in problems],
-        "maintenance": [SUSPENSION] if "maintenance" in codes else [],
         "groups": {"db": {**STATUS["groups"]["db"], **group}},
     }
 
 
-def read_all_alarms(window):
-    """Return the visible text and the buttons of each alarm, from all pages of the table."""
-    alarms = []
-    for first in range(0, len(PROBLEM_TYPES), 10):
-        window.go(f"cluster/shop/overview?page={first // 10}")
-        expect(window.main.locator(".pager")).to_contain_text(f"{first + 1}–")
-        alarms += (
-            window.field("Problems")
-            .locator("tbody tr")
-            .evaluate_all(
-                """(rows) => rows.map((row) => [row.querySelector(".alarm").innerText.trim(),
-            [...row.querySelectorAll("button")].map((button) => button.textContent)])"""
-            )
-        )
-    assert len(alarms) == len(PROBLEM_TYPES)
-    return alarms
-
-
-def test_every_alarm_is_one_sentence_and_a_button_and_a_reader_can_only_look(window, browser, console, shop):
+def test_every_alarm_has_a_headline_and_no_step_but_the_coordinators(window, shop):
     shop.show(status_with(*PROBLEM_TYPES))
-    for sentence, buttons in read_all_alarms(window):
-        assert re.fullmatch(r"[^.;:(){}\n]+\.", sentence) and len(buttons) == 1, sentence
+    window.go("cluster/shop/overview")
+    expect(window.main.locator(".pager")).to_contain_text(f"1–5 of {len(PROBLEM_TYPES)}")
+    window.go("cluster/shop/groups/db")
+    headlines = window.field("Problems").get_by_role("heading")
+    expect(headlines).to_have_count(len(PROBLEM_TYPES))
+    for sentence in set(headlines.all_inner_texts()) - {MESSAGE}:
+        assert re.fullmatch(r"[^.;:(){}\n]+\.", sentence), sentence
+    assert set(window.field("Problems").get_by_role("button").all_inner_texts()) == {"Show log", "Clear"}
+
+
+def test_maintenance_has_one_banner(window, shop):
+    shop.show({**status_with("maintenance"), "maintenance": [SUSPENSION]})
+    window.go("cluster/shop/overview")
+    expect(window.main.locator(".banner")).to_have_text([re.compile("db: suspended")])
+
+
+def test_a_reader_can_only_look_and_a_problem_whose_cause_is_hidden_stands_alone(browser, console, shop):
+    status = status_with("group-down", "failure-recorded")
+    status["problems"][0]["caused_by"] = "a problem of another group"
+    shop.show(status)
     with open_window(browser, console, "alice") as reader:
-        labels = {label for _, (label,) in read_all_alarms(reader)}
-    assert labels == {"Show log", "Show nodes", "Show group", "Show monitors"}
+        reader.go("cluster/shop/overview")
+        expect(reader.field("Problems").get_by_role("button")).to_have_text(["Show log"] * 2)
 
 
 def test_an_alarm_leads_to_its_details_its_log_and_its_remedy(window, shop):
@@ -83,8 +83,7 @@ def test_an_alarm_leads_to_its_details_its_log_and_its_remedy(window, shop):
     status["problems"][2]["code"] = "of-a-later-version"
     shop.show(status)
     window.go("cluster/shop/overview")
-    expect(window.main.locator(".alarm summary").last).to_have_text(MESSAGE)
-    window.main.get_by_text("Group db runs on no node.").click()
+    expect(window.main.locator(".alarm h2").last).to_have_text(MESSAGE)
     expect(window.main.get_by_text(REMEDY).first).to_be_visible()
     window.button("Show log").first.click()
     expect(window.dialog).to_contain_text("no such file")
@@ -121,7 +120,7 @@ def test_a_phone_has_room_for_the_alarms_and_keeps_the_focus_over_a_new_login(br
     shop.show(status_with("group-down", "failure-recorded"))
     with open_window(browser, console, viewport=PHONE) as phone:
         phone.go("cluster/shop/overview")
-        assert phone.main.locator(".card").first.bounding_box()["y"] < PHONE["height"] * 0.3
+        assert phone.main.locator(".alarm").first.bounding_box()["y"] < PHONE["height"] * 0.3
         assert phone.findings() == []
         phone.button("Clear").focus()
         phone.page.context.clear_cookies()
@@ -151,7 +150,7 @@ def test_a_group_has_the_state_and_cause_of_its_service_and_old_knowledge_is_dat
 
     show("group-unhealthy", state="failed", label="unhealthy", reason="it completes no commit")
     window.go("cluster/shop/groups/db")
-    expect(window.main.locator(".alarm summary")).to_contain_text("it completes no commit")
+    expect(window.main.locator(".diagnosis")).to_contain_text("it completes no commit")
 
     shop.show(None)
     expect(window.main).to_contain_text(re.compile(r"Last known state: unhealthy on n1 \(\d{4}-"))

@@ -193,12 +193,13 @@ def test_the_problems_are_shown_with_their_remedies_as_text_and_in_japanese(wind
             Problem("layout-failed", "n1", "n1", "n1 cannot apply the configuration: the disk is full", "free space"),
         )
     )
-    rows = window.field("Problems").locator("tbody tr")
+    rows = window.field("Problems").locator(".alarm")
     expect(window.main.locator(".pill")).to_have_text("critical")
+    expect(rows).to_contain_class(["bad", "warn"])
     expect(rows).to_have_text(
         [
-            re.compile(f"critical.*{MARKUP} may not be serving.*see {MARKUP}"),
-            re.compile("warning.*n1 cannot apply the configuration: the disk is full.*free space"),
+            re.compile(f"{MARKUP} may not be serving.*see {MARKUP}"),
+            re.compile("n1 cannot apply the configuration: the disk is full.*free space"),
         ]
     )
     expect(window.chip("n1", MARKUP)).to_contain_text("down")
@@ -207,7 +208,7 @@ def test_the_problems_are_shown_with_their_remedies_as_text_and_in_japanese(wind
     rows.first.get_by_role("link").click()
     expect(rows).to_have_count(1)
     window.go("")
-    expect(window.main.locator(".problems li")).to_have_count(2)
+    expect(window.main.locator(".causes li")).to_have_count(2)
     window.prefer("ja")
     expect(window.main).to_contain_text("n1 は構成情報を反映できません: the disk is full")
 

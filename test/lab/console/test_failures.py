@@ -72,10 +72,12 @@ def test_two_clicks_lead_from_a_failed_start_to_its_error(window):
     log = window.main.locator(".method-log")
     expect(log).to_contain_text(re.compile(f"server failed to start on n2.*{re.escape(ERROR)}", re.DOTALL))
     expect(window.row("ip").first).to_contain_text("floating-ipaddress 10.231.0.100/24")
-    expect(window.main.locator(".events")).to_contain_text("GROUP-ONLINE")
     window.settle()
     assert not re.search("hunter22|K3Y-4711|an earlier start", window.main.inner_text())
     assert window.findings() == []
+    window.main.get_by_role("link", name="History").click()
+    expect(window.main.locator(".events")).to_contain_text("GROUP-ONLINE")
+    assert not re.search("hunter22|K3Y-4711|an earlier start", window.main.inner_text())
 
 
 def test_explain_shows_the_lines_of_one_run_from_another_node(site, console):
@@ -125,5 +127,5 @@ def test_a_failover_has_a_countdown_and_a_loss_of_quorum_has_none(window, site):
 
     window.page.evaluate("headlines.clear()")
     site.lab.kill(standby)
-    expect(window.main.locator(".failover")).to_contain_text("No failover without quorum: tcp")
+    expect(window.main).to_contain_text("No failover without quorum: tcp")
     assert not any("failover in" in text for text in window.page.evaluate("[...headlines]"))

@@ -81,6 +81,7 @@ def test_a_group_shows_its_resources_their_order_and_its_failed_start(window, an
     expect(window.main.locator(".method-log")).to_contain_text("<img src=x> cannot bind")
     expect(window.main).to_contain_text("The log on n3 is not available")
     expect(window.row("data")).to_contain_text("pool tank")
+    window.main.get_by_text("Start order").click()
     arrows = window.main.locator("[data-arrow]").evaluate_all("(all) => all.map((one) => one.dataset.arrow)")
     assert sorted(arrows) == ["data zone", "ip server", "zone server"]
     assert_accessible(window)

@@ -43,7 +43,7 @@ NAMES = "root shop legacy gone web db data zone ip server orders app pg private 
 SHOP_WORDS = "http syslog zpool exec floating-ip pool address start config program OK solaris lipkg ipkg sparse pkgsrc"
 SHOP_WORDS += " monitor-test preflight rehearse"  # the names of API operations, in audit entries
 VIEWS = ("overview", "groups", "groups/web", "groups/db", "hosts", "hosts/n1", "monitors", "availability")
-VIEWS += ("incidents", "events", "what-if?fail=n1", "what-if?fail=n1,n2", "operations")
+VIEWS += ("incidents", "events", "what-if?fail=n1", "what-if?fail=n1,n2", "groups/db/history", "operations")
 OUTPUT = "/data: write error"
 
 

@@ -24,6 +24,7 @@ VIEWS = [
             "overview",
             "groups",
             "groups/db",
+            "groups/db/history",
             "hosts",
             "monitors",
             "availability",
@@ -121,6 +122,7 @@ def test_a_group_is_moved_by_the_keyboard_alone(window, lab):
     expect(page.get_by_label("Last action").get_by_role("alert")).to_have_count(0)
     assert wait_for_owner(lab, "db") == target
     expect(page.locator("details", has_text=f"SMF status on {target}")).to_contain_text("State: online since")
+    window.go("cluster/shop/groups/db/history")
     expect(window.main.locator(".bars").first).to_contain_text(re.compile(f"starts on {target}.*first answer.*orders"))
 
 
@@ -258,7 +260,7 @@ def test_diagram_follows_a_failover_to_the_forecast_node(window, lab):
     expect(window.chip(dead, "web")).to_contain_text("online")
     lab.kill(dead)
     expect(window.chip(heir, "web")).to_contain_text("online")
-    expect(window.page.locator(f"[data-host={dead}] .host-head .state")).to_have_text(re.compile("down|out"))
+    expect(window.page.locator(f"[data-host={dead}] .host-head .state")).to_have_text("down")
     window.main.get_by_role("link", name=f"{dead} is lost").first.click()
     window.row(re.compile("^web$")).get_by_role("link").click()
     expect(window.main.locator(".bars").first).to_contain_text(re.compile(f"starts on {heir}.*zpool.*zone.*ip"))

@@ -101,7 +101,7 @@ def test_a_dead_owner_does_not_hide_its_broken_fence_device():
     reports = {"n2": {"fence_tests": (FenceTest("n1", "ipmi", "no answer"),)}}
     assert list_roots(build(("n1",), entry(code=codes.WAITS_FOR_FENCE), reports=reports)) == {
         "node-down n1": {"action": "fence-confirm", "node": "n1"},
-        "fence-device-failed ipmi": None,
+        "fence-device-failed ipmi": {"action": "fence-test", "node": "n1"},
     }
 
 

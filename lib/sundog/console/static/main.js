@@ -13,7 +13,6 @@ import { builder } from "./builder/builder.js";
 import { availability } from "./views/availability.js";
 import { connections } from "./views/connections.js";
 import { events } from "./views/events.js";
-import { failoverBanners } from "./views/failover.js";
 import { fleet } from "./views/fleet.js";
 import { groups } from "./views/groups.js";
 import { hosts } from "./views/hosts.js";
@@ -23,6 +22,8 @@ import { monitors } from "./views/monitors.js";
 import { operations } from "./views/operations.js";
 import { otherConsoles } from "./views/other-consoles.js";
 import { overview } from "./views/overview.js";
+import { problemBanners } from "./views/problems.js";
+import { taskBanners } from "./views/tasks.js";
 import { tokens } from "./views/tokens.js";
 import { preferencesMenu, setTheme, userMenu } from "./views/user-menu.js";
 import { whatIf } from "./views/what-if.js";
@@ -104,7 +105,8 @@ function clusterPage(name, viewName, item) {
       offered.map((entry) => tab(cluster, entry, entry.name === (view.tab ?? view.name)))),
     !cluster.reachable && banner("bad", h("div", h("strong", t("This cluster is unreachable.")), " ",
       status && t("This is the last state that it reported."), h("p", translate(cluster.error)))),
-    status && cluster.reachable && isCurrent() && failoverBanners(cluster),
+    status && problemBanners(cluster, { isOverview: view.draw === overview, group: view.draw === groups && item[0] }),
+    status && taskBanners(cluster),
     status && h("div.stack", { key: path().join("/"), class: cluster.reachable && isCurrent() ? "" : "stale" },
       drawView(cluster, view, item)),
   ];

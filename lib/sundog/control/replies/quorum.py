@@ -10,6 +10,7 @@ class VoterStatus(TypedDict):
     """A node or quorum device that votes, or is configured to."""
 
     kind: Annotated[str, "`node`, `ping`, `disk`, `witness`, `zookeeper` or `unknown`."]
+    site: Annotated[str, "Its site; empty if it has none."]
     life: Annotated[str, "The store ID in the ledger."]
     seen_life: Annotated[str, "The store ID that the voter last reported; empty if unknown."]
     votes: Annotated[bool, "True if the ledger lists it as a voter."]

@@ -198,8 +198,10 @@ def _voter_status(
     elif leader not in (None, daemon.name) and seen_store_id not in (ledger_store_id, ledger.distrusted.get(name)):
         seen_store_id = ""  # a follower remembers the store IDs from its last election, which may be outdated
     is_responding, state = _voter_state(daemon, name, ledger_store_id, seen_store_id, heard, leader, ledger)
+    node = daemon.cluster.nodes.get(name)
     return {
         "kind": _voter_kind(daemon, name),
+        "site": node.site if node else daemon.cluster.device_sites.get(name, ""),
         "life": ledger_store_id,
         "seen_life": seen_store_id,
         "votes": name in ledger.voters,

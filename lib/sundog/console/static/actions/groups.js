@@ -178,13 +178,29 @@ function plainButton(cluster, group, verb, label, text) {
   return actionButton(cluster, `request:${verb}`, label, open, group);
 }
 
-export const clearButton = (cluster, group, label) =>
-  plainButton(cluster, group, "clear", label, t("Allows the group to run again on the nodes where it failed."));
+/** Says what the cluster does once the failures no longer hold it back. */
+function describeEffectOfClearing(status, name) {
+  const { state: present, wanted, owner: node, ill, failures } = status.groups[name];
+  if (present === "stop-failed") return t("The stop on {node} is tried again.", { node });
+  if (!failures.length) return null;
+  if (ill && status.mode !== "single") {
+    return t("The group is unhealthy, so it may fail over at once. That counts as a new failure on {node}.", { node });
+  }
+  return present === "offline" && wanted === "online" && t("The group may start at once.");
+}
 
-/** Returns the name of the action that an operator most likely wants next. */
-function mainAction(status, group) {
+export function clearButton(cluster, group, label) {
+  const effect = describeEffectOfClearing(cluster.status, group);
+  return plainButton(cluster, group, "clear", label,
+    [t("Clears the group's failures on all nodes, so that it may run there again."), " ", h("strong", effect)]);
+}
+
+/** Returns the name of the action that an operator most likely wants next. The coordinator's next step comes first. */
+function mainAction(status, name) {
+  const group = status.groups[name];
+  const outage = status.problems?.find((problem) => problem.group === name && problem.severity === "critical");
+  if (["restart", "clear"].includes(outage?.next_step?.action)) return outage.next_step.action;
   const isPlaced = nodesOf(group).length > 0;
-  if (group.state === "stop-failed" || (!isPlaced && group.failures.length > 0)) return "clear";
   if (!isPlaced) return "online";
   return status.mode === "single" ? "restart" : "move";
 }
@@ -209,7 +225,7 @@ export function groupButtons(cluster, name) {
     accept: hasRight(cluster, "manage") && plainButton(cluster, name, "accept", t("Accept new pools"),
       t("At its next start, the group accepts the pools with the configured names, even if their GUIDs have changed.")),
   };
-  const { [held ? "resume" : mainAction(status, group)]: main, ...others } = buttons;
+  const { [held ? "resume" : mainAction(status, name)]: main, ...others } = buttons;
   return [main, ...Object.values(others)].filter(Boolean);
 }
 

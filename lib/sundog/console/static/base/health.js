@@ -75,6 +75,7 @@ export function nodeState(status, name) {
   const { state, detached, condition } = status.nodes[name];
   if (detached) return "detached";
   if (condition) return condition;
+  if (state === "out") return "down";
   if (state !== "up" || !maintenanceOf(status, { node: name })) return state;
   const drain = drainOf(status, name);
   if (!drain) return "suspended";
@@ -126,13 +127,14 @@ export function presentCause(cluster, name) {
 }
 
 /** Returns the last known state with its time, for a group whose present state is unknown. */
-export function lastKnownState(cluster, name) {
+export function lastKnownState(cluster, name, { isBrief = false } = {}) {
   const group = cluster.status.groups[name];
   const time = cluster.status_time ?? live.lastContactAt;
   const known = group.service?.last_known
     ?? (isStale(cluster) && { label: groupState(cluster.status, name), node: ownerOf(group), time });
   if (!known) return null;
   const fields = { state: stateName(known.label), node: known.node, time: formatTime(known.time) };
+  if (isBrief) return t("Was {state} at {time}", fields);
   return known.node
     ? t("Last known state: {state} on {node} ({time})", fields)
     : t("Last known state: {state} ({time})", fields);
@@ -145,13 +147,13 @@ export function resourceState(service, name, reported, health) {
   return reported === "online" && service?.resource === name ? service.label : reported;
 }
 
-/** Returns {stateLabel, tone, problems}, the worst problem first. Stale data or a silent node is never "healthy". */
+/** Returns {stateLabel, tone}. Stale data or a silent node is never "healthy". */
 export function health(cluster) {
   const isInDoubt = !isCurrent() || (cluster.health === "ok" && cluster.silent?.length > 0);
   const reported = isInDoubt ? "unknown" : cluster.health;
   const stateLabel = reported === "ok" ? "healthy" : reported;
   const tone = cluster.reachable || !isCurrent() ? toneOf(stateLabel) : "bad";
-  return { stateLabel, tone, problems: cluster.status?.problems ?? [] };
+  return { stateLabel, tone };
 }
 
 /** Returns the clusters, the least healthy first. Unreachable clusters come before all others. */

@@ -42,6 +42,7 @@ const NAMES = {
   "never": () => tIn("state", "never"),
   "newest": () => tIn("state", "newest"),
   "no complete copy": () => tIn("state", "no complete copy"),
+  "no contact": () => tIn("state", "no contact"),
   "no-quorum": () => tIn("state", "no-quorum"),
   "node": () => tIn("state", "node"),
   "not replicated yet": () => tIn("state", "not replicated yet"),

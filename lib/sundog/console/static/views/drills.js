@@ -26,9 +26,9 @@ export function drillButton(cluster, group, node, isRunning) {
   }));
 }
 
-/** Returns the cell of one node in the table of copies. */
-export function drillCell(cluster, { group, copies }, node) {
-  const drill = cluster.status.groups[group].drills?.[node] ?? {};
-  const mayRun = copies[node].role === "standby" && hasRight(cluster, "manage", group);
-  return [drillResult(drill), mayRun && h("p", drillButton(cluster, group, node, drill.running))];
+/** Returns the button of one node in the table of copies, or nothing. */
+export function copyDrillButton(cluster, { group, copies }, node) {
+  const { groups, nodes } = cluster.status;
+  const mayRun = copies[node].role === "standby" && nodes[node]?.state === "up" && hasRight(cluster, "manage", group);
+  return mayRun && drillButton(cluster, group, node, groups[group].drills?.[node]?.running);
 }

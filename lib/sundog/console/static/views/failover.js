@@ -1,6 +1,6 @@
 // Banners for a failover while it happens: a silent node with its countdown, and then the groups that start elsewhere.
 import { h, redraw } from "../base/dom.js";
-import { silentNodes } from "../base/health.js";
+import { nodeState, silentNodes } from "../base/health.js";
 import { t } from "../base/language.js";
 import { link } from "../base/route.js";
 import { banner } from "../base/widgets.js";
@@ -32,24 +32,32 @@ function groupLinks(cluster, names) {
   return [links, names.length > MAX_NAMES && ` ${t("and {n} more", { n: names.length - MAX_NAMES })}`];
 }
 
-function headline({ node, silent_s, expires_in_s, groups }) {
+function headline({ status }, { node, silent_s, expires_in_s, groups }) {
   const values = { node, n: Math.floor(silent_s), left: Math.ceil(expires_in_s) };
   const failsOver = Object.values(groups).includes("failover");
   if (failsOver && values.left <= 0) return t("{node} is down, failover begins", values);
+  if (!failsOver && status.nodes[node] && nodeState(status, node) === "down") {
+    return t("Node {name} is down.", { name: node });
+  }
   if (silent_s === null) {
     return failsOver ? t("{node} is silent, failover in {left} s", values) : t("{node} is silent", values);
   }
   return failsOver ? t("{node} silent for {n} s, failover in {left} s", values) : t("{node} silent for {n} s", values);
 }
 
-function silenceBanner(cluster, silence) {
+/** Says what becomes of the groups of a silent node. */
+export function outlookLines(cluster, silence) {
   const names = Object.keys(silence.groups);
   const line = (outlook) => h("p", describeOutlook(outlook, silence.node),
     groupLinks(cluster, names.filter((name) => silence.groups[name] === outlook)));
+  return [...new Set(Object.values(silence.groups))].map(line);
+}
+
+function silenceBanner(cluster, silence) {
   // A screen reader announces the banner once, and not each second of the countdown.
   return banner("warn", h("div.failover",
-    h("strong.state.warn", { role: "timer" }, headline(silence)),
-    [...new Set(Object.values(silence.groups))].map(line)));
+    h("strong.state.warn", { role: "timer" }, headline(cluster, silence)),
+    outlookLines(cluster, silence)));
 }
 
 function takeoverBanners(cluster) {
@@ -62,8 +70,9 @@ function takeoverBanners(cluster) {
         h("p", t("Starts on {node}", { node: owner }), ":", groupLinks(cluster, groups.map(([name]) => name)))))));
 }
 
-export function failoverBanners(cluster) {
-  const silent = silentNodes(cluster);
+/** `hasBanner` tells whether the banner of a problem already covers a node. */
+export function failoverBanners(cluster, hasBanner) {
+  const silent = silentNodes(cluster).filter(({ node }) => !hasBanner(node));
   if (silent.length) {
     tick ??= setTimeout(() => {
       tick = null;

@@ -23,7 +23,11 @@ export function methodLogs(cluster, name) {
 }
 
 export function failureCard(cluster, name, { logs, missing }) {
-  const { failures, service } = cluster.status.groups[name];
+  const { groups, problems = [] } = cluster.status;
+  const { service } = groups[name];
+  const hasAlarm = (failure) =>
+    problems.some(({ code, group, node }) => code === "failure-recorded" && group === name && node === failure.node);
+  const failures = groups[name].failures.filter((failure) => !hasAlarm(failure));
   if (!failures.length && !logs.length && !Object.keys(missing).length) return null;
   const isShownByLog = ({ node, cause }) => logs.some((log) => log.node === node && log.resource === cause?.resource);
   const title = service?.state === "unknown" ? t("Earlier failures") : t("Why it failed");

@@ -1,60 +1,68 @@
-// The page of one group.
+// The page of one group: its present state, or its history.
 import { groupActions, moveGroup } from "../actions/groups.js";
-import { freezeButton } from "../actions/maintenance.js";
 import { hasRight } from "../base/api.js";
-import { isSupported, serviceManagerOf } from "../base/capabilities.js";
+import { isSupported } from "../base/capabilities.js";
+import { causesOf, concernsGroup } from "../base/causes.js";
 import { h } from "../base/dom.js";
 import {
-  isReasonPast, isStale, lastKnownState, liveGroupState, nodesOf, ownerOf, presentCause,
+  isReasonPast, isStale, lastKnownState, liveGroupState, nodeState, nodesOf, presentCause,
 } from "../base/health.js";
 import { formatTime, t, translate } from "../base/language.js";
 import { query } from "../base/query.js";
+import { link } from "../base/route.js";
 import { stateName } from "../base/states.js";
-import { renderReply, button, card, commandLine, empty, row, state, table, toneOf } from "../base/widgets.js";
+import { renderReply, button, card, commandLine, empty, marked, row, state, table } from "../base/widgets.js";
 import { availabilityCard } from "./availability.js";
 import { failureCard, historyCards, methodLogs } from "./group-failures.js";
 import { resourceCard } from "./group-resources.js";
-import { monitorTable } from "./monitors.js";
 import { maintenanceBanners } from "./overview.js";
-import { problemCard } from "./problems.js";
 import { replicaCard } from "./replicas.js";
 import { timeline } from "./timeline.js";
 
-function resourcesByNode(cluster, name, { instances }) {
-  const group = cluster.status.groups[name];
-  const hosts = Object.keys(instances).sort((a, b) => (b === ownerOf(group)) - (a === ownerOf(group)));
-  const parts = Object.keys(group.resources);
-  const troubled = (host) => Object.values(instances[host].resources).some((label) => toneOf(label) === "bad");
-  const manager = serviceManagerOf(cluster.status);
+/** Returns {verdict, move} by node: whether it can run the group, and the button that moves the group there. */
+function placementByNode(cluster, name, explain) {
+  if (!explain) return new Map();
+  const mayMove = hasRight(cluster, "manage", name) && isSupported(cluster, "request:move", name);
+  const movable = mayMove && cluster.status.leader && explain.state === "online";
+  const objections = new Map(Object.entries(explain.standbys?.not_ready ?? {}));
+  const describe = (node, verdict, fits) => {
+    if (cluster.status.nodes[node] && nodeState(cluster.status, node) === "down") return state("down");
+    if (!cluster.status.leader) return state("unknown");
+    if (verdict === "chosen") return node === explain.owner ? marked(t("owner"), "good") : state(verdict);
+    if (!fits || objections.has(node)) return state(fits ? objections.get(node) : verdict, "warn");
+    const isManual = explain.replica?.copies[node]?.manual;
+    return isManual ? marked(t("manual standby"), "idle") : state(verdict === "fits" ? "standby" : verdict, "idle");
+  };
+  return new Map(explain.candidates.map(({ node, verdict, fits }) => [node, {
+    verdict: describe(node, verdict, fits),
+    move: movable && fits && button(t("Move here"), () => moveGroup(cluster, name, node)),
+  }]));
+}
+
+function nodeCard(cluster, name) {
+  const answer = query(cluster, "explain", { group: name });
+  const placement = placementByNode(cluster, name, answer?.explain);
+  if (cluster.status.groups[name].replica) return replicaCard(cluster, name, placement);
+  const lines = [...placement].map(([node, { verdict, move }]) => row(node, node, verdict, move));
+  return isSupported(cluster, "explain", name) && card(t("Nodes"), commandLine("explain", name),
+    renderReply(answer, () => table(t("Placement"), [t("Node"), t("Placement"), t("Actions")], lines)));
+}
+
+function presentCards(cluster, name) {
+  const failed = methodLogs(cluster, name);
   return [
-    table(t("Resources by node"), [t("Resource"), ...hosts, t("Actions")], parts.map((part) =>
-      row(part, part, ...hosts.map((host) => [state(instances[host].resources[part] ?? "unknown"),
-        instances[host].ill[part] && h("p", state("unhealthy"), " ", translate(instances[host].ill[part]))]),
-      freezeButton(cluster, "resource", name, part)))),
-    hosts.map((host) => instances[host].explanation && h("details", { key: host, open: troubled(host) },
-      h("summary", t("{manager} status on {node}", { manager, node: host })),
-      h("pre", { lang: "en" }, instances[host].explanation))),
+    failureCard(cluster, name, failed),
+    resourceCard(cluster, name, failed.logs.map((log) => log.resource)),
+    nodeCard(cluster, name),
   ];
 }
 
-/** Shows the states that the status has, for a cluster that does not list them by node. */
-function resourceStates({ resources, watch }) {
-  return table(t("Resource states"), [t("Resource"), t("State"), t("Message")],
-    Object.entries(resources).map(([part, reported]) => {
-      const check = watch?.[part];
-      return row(part, part, state(check?.state === "bad" ? "unhealthy" : reported), translate(check?.said));
-    }));
-}
-
-function placement(cluster, name, { explain }) {
-  const tone = (verdict, fits) => verdict === "chosen" ? "good" : fits ? "idle" : "warn";
-  const mayMove = hasRight(cluster, "manage", name) && isSupported(cluster, "request:move", name);
-  const movable = mayMove && explain.state === "online";
-  const objections = new Map(Object.entries(explain.standbys?.not_ready ?? {}));
-  const line = ({ node, verdict, fits }) => row(node, node,
-    fits && objections.has(node) ? state(objections.get(node), "warn") : state(verdict, tone(verdict, fits)),
-    movable && fits && button(t("Move here"), () => moveGroup(cluster, name, node)));
-  return table(t("Placement"), [t("Node"), t("Reason"), t("Actions")], explain.candidates.map(line));
+function pastCards(cluster, name) {
+  return [
+    isSupported(cluster, "availability", name) && availabilityCard(cluster, name),
+    timeline(cluster, name),
+    historyCards(cluster, name),
+  ];
 }
 
 function stateSince(group) {
@@ -63,7 +71,7 @@ function stateSince(group) {
   return `${group.earlier ? "< " : ""}${formatTime(group.since)}`;
 }
 
-export function groupPage(cluster, name) {
+export function groupPage(cluster, name, part) {
   if (!Object.hasOwn(cluster.status.groups, name)) {
     if (!hasRight(cluster, "read")) return empty(t("You have no rights to group {group}.", { group: name }));
     return empty(t("there is no group {group}", { group: name }));
@@ -71,37 +79,26 @@ export function groupPage(cluster, name) {
   const group = cluster.status.groups[name];
   const fact = (label, value) => value?.length !== 0 && value != null && h("div", h("dt", label), h("dd", value));
   const lastKnown = lastKnownState(cluster, name);
-  const failed = methodLogs(cluster, name);
-  const show = (op, draw) => renderReply(query(cluster, op, { group: name }), draw);
-  const has = (op) => isSupported(cluster, op, name);
-  const concernsGroup = ({ scope }) => scope.group === name || !(scope.group || scope.node || scope.name);
+  const hasBanner = causesOf(cluster.status).some((cause) => concernsGroup(cause, name)
+    && cause.root.severity === "critical");
+  const isHistory = part === "history";
+  const tab = (label, isShown, ...place) =>
+    h("a", { href: link(cluster, "groups", name, ...place), "aria-current": isShown ? "page" : null }, label);
+  const isInScope = ({ scope }) => scope.group === name || !(scope.group || scope.node || scope.name);
   return [
     card(name, groupActions(cluster, name),
       h("dl.facts",
         fact(t("State"), state(liveGroupState(cluster, name))),
         fact(t("Node"), nodesOf(group).map((node) => nodeWithRole(group, node)).join(", ") || "–"),
         !isStale(cluster) && fact(t("Since"), stateSince(group)),
-        fact(t("Reason"), presentCause(cluster, name)),
+        !hasBanner && fact(t("Reason"), presentCause(cluster, name)),
         isReasonPast(group) && fact(t("Last move"), translate(group.why)),
         fact(t("Waits for"), translate(group.waits_for)),
         fact(t("Placement"), translate(group.misplaced))),
       lastKnown && h("p.note", lastKnown)),
-    failureCard(cluster, name, failed),
-    problemCard(cluster, name),
-    h("div.stack", maintenanceBanners(cluster, concernsGroup)),
-    resourceCard(cluster, name, failed.logs.map((log) => log.resource)),
-    replicaCard(cluster, name),
-    h("div.pair",
-      has("instances")
-        ? card(t("Resources by node"), null, show("instances", (answer) => resourcesByNode(cluster, name, answer)))
-        : card(t("Resource states"), null, resourceStates(group)),
-      has("explain") && card(t("Placement"), commandLine("explain", name),
-        show("explain", (answer) => placement(cluster, name, answer)))),
-    Object.keys(group.monitors ?? {}).length > 0
-      && card(t("Monitors"), null, show("monitors", (answer) => monitorTable(cluster, answer.monitors))),
-    has("availability") && availabilityCard(cluster, name),
-    timeline(cluster, name),
-    historyCards(cluster, name),
+    h("div.stack", maintenanceBanners(cluster, isInScope)),
+    h("nav.tabs", { "aria-label": name }, tab(t("State"), !isHistory), tab(t("History"), isHistory, "history")),
+    isHistory ? pastCards(cluster, name) : presentCards(cluster, name),
   ];
 }
 

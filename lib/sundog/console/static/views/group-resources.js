@@ -1,108 +1,14 @@
-// What a group consists of: a drawing of the dependencies, and each resource's type and settings.
-import { h, redraw } from "../base/dom.js";
-import { resourceState } from "../base/health.js";
-import { t } from "../base/language.js";
+// The resources and monitors of a group, each with its state and settings.
+import { freezeButton } from "../actions/maintenance.js";
+import { nextStepButton } from "../actions/next-step.js";
+import { serviceManagerOf } from "../base/capabilities.js";
+import { h } from "../base/dom.js";
+import { isStale, ownerOf, resourceState } from "../base/health.js";
+import { t, translate } from "../base/language.js";
 import { query } from "../base/query.js";
-import { stateName } from "../base/states.js";
-import { card, commandLine, row, table, toneOf } from "../base/widgets.js";
-
-const BOX = { width: 184, height: 66 };
-const NARROW_BOX = { width: 142, height: 66 };
-const GAP = { along: 44, across: 14 };
-const CHARACTER_WIDTH = 7;
-const narrowScreen = matchMedia("(max-width: 760px)");
-narrowScreen.addEventListener("change", redraw);
-
-/** Returns each resource's needs, without those that already follow from another need. */
-function directNeeds(resources) {
-  const needs = new Map(resources.map((item) => [item.resource, item.needs]));
-  const known = new Map();
-  const allNeeds = (name) => {
-    if (!known.has(name)) known.set(name, new Set(needs.get(name).flatMap((need) => [need, ...allNeeds(need)])));
-    return known.get(name);
-  };
-  const isImplied = (need, list) => list.some((other) => allNeeds(other).has(need));
-  return new Map([...needs].map(([name, list]) => [name, list.filter((need) => !isImplied(need, list))]));
-}
-
-/**
- * Arranges the resources in steps, in the order in which they start. Returns the steps and the arrows.
- * An arrow that skips a step takes an empty place in it, so that it never runs behind a box.
- */
-function arrange(resources) {
-  const needs = directNeeds(resources);
-  const steps = [];
-  const places = new Map();
-  const arrows = [];
-  const take = (step, name) => {
-    const place = { step, name };
-    (steps[step] ??= []).push(place);
-    return place;
-  };
-  const place = (name) => {
-    if (places.has(name)) return places.get(name);
-    const before = needs.get(name).map(place);
-    const own = take(Math.max(-1, ...before.map(({ step }) => step)) + 1, name);
-    places.set(name, own);
-    for (const from of before) {
-      const skipped = Array.from({ length: own.step - from.step - 1 }, (_, index) => take(from.step + 1 + index));
-      arrows.push([from, ...skipped, own]);
-    }
-    return own;
-  };
-  resources.forEach((item) => place(item.resource));
-  return { steps, arrows };
-}
-
-const stateOf = (item) => resourceState(item.service, item.resource, item.state, item.health);
-
-function box(item, [x, y], size, hasFailed) {
-  const limit = Math.floor((size.width - 22) / CHARACTER_WIDTH);
-  const fit = (text) => text.length > limit ? `${text.slice(0, limit - 1)}…` : text;
-  const label = hasFailed && !["online", "unknown"].includes(item.state) ? "failed" : stateOf(item);
-  const [setting = ""] = Object.values(item.settings ?? {});
-  return h("g", { key: item.resource, class: toneOf(label), transform: `translate(${x} ${y})` },
-    h("title", `${item.resource} ${setting}`),
-    h("rect", { ...size, rx: 8 }),
-    h("text.name", { x: 12, y: 20 }, fit(item.resource)),
-    h("text", { x: 12, y: 38 }, fit(setting || item.type)),
-    h("text.condition", { x: 12, y: 56 }, stateName(label)));
-}
-
-function drawing(resources, failed) {
-  const { steps, arrows } = arrange(resources);
-  const downwards = narrowScreen.matches;
-  const size = downwards ? NARROW_BOX : BOX;
-  const [length, breadth] = downwards ? [size.height, size.width] : [size.width, size.height];
-  const point = (along, across) => downwards ? [across, along] : [along, across];
-  const widest = Math.max(...steps.map((places) => places.length));
-  const along = ({ step }) => 1 + step * (length + GAP.along);
-  const across = (place) => {
-    const places = steps[place.step];
-    return 1 + (places.indexOf(place) + (widest - places.length) / 2) * (breadth + GAP.across);
-  };
-  const middle = (place) => across(place) + breadth / 2;
-  const curve = (from, to) => {
-    const bend = along(to) - GAP.along / 2;
-    const through = to.name ? "" : `L${point(along(to) + length, middle(to))}`;
-    return `C${point(bend, middle(from))} ${point(bend, middle(to))} ${point(along(to), middle(to))}${through}`;
-  };
-  const arrow = (places) => {
-    const [first, last] = [places[0], places.at(-1)];
-    const line = places.slice(1).map((to, index) => curve(places[index], to)).join("");
-    const barb = (side) => point(along(last) - 7, middle(last) + side);
-    const head = `M${barb(-5)}L${point(along(last), middle(last))}L${barb(5)}`;
-    return h("path", { d: `M${point(along(first) + length, middle(first))}${line}${head}`,
-      "data-arrow": `${first.name} ${last.name}` });
-  };
-  const byName = new Map(resources.map((item) => [item.resource, item]));
-  const [width, height] = point(steps.length * (length + GAP.along) - GAP.along + 2,
-    widest * (breadth + GAP.across) - GAP.across + 2);
-  const boxes = steps.flat().filter(({ name }) => name).map((place) =>
-    box(byName.get(place.name), point(along(place), across(place)), size, failed.includes(place.name)));
-  return h("div.scroll", { tabindex: 0, role: "img", "aria-label": t("The order in which the resources start") },
-    h("svg.dependencies", { width, height, "aria-hidden": true }, arrows.map(arrow), boxes));
-}
+import { card, commandLine, renderReply, row, state, table, toneOf } from "../base/widgets.js";
+import { monitorTable } from "./monitors.js";
+import { startOrder } from "./start-order.js";
 
 function settings(item) {
   const pairs = Object.entries(item.settings ?? {});
@@ -110,13 +16,53 @@ function settings(item) {
   return h("ul.settings", pairs.map(([key, value]) => h("li", h("span.muted", key), " ", h("code", value))));
 }
 
-/** `failed` names the resources whose method has failed. A coordinator of an earlier release lists no resources. */
-export function resourceCard(cluster, group, failed) {
-  const resources = query(cluster, "resources", { group })?.resources;
-  if (!resources?.length) return null;
-  const heads = [t("Resource"), t("Type"), t("Settings"), t("Starts after")];
-  return card(t("Resources"), commandLine("resource", "list", group),
-    drawing(resources, failed),
-    table(t("Resources"), heads, resources.map((item) =>
-      row(item.resource, item.resource, h("code", item.type), settings(item), item.needs.join(", ") || "–"))));
+/** The status has only the states. It serves until the list arrives, and for a cluster that has no such list. */
+function listResources(cluster, name, failed) {
+  const { resources, watch, service } = cluster.status.groups[name];
+  const listed = query(cluster, "resources", { group: name })?.resources
+    ?? Object.entries(resources).map(([resource, reported]) =>
+      ({ resource, needs: [], state: reported, health: watch?.[resource]?.state, said: watch?.[resource]?.said }));
+  const labelOf = (item) => {
+    if (isStale(cluster)) return "unknown";
+    if (failed.includes(item.resource) && !["online", "unknown"].includes(item.state)) return "failed";
+    return resourceState(service, item.resource, item.state, item.health);
+  };
+  return listed.map((item) => ({ ...item, label: labelOf(item) }));
+}
+
+/** Shows the state on the owner, and on any other node where the resource is not simply disabled. */
+function stateCell({ resource, label, health, said }, owner, instances) {
+  const others = Object.entries(instances)
+    .filter(([node, { resources }]) => node !== owner && (resources[resource] ?? "disabled") !== "disabled");
+  const finding = health === "bad" ? said : instances[owner]?.ill[resource];
+  return [state(label), finding && h("p.muted", translate(finding)),
+    others.map(([node, { resources }]) => h("p", `${node}: `, state(resources[resource])))];
+}
+
+function managerOutput({ status }, instances) {
+  const manager = serviceManagerOf(status);
+  return Object.entries(instances).map(([node, { explanation, resources }]) => explanation
+    && h("details", { key: node, open: Object.values(resources).some((label) => toneOf(label) === "bad") },
+      h("summary", t("{manager} status on {node}", { manager, node })), h("pre", { lang: "en" }, explanation)));
+}
+
+/** `failed` names the resources whose method has failed. */
+export function resourceCard(cluster, name, failed) {
+  const group = cluster.status.groups[name];
+  const resources = listResources(cluster, name, failed);
+  const instances = query(cluster, "instances", { group: name })?.instances ?? {};
+  const heads = [t("Resource"), t("State"), t("Type"), t("Settings"), t("Starts after"), t("Actions")];
+  const restartButton = ({ resource, label }) => group.state === "online" && label !== "unknown"
+    && nextStepButton(cluster, { action: "restart", group: name, resource });
+  const line = (item) => row(item.resource, item.resource, stateCell(item, ownerOf(group), instances),
+    item.type ? h("code", item.type) : "–", settings(item), item.needs.join(", ") || "–",
+    h("div.tools", restartButton(item), freezeButton(cluster, "resource", name, item.resource)));
+  return card(t("Resources"), commandLine("resource", "list", name),
+    table(t("Resources"), heads, resources.map(line)),
+    Object.keys(group.monitors ?? {}).length > 0
+      && renderReply(query(cluster, "monitors", { group: name }), ({ monitors }) => monitorTable(cluster, monitors)),
+    h("div.folds",
+      resources.some(({ needs }) => needs.length)
+        && h("details", h("summary", t("Start order")), startOrder(resources)),
+      managerOutput(cluster, instances)));
 }

@@ -80,4 +80,4 @@ function list(cluster) {
   }));
 }
 
-export const groups = (cluster, name) => name ? groupPage(cluster, name) : list(cluster);
+export const groups = (cluster, name, part) => name ? groupPage(cluster, name, part) : list(cluster);

@@ -15,6 +15,7 @@ import { renderReply, banner, button, card, commandLine, row, state, table, tone
 import { drainPage } from "./drain.js";
 import { maintenanceBanners } from "./overview.js";
 import { nodeTag } from "./picture.js";
+import { votersOf } from "./votes.js";
 
 const DENSE_FROM = 7;
 
@@ -42,11 +43,12 @@ function linkMatrix(names, links) {
 
 function votes(cluster, { quorum }) {
   const removable = (item) => hasRight(cluster, "configure") && ["disk", "witness"].includes(item.kind);
-  const line = ([name, item]) => row(name, name, stateName(item.kind), state(item.state, item.answers ? "good" : "bad"),
-    removable(item) && button(t("Remove"), () => removeMember(cluster, "quorum", name)));
+  const line = (item) => row(item.name, item.name, stateName(item.kind), state(item.label, item.tone),
+    removable(item) && button(t("Remove"), () => removeMember(cluster, "quorum", item.name)));
   return [
-    quorum.waits && banner("warn", translate(quorum.waits)),
-    table(t("Votes"), [t("Name"), t("Type"), t("State"), t("Actions")], Object.entries(quorum.holders).map(line)),
+    quorum.waits && !cluster.status.problems?.some(({ code }) => code === "no-quorum")
+      && banner("warn", translate(quorum.waits)),
+    table(t("Votes"), [t("Name"), t("Type"), t("State"), t("Actions")], votersOf(cluster, quorum).map(line)),
   ];
 }
 

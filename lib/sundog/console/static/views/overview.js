@@ -1,4 +1,4 @@
-// A cluster's first page: its problems, maintenance, diagram and latest incidents.
+// A cluster's first page: its maintenance, diagram and latest incidents.
 import { resumeButton } from "../actions/maintenance.js";
 import { hasRight } from "../base/api.js";
 import { isSupported } from "../base/capabilities.js";
@@ -12,7 +12,7 @@ import { renderReply, banner, card, commandLine } from "../base/widgets.js";
 import { firstGroupCard } from "../wizards/wizards.js";
 import { incidentTable } from "./incidents.js";
 import { picture } from "./picture.js";
-import { noticeCard, problemCard } from "./problems.js";
+import { noticeCard } from "./problems.js";
 import { remoteCopyCard } from "./replicas.js";
 
 const isDrain = (status, { scope }) => Boolean(scope.node && drainOf(status, scope.node));
@@ -38,11 +38,10 @@ export function maintenanceBanners(cluster, wanted = () => true) {
 export function overview(cluster) {
   const asks = hasRight(cluster, "read") && cluster.reachable && isSupported(cluster, "incidents");
   return [
-    problemCard(cluster),
-    noticeCard(cluster),
     h("div.stack", maintenanceBanners(cluster)),
     firstGroupCard(cluster),
     card(t("Nodes and groups"), commandLine("status"), picture(cluster)),
+    noticeCard(cluster),
     remoteCopyCard(cluster),
     asks && card(t("Latest incidents"), null,
       renderReply(query(cluster, "incidents", { lines: 3 }), (answer) => incidentTable(cluster, answer.incidents))),

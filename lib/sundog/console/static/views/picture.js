@@ -1,4 +1,4 @@
-// The cluster diagram: nodes with their groups, a line for each heartbeat link, and the voters.
+// The cluster diagram: nodes with their groups, a line for each heartbeat link, the WAN and the voters.
 import { moveGroup } from "../actions/groups.js";
 import { hasRight } from "../base/api.js";
 import { isSupported } from "../base/capabilities.js";
@@ -7,23 +7,20 @@ import { isSilent, lastKnownState, liveGroupState, liveNodeState, nodesOf, owner
 import { t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
-import { hasSites, nodesBySite } from "../base/sites.js";
+import { hasSites, nodesBySite, siteOf } from "../base/sites.js";
 import { stateName } from "../base/states.js";
 import { state, toneOf } from "../base/widgets.js";
+import { standbyChips } from "./standbys.js";
+import { queryVotes, voteTally, voterList } from "./votes.js";
 
-const ICONS = {
-  node: "M3 4h18v7H3zM3 13h18v7H3zM6.5 7.5h1M6.5 16.5h1",
-  disk: "M4 6c0-4 16-4 16 0s-16 4-16 0v12c0 4 16 4 16 0V6M4 12c0 4 16 4 16 0",
-  other: "M2 12c5-9 15-9 20 0c-5 9-15 9-20 0zM9 12a3 3 0 1 0 6 0a3 3 0 1 0-6 0",
-};
+const NODE_ICON = "M3 4h18v7H3zM3 13h18v7H3zM6.5 7.5h1M6.5 16.5h1";
 const RAIL_GAP = 26;
 const DENSE_FROM = 25;
 const GLIDE_MS = 600;
 let dragged = null;
 let shown = { cluster: null };
 
-const icon = (kind) =>
-  h("svg.icon", { viewBox: "0 0 24 24", "aria-hidden": true }, h("path", { d: ICONS[kind] ?? ICONS.other }));
+const nodeIcon = () => h("svg.icon", { viewBox: "0 0 24 24", "aria-hidden": true }, h("path", { d: NODE_ICON }));
 
 /** Marks a remote node, or the leader. Pacemaker calls that the DC, and a single host has nobody to lead. */
 export function nodeTag(status, name) {
@@ -57,7 +54,7 @@ function glide(element, from) {
 function chip(cluster, name, node, dense, from) {
   const group = cluster.status.groups[name];
   const stateLabel = liveGroupState(cluster, name);
-  const lastKnown = lastKnownState(cluster, name);
+  const lastKnown = lastKnownState(cluster, name, { isBrief: true });
   const role = stateLabel !== "unknown" && group.active_on?.[node];
   const props = {
     key: name,
@@ -102,26 +99,16 @@ function wiring(names, links, up) {
   }));
 }
 
-function votes(cluster) {
-  const quorum = cluster.status.mode !== "single" && hasRight(cluster, "read") && query(cluster, "quorum")?.quorum;
-  if (!quorum) return null;
-  const asHeard = (name, item) => isSilent(cluster, name) ? { ...item, answers: false, state: "silent" } : item;
-  const voters = Object.entries(quorum.holders).map(([name, item]) => [name, asHeard(name, item)]);
-  const answers = ([, item]) => item.answers;
-  const drawn = voters.length > 7 ? voters.filter((item) => item[1].kind !== "node" || !answers(item)) : voters;
-  const counts = { n: voters.filter(answers).length, all: voters.length, needed: quorum.majority[0] ?? "–" };
-  // A quorum device that answers a node without a leader may give its vote to another node.
-  const isUnknown = (name, item) => quorum.leader === null && !item.answers && !["node", "ping"].includes(item.kind)
-    && !cluster.status.missing_votes?.includes(name);
-  const tally = voters.some(([name, item]) => isUnknown(name, item))
-    ? t("At least {n} of {all} votes present, {needed} needed for quorum", counts)
-    : t("{n} of {all} votes present, {needed} needed for quorum", counts);
-  const vote = ([name, item]) => h("div.vote", { key: name }, icon(item.kind),
-    h("div", h("strong", name), " ", h("span.muted", stateName(item.kind)),
-      h("div", state(item.state, item.answers ? "good" : "bad"))));
-  return h("div.votes",
-    h("div", h("h3", t("Votes")), h("span.muted", tally)),
-    drawn.map(vote));
+/** Draws the heartbeats between two sites. Without them, nobody knows whether the WAN or the other site has failed. */
+function wan(cluster, ...sites) {
+  const { status } = cluster;
+  const links = hasRight(cluster, "read") && query(cluster, "links")?.links?.links;
+  const crosses = ({ from, to }) => sites.every((site) => [siteOf(status, from), siteOf(status, to)].includes(site));
+  const known = (links || []).filter((item) => crosses(item) && item.state !== "unknown");
+  const working = known.filter((item) => item.state === "up" && !isSilent(cluster, item.from));
+  let label = known.length ? "no contact" : "unknown";
+  if (working.length) label = known.some((item) => item.state === "lost") ? "degraded" : "up";
+  return h("div.wan", { class: toneOf(label) }, h("strong", t("WAN")), h("i"), state(label));
 }
 
 export function picture(cluster) {
@@ -136,7 +123,8 @@ export function picture(cluster) {
     }
   }
   const states = linkStates(cluster);
-  const rails = linkNames(states);
+  const votes = queryVotes(cluster);
+  for (const name of Object.keys(status.nodes)) chips.get(name).push(...standbyChips(cluster, name));
   const canMove = (group) => hasRight(cluster, "manage", group) && isSupported(cluster, "request:move", group);
   const takes = (name) => dragged && canMove(dragged) && ![null, name].includes(ownerOf(status.groups[dragged]));
   const noGroups = (name) => {
@@ -147,24 +135,33 @@ export function picture(cluster) {
   };
   const isInDoubt = status.manager && !status.leader;
   const elsewhere = isInDoubt ? t("Not known to run") : t("Not running");
-  const host = (name) => h("div.slot", { key: name },
+  const host = (name, rails) => h("div.slot", { key: name },
     h("div.host", { class: `${toneOf(liveNodeState(cluster, name))} ${takes(name) ? "target" : ""}`,
       "data-host": name,
       ondragover: (event) => takes(name) && event.preventDefault(),
       ondrop: (event) => { event.preventDefault(); moveGroup(cluster, dragged, name); } },
-    h("div.host-head", icon("node"), h("h3", name), nodeTag(status, name), state(liveNodeState(cluster, name))),
+    h("div.host-head", nodeIcon(), h("h3", name), nodeTag(status, name), state(liveNodeState(cluster, name))),
     h("div.chips", chips.get(name).length ? chips.get(name) : noGroups(name))),
     wiring(rails, states.get(name), status.nodes[name].state === "up"));
-  const hosts = (names) => h("div.hosts", names.map(host));
-  const site = ([name, names]) => h("fieldset.site", { key: name, class: names.length > 1 ? "several" : "" },
-    h("legend", h("span.muted", t("Site")), " ", h("strong", name)), hosts(names));
+  const hosts = (names) => {
+    const rails = linkNames(states).filter((rail) => names.some((name) => states.get(name).has(rail)));
+    return h("div.hosts", names.map((name) => host(name, rails)));
+  };
+  const sites = hasSites(status) ? [...nodesBySite(status)] : [];
+  const site = ([name, names], index) => [
+    index > 0 && wan(cluster, sites[index - 1][0], name),
+    h("fieldset.site", { key: name, class: names.length > 1 ? "several" : "" },
+      h("legend", h("span.muted", t("Site")), " ", h("strong", name)), hosts(names),
+      votes && voterList(votes.voters.filter((voter) => voter.site === name))),
+  ];
+  const otherVoters = votes?.voters.filter((voter) => !sites.some(([name]) => name === voter.site));
   const props = {
     class: dense ? "dense" : "",
     ondragstart: (event) => { dragged = event.target.dataset?.group; },
     ondragend: () => { dragged = null; },
   };
   return h("div.picture", props,
-    hasSites(status) ? h("div.sites", [...nodesBySite(status)].map(site)) : hosts(Object.keys(status.nodes)),
+    sites.length ? h("div.sites", sites.map(site)) : hosts(Object.keys(status.nodes)),
     chips.get(null).length > 0 && h("div.homeless", h("h3", elsewhere), h("div.chips", chips.get(null))),
-    votes(cluster));
+    votes && h("div.card-head", voteTally(status, votes), otherVoters.length > 0 && voterList(otherVoters)));
 }

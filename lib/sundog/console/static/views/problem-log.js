@@ -4,20 +4,21 @@ import { h } from "../base/dom.js";
 import { eventText, formatTime, t, translate } from "../base/language.js";
 import { logExcerpt } from "../base/log-excerpt.js";
 import { query } from "../base/query.js";
-import { empty, renderReply } from "../base/widgets.js";
+import { empty, renderReply, state } from "../base/widgets.js";
 import { methodLogs } from "./group-failures.js";
 
 const MAX_EVENTS = 15;
 
 function eventList({ entries }) {
-  const line = (item) => h("p", h("time.muted", formatTime(item.time)), " ", h("strong", item.host), " ",
-    eventText(item));
-  return entries.length ? [...entries].reverse().map(line) : empty(t("Nothing matches."));
+  const line = (item) => h("li", h("time.muted", formatTime(item.time)), state(item.severity), h("strong", item.host),
+    h("p", eventText(item)));
+  return entries.length ? h("ul.log", [...entries].reverse().map(line)) : empty(t("Nothing matches."));
 }
 
-/** A problem without a group has the warnings and errors of `host`, or else those of the whole cluster. */
-export function showLog(cluster, problem, host) {
-  const { group } = problem;
+/** A problem without a group has the warnings and errors of its node if that is up, or else those of the whole cluster. */
+export function showLog(cluster, problem) {
+  const { group, node } = problem;
+  const host = !cluster.status.manager && cluster.status.nodes[node]?.state === "up" && node;
   const filters = group ? { groups: group } : { severity: "warning", ...host && { hosts: host } };
   openDialog(cluster, {
     title: t("Log of {name}", { name: group || host || cluster.name }),

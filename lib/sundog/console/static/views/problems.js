@@ -1,33 +1,58 @@
-// The problems that a cluster reports: a short list for the page of all clusters, and a table.
-import { isCurrent, hasRight } from "../base/api.js";
+// A banner for each cause of a cluster's problems, and a short list of them for the page of all clusters.
+import { nextStepButton } from "../actions/next-step.js";
+import { isCurrent } from "../base/api.js";
+import { causesOf, concernsGroup, isClusterWide } from "../base/causes.js";
 import { h } from "../base/dom.js";
-import { health, problemTone } from "../base/health.js";
+import { health, isStale, problemTone, silentNodes } from "../base/health.js";
 import { formatTime, t, translate } from "../base/language.js";
 import { link } from "../base/route.js";
-import { card, commandLine, paged, row, state, table } from "../base/widgets.js";
-import { alarmButton, alarmSentence, subjectName } from "./alarms.js";
+import { stateName } from "../base/states.js";
+import { banner, button, card, paged } from "../base/widgets.js";
+import { alarmDiagnosis, alarmSentence } from "./alarms.js";
+import { failoverBanners, outlookLines } from "./failover.js";
+import { showLog } from "./problem-log.js";
 
-const PAGE = 10;
+const PAGE = 5;
 const VIEWS = { monitor: "monitors", check: "monitors", alert: "operations", maintenance: "operations" };
 
-/** Returns a link to the view that has the details. */
-function subject(cluster, problem, props = {}) {
-  const { kind } = problem.subject;
-  const href = problem.group ? link(cluster, "groups", problem.group) : link(cluster, VIEWS[kind] ?? "hosts");
-  return h("a", { href, ...props }, subjectName(problem));
+const keyOf = (problem) => `${problem.code} ${problem.subject.name} ${problem.node}`;
+const stepButton = (cluster, { next_step: step }, props) => step && nextStepButton(cluster, step, props);
+const includesNode = ({ problems }, name) =>
+  problems.some(({ code, subject }) => code === "node-down" && subject.name === name);
+
+/** Returns the problem's sentence as a link to the view that has the details. `worst` gives the severity. */
+function headline(cluster, problem, worst) {
+  const place = problem.group ? ["groups", problem.group] : [VIEWS[problem.subject.kind] ?? "hosts"];
+  const props = { href: link(cluster, ...place), class: problemTone(worst), title: stateName(worst.severity) };
+  return h("a.state", props, alarmSentence(problem));
 }
 
-const keyOf = (problem) => `${problem.code} ${problem.subject.name} ${problem.node}`;
+function consequenceList({ consequences }) {
+  const item = (problem) => h("li.state",
+    { key: keyOf(problem), class: problemTone(problem), title: stateName(problem.severity) },
+    translate(problem.message));
+  return consequences.length > 0 && h("details.consequences",
+    h("summary", t("Related problems: {n}", { n: consequences.length })), h("ul", consequences.map(item)));
+}
 
-/** Returns the problem's sentence, which unfolds to the coordinator's message and remedy. */
-function alarm(cluster, problem) {
-  const service = problem.code === "group-unhealthy" && cluster.status.groups[problem.group]?.service;
-  const sentence = service?.state === "failed"
-    ? t("Group {name} is unhealthy: {why}", { name: problem.group, why: translate(service.reason) })
-    : alarmSentence(problem);
-  return h("details.alarm", h("summary", { title: t("Show details") }, sentence),
-    h("p", translate(problem.message), " ", h("span.tag", { lang: "en" }, problem.code)),
-    h("p.muted", translate(problem.remedy)));
+function causeBanner(cluster, cause) {
+  const { root, problems: [worst] } = cause;
+  const step = stepButton(cluster, root, { class: worst.severity === "critical" ? "primary" : "" });
+  const needsOutlook = root.next_step?.action !== "site-takeover";
+  const silences = silentNodes(cluster).filter(({ node }) => needsOutlook && includesNode(cause, node));
+  const impact = !root.group && cause.consequences.find(({ group, severity }) => group && severity !== "unknown");
+  return h("section.banner.alarm", { key: keyOf(root), class: problemTone(worst) },
+    h("div",
+      h("h2", headline(cluster, root, worst)),
+      h("p.diagnosis", alarmDiagnosis(cluster.status, root)),
+      needsOutlook && impact && h("p", translate(impact.message)),
+      silences.map((silence) => outlookLines(cluster, silence)),
+      root.remedy && h("p.muted", h("strong", t("What to do"), ": "), translate(root.remedy)),
+      h("div.folds",
+        h("time.muted", t("Since {time}", { time: formatTime(root.since) })),
+        h("span.muted", { lang: "en" }, root.code),
+        consequenceList(cause))),
+    h("div.tools", step, button(t("Show log"), () => showLog(cluster, root))));
 }
 
 /** Returns the note that replaces an empty list of problems. */
@@ -39,35 +64,41 @@ function withoutProblems(cluster) {
   return t("The cluster has problems that do not concern your groups.");
 }
 
+/** The overview has every cause, a group's page those that concern it, and other views only the cluster-wide ones. */
+export function problemBanners(cluster, { isOverview, group }) {
+  const isShown = (cause) => isOverview || (group ? concernsGroup(cause, group) : isClusterWide(cause));
+  // Maintenance has its own banner, with the operator's reason.
+  const isOnlyMaintenance = ({ root, consequences }) => root.code === "maintenance" && !consequences.length
+    && cluster.status.maintenance?.some(({ what }) => what === root.subject.name);
+  const causes = causesOf(cluster.status).filter((cause) => isShown(cause) && !isOnlyMaintenance(cause));
+  const draw = (some) => some.map((cause) => causeBanner(cluster, cause));
+  const note = isOverview && !cluster.status.problems?.length && withoutProblems(cluster);
+  const hasBanner = (node) => causes.some((cause) => includesNode(cause, node));
+  return [
+    !isStale(cluster) && failoverBanners(cluster, hasBanner),
+    causes.length > 0
+      && h("div.alarms", { role: "group", "aria-label": t("Problems"), class: isStale(cluster) ? "stale" : "" },
+        isOverview ? paged(causes, PAGE, draw) : draw(causes)),
+    note && banner("idle", note),
+  ];
+}
+
 export function problemList(cluster, most) {
-  const { stateLabel, problems } = health(cluster);
-  if (!problems.length) {
-    return h("p.muted", stateLabel === "healthy" ? t("Nothing needs attention.") : withoutProblems(cluster));
+  const causes = causesOf(cluster.status);
+  if (!causes.length) {
+    const isHealthy = health(cluster).stateLabel === "healthy";
+    return h("p.muted", isHealthy ? t("Nothing needs attention.") : withoutProblems(cluster));
   }
-  return h("ul.problems", problems.slice(0, most).map((item) =>
-    h("li.words", { key: keyOf(item) }, subject(cluster, item, { class: `state ${problemTone(item)}` }),
-      alarm(cluster, item), alarmButton(cluster, item))),
-  problems.length > most && h("li.muted", t("and {n} more", { n: problems.length - most })));
-}
-
-function problemTable(cluster, problems) {
-  const heads = [t("Subject"), t("Severity"), t("Problem"), t("Since"), t("Actions")];
-  return table(t("Problems"), heads, problems.map((item) =>
-    row(keyOf(item), subject(cluster, item), state(item.severity, problemTone(item)), alarm(cluster, item),
-      h("time", formatTime(item.since)), alarmButton(cluster, item))));
-}
-
-/** Returns the card of problems, or nothing for a healthy cluster. With `group`, it has only that group's. */
-export function problemCard(cluster, group) {
-  const problems = health(cluster).problems.filter((item) => !group || item.group === group);
-  const note = !problems.length && !group && withoutProblems(cluster);
-  return (problems.length > 0 || note) && card(t("Needs attention"), hasRight(cluster, "read") && commandLine("health"),
-    note ? h("p.muted", note) : paged(problems, PAGE, (page) => problemTable(cluster, page)));
+  const item = ({ root, problems: [worst] }) => h("li", { key: keyOf(root) },
+    h("div", headline(cluster, root, worst), h("p.muted", alarmDiagnosis(cluster.status, root))),
+    stepButton(cluster, root));
+  return h("ul.causes", causes.slice(0, most).map(item),
+    causes.length > most && h("li.muted", t("and {n} more", { n: causes.length - most })));
 }
 
 /** Returns the card of risks that do not change the health, or nothing. */
 export function noticeCard(cluster) {
-  const notices = (cluster.status?.notices ?? []).map((item) => ({ subject: { name: cluster.name }, ...item }));
-  return notices.length > 0 && card(t("Notices"), null, notices.map((item) =>
-    h("div.tools", alarm(cluster, item), alarmButton(cluster, item))));
+  const notices = cluster.status?.notices ?? [];
+  return notices.length > 0 && card(t("Notices"), null, notices.map(({ message, remedy }) =>
+    h("div", h("p", translate(message)), h("p.muted", translate(remedy)))));
 }

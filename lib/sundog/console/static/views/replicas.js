@@ -1,13 +1,13 @@
 // The replicated dataset of a group: the copy on each node, and the data that is kept after a failover.
 import { comparisonTable, discardButton, replicaButtons } from "../actions/replicas.js";
 import { h } from "../base/dom.js";
-import { formatBytes, formatDuration, formatTime, translate, t } from "../base/language.js";
+import { formatBytes, formatDuration, formatTime, translate, t, tIn } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { hasSites, siteOf } from "../base/sites.js";
 import { stateName } from "../base/states.js";
-import { card, commandLine, renderReply, row, state, table } from "../base/widgets.js";
-import { drillCell, drillResult } from "./drills.js";
+import { card, commandLine, row, state, table } from "../base/widgets.js";
+import { copyDrillButton, drillResult } from "./drills.js";
 
 /** The label and tone of each condition that a coordinator reports. */
 const CONDITIONS = {
@@ -30,7 +30,7 @@ function condition(copy) {
     copy.last_round && h("span.muted", " ", t("last round {time}", { time: formatTime(copy.last_round) }))];
 }
 
-const latestReplica = (cluster, name) =>
+export const latestReplica = (cluster, name) =>
   query(cluster, "replicas")?.replicas?.find(({ group }) => group === name) ?? cluster.status.groups[name].replica;
 
 /** Returns the state of each standby, for the table of groups. */
@@ -45,6 +45,15 @@ export function replicaSummary(cluster, name) {
 
 const formatLag = (seconds) => seconds != null && seconds < 1 ? t("{n} s", { n: seconds }) : formatDuration(seconds);
 
+/** Says how old a standby's copy is, for the cluster diagram. */
+export function copyAge(copy) {
+  const isKnown = copy.condition in CONDITIONS;
+  if (!isKnown && copy.last_round) return t("Copy from {time}", { time: formatTime(copy.last_round) });
+  if (!isKnown || copy.lag_s == null) return condition(copy);
+  const lag = t("{age} behind", { age: formatLag(copy.lag_s) });
+  return CONDITIONS[copy.condition][1] === "good" ? lag : [condition(copy), " ", lag];
+}
+
 function fullCopy(node, { sent_bytes: sent, total_bytes: total }) {
   if (!total) return h("p.muted", formatBytes(sent));
   // The total is an estimate, so the bar is never full.
@@ -53,14 +62,19 @@ function fullCopy(node, { sent_bytes: sent, total_bytes: total }) {
     h("p.muted", `${formatBytes(sent)} / ${formatBytes(Math.max(total, sent))}`)];
 }
 
-function copyTable(cluster, replica) {
-  return table(t("Copies"), [t("Node"), t("State"), t("Lag"), t("Unsent"), t("Last drill")],
+function copyTable(cluster, replica, placement) {
+  const { drills } = cluster.status.groups[replica.group];
+  const heads = [t("Node"), t("Placement"), tIn("noun", "Copy"), t("Lag"), t("Unsent"), t("Last drill"), t("Actions")];
+  return table(t("Copies"), heads,
     Object.entries(replica.copies).map(([node, copy]) => row(node,
       [node, siteOf(cluster.status, node) && [" ", h("span.tag", siteOf(cluster.status, node))]],
+      placement.get(node)?.verdict ?? "–",
       [condition(copy), copy.full_copy && fullCopy(node, copy.full_copy),
         copy.cause
           && [h("p", translate(copy.cause.detail || copy.cause.code)), h("p.muted", translate(copy.cause.remedy))]],
-      formatLag(copy.lag_s), formatBytes(copy.lag_bytes), drillCell(cluster, replica, node))));
+      h("span.figure", formatLag(copy.lag_s)), h("span.figure", formatBytes(copy.lag_bytes)),
+      drillResult(drills?.[node] ?? {}),
+      h("div.tools", placement.get(node)?.move, copyDrillButton(cluster, replica, node)))));
 }
 
 function keptTable(cluster, replica) {
@@ -71,28 +85,25 @@ function keptTable(cluster, replica) {
   return kept.length > 0 && table(t("Kept data"), heads, kept.map(line));
 }
 
-function details(cluster, replica) {
+function details(cluster, replica, placement) {
   const fact = (label, value) => h("div", h("dt", label), h("dd", value));
   const bound = (seconds) => seconds ? formatDuration(seconds) : t("Only with an operator's consent");
-  const ownFacts = (key, label, format) => Object.entries(replica.copies)
+  const exceptions = (key, format) => Object.entries(replica.copies)
     .filter(([, copy]) => (copy[key] ?? replica[key]) !== replica[key])
-    .map(([node, copy]) => fact(`${label} (${node})`, format(copy[key])));
+    .map(([node, copy]) => h("span.muted", ` · ${node}: ${format(copy[key])}`));
+  const setting = (key, format) => [format(replica[key]), exceptions(key, format)];
   return [
+    copyTable(cluster, replica, placement), comparisonTable(replica), keptTable(cluster, replica),
     h("dl.facts", fact(t("Dataset"), replica.dataset),
-      fact(t("Interval"), replica.paused ? state("paused", "held") : formatDuration(replica.every_s)),
-      ...ownFacts("every_s", t("Interval"), formatDuration),
-      fact(t("Largest loss at a failover"), bound(replica.max_loss_s)),
-      ...ownFacts("max_loss_s", t("Largest loss at a failover"), bound)),
-    copyTable(cluster, replica), comparisonTable(replica), keptTable(cluster, replica),
+      fact(t("Interval"), replica.paused ? state("paused", "held") : setting("every_s", formatDuration)),
+      fact(t("Largest loss at a failover"), setting("max_loss_s", bound))),
   ];
 }
 
-/** Returns nothing for a group without a replica. The status changes only with events, so the lags are queried. */
-export function replicaCard(cluster, name) {
-  return cluster.status.groups[name].replica && card(t("Replication"), replicaButtons(cluster, name),
-    renderReply(query(cluster, "replicas", { group: name }),
-      ({ replicas }) => replicas.map((replica) => details(cluster, replica))),
-    commandLine("replica", "list", name));
+/** `placement` has {verdict, move} by node. The status changes only with events, so the lags are queried. */
+export function replicaCard(cluster, name, placement) {
+  return card(t("Nodes and copies"), [commandLine("replica", "list", name), replicaButtons(cluster, name)],
+    details(cluster, latestReplica(cluster, name), placement));
 }
 
 /** Returns the copies that are not at their group's site, or nothing if there are none. */
