@@ -167,7 +167,7 @@ class Draft {
   }
 
   get wasRolledBack() {
-    return this.files === this.failedFiles;
+    return Boolean(this.failedFiles) && JSON.stringify(this.files) === JSON.stringify(this.failedFiles);
   }
 
   type(text) {
