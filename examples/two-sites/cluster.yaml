@@ -7,6 +7,7 @@ timing: {timeout: 10s}
 
 # A group fails over within its site, and changes sites only on request. This is the default.
 site_failover: manual
+# If the east was down and cannot reach the west, db waits for the WAN or an operator: the west may have taken over.
 
 # All votes are in the east, so an outage of the WAN takes none away.
 nodes:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Sequence
 import click
 
 from sundog import runtime
-from sundog.cli.parts import accept_loss_option, cause_codes, completion, maintenance
+from sundog.cli.parts import accept_loss_option, cause_codes, completion, maintenance, silent_site_option
 from sundog.cli.parts.cause_codes import code_of, has_older_leader
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.dry_run import show_previews, warn_of_unverified_monitors
@@ -134,11 +134,23 @@ def list_groups(session: Session, groups: Sequence[str]) -> None:
     help="Start one group on a stale mirror half or an outdated replica, or without a dead log. Newer data is lost.",
 )
 @click.option(
+    "--despite-silent-site",
+    is_flag=True,
+    help="Start a group that waits for a silent site. If that site has taken it over, it then runs twice.",
+)
+@click.option(
     "--yes", is_flag=True, expose_value=False, help="Has no effect: --accept-loss is itself the confirmation."
 )
 @wait_options
 def online(
-    session: Session, groups: Sequence[str], dry_run: bool, node: str, accept_loss: bool, wait: bool, timeout: float
+    session: Session,
+    groups: Sequence[str],
+    dry_run: bool,
+    node: str,
+    accept_loss: bool,
+    wait: bool,
+    timeout: float,
+    despite_silent_site: bool = False,
 ) -> None:
     """Bring each GROUP online.
 
@@ -159,11 +171,14 @@ def online(
       sundog group online db 'web*'
       sundog group online db --accept-loss --dry-run
     """
-    if accept_loss:
-        if len(groups) > 1 or is_pattern(groups[0]):
-            raise click.UsageError(msg("--accept-loss takes the name of one group"))
-        if start_with_loss(session, groups[0], node, dry_run, timeout if wait else None):
+    if accept_loss and (len(groups) > 1 or is_pattern(groups[0])):
+        raise click.UsageError(msg("--accept-loss takes the name of one group"))
+    if despite_silent_site:
+        is_any_waiting = silent_site_option.end_waits(session, groups, "" if accept_loss else node, dry_run)
+        if is_any_waiting and dry_run:
             return
+    if accept_loss and start_with_loss(session, groups[0], node, dry_run, timeout if wait else None):
+        return
     run_for_patterns(session, "online", groups, dry_run, node, timeout if wait else None)
 
 

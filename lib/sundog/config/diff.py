@@ -87,6 +87,7 @@ def diff(old: Cluster, new: Cluster) -> ConfigDiff:
         "sites": any(node.site != new.nodes.get(name, node).site for name, node in old.nodes.items())
         or old.device_sites != new.device_sites,
         "site_failover": old.site_failover != new.site_failover,
+        "silent_site": old.silent_site != new.silent_site,
         "quorum": (old.holders, old.arbiter) != (new.holders, new.arbiter),
         "on_double_owner": old.on_double_owner != new.on_double_owner,
         "recovery": old.recovery != new.recovery,

@@ -319,6 +319,7 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
         clusterpro=clusterpro_names.build(top.record("clusterpro")),
         unfenced_vms=str(top.value("unfenced_vms")) if "unfenced_vms" in top else None,
         site_failover=model_value(top.value("site_failover", Cluster.site_failover)),
+        silent_site=model_value(top.value("silent_site", Cluster.silent_site)),
         device_sites=sites.device_sites(top),
     )
     return placement.with_node_sites(cluster)

@@ -585,6 +585,7 @@ class Cluster:
     routed_networks: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  # the further subnets of `networks`
     # each setting in `source` that the first release cannot read, as "PATH" or "PATH: VALUE" -> its format
     setting_formats: Mapping[str, int] = field(default_factory=dict, compare=False, repr=False)
+    silent_site: str = "wait"  # or "ignore"
 
     @cached_property
     def subnets(self) -> Mapping[str, tuple[str, ...]]:
@@ -604,6 +605,12 @@ class Cluster:
         """The nodes of each site, in the file's order. Empty in a cluster without sites."""
         names = dict.fromkeys(node.site for node in self.nodes.values() if node.site)
         return {site: tuple(node.name for node in self.nodes.values() if node.site == site) for site in names}
+
+    def list_sites_to_await(self, group: str) -> tuple[str, ...]:
+        """Return the sites that must be heard before the group starts after a break in quorum (rule 24)."""
+        nodes = set(self.groups[group].nodes)
+        sites = tuple(site for site, members in self.sites.items() if not nodes.isdisjoint(members))
+        return sites if len(sites) > 1 and self.silent_site == "wait" else ()
 
     def group_at_node(self, name: str, node: str) -> Group:
         return self.groups[name].at_site(self.nodes[node].site if node in self.nodes else "")

@@ -115,6 +115,7 @@ def cluster_shape(types: Mapping[str, type]) -> Section:
             "on_double_owner": Key(Scalar(ping_tie_breaker.OnDoubleOwner)),
             "unfenced_vms": Key(Scalar(fencing.UnfencedVms), since=4),
             "site_failover": Key(Scalar(sites.SiteFailover), since=4),
+            "silent_site": Key(Scalar(sites.SilentSite), since=5),
             "mode": Key(Scalar(single_mode.Mode), since=2),
             "monitors": Key(Named(monitor), since=2),
             "cluster_links": Key(cluster_links.SECTION, since=2),

@@ -134,6 +134,10 @@ def _forecast_wan_loss(cluster: Cluster, third_places: set[str]) -> WanLoss:
         clauses = [msg("loss of the WAN: no site keeps quorum alone")]
     if resets:
         clauses.append(msg("these nodes reset themselves if they run groups: {resets}", resets=", ".join(resets)))
+    if able and any(map(cluster.list_sites_to_await, cluster.groups)):
+        clauses.append(msg("if quorum is lost meanwhile, groups with a remote node wait for the WAN or an operator"))
+    elif able and cluster.silent_site == "ignore":
+        clauses.append(msg("with 'silent_site: ignore', a site that returns after a takeover runs its groups too"))
     if any(group.replica for group in cluster.groups.values()):
         clauses.append(msg("remote copies fall behind"))
     return WanLoss(able, bool(able) and not alone, resets, join("; ", clauses))

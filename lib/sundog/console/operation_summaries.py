@@ -53,6 +53,7 @@ SUMMARIES = {
     "request": "Start, stop, move, restart or clear a group; stop or start the cluster",
     "accept-loss": "Start a group on stale devices or an outdated replica",
     "site-plan": "Preview the switchover or takeover of a site",
+    "start-despite-silent-site": "Start a group that waits for a silent site",
     "site-switchover": "Move all groups to a site",
     "site-abandon": "Give up a takeover before the sites reconnect",
     "replicas": "List the replicated datasets",

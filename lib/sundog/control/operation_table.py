@@ -465,6 +465,12 @@ OPERATIONS: dict[str, Operation] = {
         {"group": TEXT, "node": OPTIONAL_TEXT, "dry_run": RequestField("flag", False), "by": OPTIONAL_TEXT},
         "Starts a group on stale devices or on a replica that is not in step, and accepts the loss of newer data",
     ),
+    "start-despite-silent-site": Operation(
+        COMMAND,
+        CONFIGURE,
+        {"group": TEXT, "node": OPTIONAL_TEXT, "by": OPTIONAL_TEXT},
+        "Starts a group that waits for a silent site. If that site has taken it over, it then runs twice",
+    ),
     "site-plan": Operation(
         COMMAND,
         READ,

@@ -118,4 +118,9 @@ Rule 22, power readings:
 Rule 23, announced resets:
 
 * `reset_announcements.reset_complete_at`: the others wait for the announced deadline and the guard.
+
+Rule 24, silent sites:
+
+* `silent_sites.record_break`: after a break in quorum, the ledger has the sites that each group waits for.
+* `constraints.silent_site_objection`: such a group starts on no node.
 """

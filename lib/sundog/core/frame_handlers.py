@@ -166,10 +166,16 @@ class FrameHandlers:
     def _grant(self, now: float, event: events.FrameReceived, body: Grant) -> None:
         if self._following.accept_grant(body):
             self._follow_leader(now, event.sender, body.ballot)
+            if body.ballot == self._following.ballot:
+                self._state.continuity.record_grant(
+                    body.sent_at, self._state.timing.timeout_s, self._following.lease_until
+                )
 
     def _follow_leader(self, now: float, leader: str, ballot: Ballot) -> bool:
         """Follow a node that claims to be the leader. Return whether the leader or its ballot is new to us."""
         new = self._following.follow(now, leader, ballot)
+        if new:
+            self._state.continuity.record_new_leader(now)
         if self._voting.leads and ballot > self._voting.writer.ballot:
             self._voting.resign(now)
         self._voting.leader_seen_at = self._following.seen_at

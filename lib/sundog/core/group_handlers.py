@@ -7,6 +7,7 @@ from typing import Optional
 from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group import permits
 from sundog.core.group.failfast_deadline import FailfastDeadline
+from sundog.core.ledger.ledger import STARTING
 from sundog.core.messages import events
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.node_state import NodeState
@@ -87,9 +88,20 @@ class GroupHandlers:
 
     def _may_start_until(self, now: float) -> Optional[float]:
         """Return the end of the lease under which groups may start here, or None if our ledger may be outdated."""
-        if self._agent.fenced:
+        if self._agent.fenced or self._has_start_from_before_break(now):
             return None
         return self._following.may_start_until(self._state.ledger.version) if self._voting.may_start(now) else None
+
+    def _has_start_from_before_break(self, now: float) -> bool:
+        """Return whether a start is assigned here that the leader may yet cancel for a silent site (rule 24)."""
+        state = self._state
+        is_unbroken = state.continuity.is_unbroken(now)
+        if not state.has_sites_to_await or (is_unbroken and not state.ledger.unheard_nodes):
+            return False
+        return any(
+            entry.state == STARTING and (entry.awaited_sites or not is_unbroken)
+            for entry in state.ledger.groups_assigned_to(self.name, self.boot.boot_id).values()
+        )
 
     # ---- events
 
@@ -101,6 +113,7 @@ class GroupHandlers:
 
     def on_adopted(self, now: float, event: events.Adopted) -> None:
         self._state.inherited_deadline = event.deadline
+        self._state.continuity.extend(event.deadline)
         self._agent.adopt(event.groups, self._state.ledger)
         if event.groups:
             listed = join(

@@ -152,6 +152,7 @@ class HeartbeatSender:
             abandoned=self._state.former.list_unrecorded(self._state.ledger),
             lease_shortened_in=self._state.shortening.confirmed_version(self._state.ledger),
             lost_networks=self.lost_networks if self._state.ledger.format >= formats.FIFTH else (),
+            saw_succession=self._state.has_sites_to_await and self._state.continuity.saw_succession,
         )
 
     def _groups_without_config(self, now: float) -> dict[str, str]:

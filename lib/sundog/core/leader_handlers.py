@@ -7,6 +7,7 @@ from sundog.core.heartbeats import HeartbeatSender
 from sundog.core.lead import fence_status
 from sundog.core.lead.leader_state import Leadership, PendingHeartbeat
 from sundog.core.lead.ledger_size import Measure
+from sundog.core.lead.silent_sites import SiteWait
 from sundog.core.ledger import forced_quorum_generations, formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member import join
@@ -102,6 +103,8 @@ class LeaderHandlers:
         early = [waiting for waiting in self.early_heartbeats if now < waiting[0] + self._state.timing.timeout_s]
         self._state.leadership = Leadership(now, self.name, ballot, voting.led_at, self._state.asking, early, self._out)
         self._state.leadership.long_leased_at = voting.long_leased_at
+        self._state.continuity.record_new_leader(now)
+        self._state.leadership.site_wait = SiteWait(follows_break=not self._state.continuity.saw_succession)
         self._state.log(
             "LEADER-ELECTED",
             "notice",
@@ -177,6 +180,10 @@ class LeaderHandlers:
         if self._state.leadership is None or not self._voting.is_leading(now):
             return
         self._grant_due_leases(now, self._state.leadership)
+        if self._state.leadership.has_chosen_plan:
+            self._state.continuity.record_quorum(
+                self._voting.acknowledged_at, self._state.timing.timeout_s, self._following.lease_until
+            )
         if not self._is_own_loss_bounded(now):
             return
         if self._state.is_member(self.name, self.boot.boot_id):

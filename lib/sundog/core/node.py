@@ -433,5 +433,6 @@ class Node:
     def on_clock_jumped(self, now: float, event: events.ClockJumped) -> None:
         self._state.log("CLOCK-JUMPED", "warning", clock_jumps.describe_jump(self.name, event.by_s))
         self._following.handle_clock_jump()
+        self._state.continuity.record_clock_jump(event.by_s)
         self.voting.handle_clock_jump(now)
         self._heartbeats.next_at = now

@@ -8,13 +8,14 @@ from sundog.core.group.group_agent import GroupAgent
 from sundog.core.lead.leader_state import Leadership
 from sundog.core.lead.link_health import LinkMonitor
 from sundog.core.lead.split_brain import SplitBrainResolver
-from sundog.core.ledger import incarnation
+from sundog.core.ledger import formats, incarnation
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member import eviction, join
 from sundog.core.member.follower import FollowerState
 from sundog.core.member.lease_shortening import LeaseShortening
 from sundog.core.member.membership import Membership
 from sundog.core.member.pending_operator_requests import OpenRequests
+from sundog.core.member.quorum_continuity import QuorumContinuity
 from sundog.core.messages import events
 from sundog.core.messages.effects import Deactivate, Effect, JournalMessage, VoteState
 from sundog.core.messages.frames import Block, Heartbeat
@@ -58,6 +59,7 @@ class NodeState:
         )
         self.asking = OpenRequests(name, f"{boot.incarnation}.{boot.boot_id}")
         self.following = FollowerState(stored.ledger.version, cluster.timing)
+        self.continuity = QuorumContinuity()
         self.shortening = LeaseShortening(name, self.following)
         self.bounded_groups = lag_bound.BoundedGroups()
         self._update_timing()
@@ -77,6 +79,11 @@ class NodeState:
         """
         is_armed = self.inherited_deadline is not None and self.now < self.inherited_deadline
         return is_armed or self.agent.has_online_group
+
+    @property
+    def has_sites_to_await(self) -> bool:
+        """Whether a break in quorum can make groups wait for a silent site (rule 24)."""
+        return len(self.cluster.sites) > 1 and self.ledger.format >= formats.FIFTH
 
     def remaining_lease_s(self, now: float) -> float:
         """Return what is left of this run's lease, or of the earlier run's lease under which groups are active."""

@@ -12,6 +12,7 @@ _LABELS = {
     "move-anyway": msg_in("request", "move-anyway"),
     "accept": msg_in("request", "accept"),
     "accept-loss": msg_in("request", "accept-loss"),
+    "start-despite-silent-site": msg_in("request", "start-despite-silent-site"),
     "stop-cluster": msg_in("request", "stop-cluster"),
     "stop-cluster-anyway": msg_in("request", "stop-cluster-anyway"),
     "start-cluster": msg_in("request", "start-cluster"),

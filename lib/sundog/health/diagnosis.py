@@ -67,6 +67,7 @@ class _CauseRules:
         self._group_rules: dict[str, Callable[[Problem, Group, GroupEntry], Optional[Problem]]] = {
             "group-owner-down": lambda one, group, entry: self._find("node-down", name=entry.owner),
             "group-down": self._explain_stopped_group,
+            "group-needs-start": lambda one, group, entry: self._find("group-awaits-site", name=group.name),
             "group-recovering": self._explain_recovery,
             "group-unhealthy": self._explain_unhealthy_group,
             "failure-recorded": self._explain_fail_count,
@@ -158,6 +159,8 @@ class _CauseRules:
     def _explain_stopped_group(self, problem: Problem, group: Group, entry: GroupEntry) -> Optional[Problem]:
         if not self._evidence.has_quorum:
             return self._find("no-quorum")
+        if wait := self._find("group-awaits-site", name=group.name):
+            return wait
         if entry.cause.code not in codes.WITHOUT_NODE and not entry.waits_for:
             return self._explain_recovery(problem, group, entry)
         home = manual_standbys.home_node(group, entry)

@@ -8,7 +8,8 @@ from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group.service_verdict import FAILED, INTERRUPTED, SERVING
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry
-from sundog.core.placement.constraints import violated_constraint
+from sundog.core.placement import manual_standbys
+from sundog.core.placement.constraints import describe_site_consent, describe_site_wait, violated_constraint
 from sundog.core.placement.node_load import LoadIndex
 from sundog.health import service_state
 from sundog.health.evidence import Evidence
@@ -57,6 +58,7 @@ def find_group_problems(evidence: Evidence) -> Iterator[Problem]:
         outage = None if service.state == SERVING else _describe_outage(name, entry, service, evidence)
         if outage is not None:
             yield outage
+            yield from _site_wait_problems(group, entry, evidence)
         yield from _placement_problems(group, entry, evidence, load)
         yield from _recorded_problems(name, entry, service)
 
@@ -182,8 +184,25 @@ def _find_offline_problem(name: str, entry: GroupEntry, service: ServiceState) -
     if service.state == FAILED:
         return Problem("group-down", name, None, message, msg("remove the cause, then {remedy}", remedy=remedy), name)
     if entry.cause.code == codes.MANUAL_START:
+        if entry.awaited_sites:
+            remedy = msg("when the silent site answers, {remedy}", remedy=remedy)
         return Problem("group-needs-start", name, None, message, remedy, name, planned=entry.epoch == 0)
     return None
+
+
+def _site_wait_problems(group: Group, entry: GroupEntry, evidence: Evidence) -> Iterator[Problem]:
+    """Yield the wait for a silent site. A group that could not start here anyway needs a takeover instead."""
+    if not entry.awaited_sites or entry.state != OFFLINE:
+        return
+    if any(map(evidence.is_up, manual_standbys.automatic_nodes(group, entry))):
+        yield Problem(
+            "group-awaits-site",
+            group.name,
+            None,
+            msg("group {group} waits: {reason}", group=group.name, reason=describe_site_wait(entry)),
+            msg("restore the connection to that site's nodes; {consent}", consent=describe_site_consent(group.name)),
+            group.name,
+        )
 
 
 def _placement_problems(group: Group, entry: GroupEntry, evidence: Evidence, load: LoadIndex) -> Iterator[Problem]:

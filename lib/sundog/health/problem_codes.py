@@ -52,6 +52,9 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
         "the group's owner is down, and the failover waits for fencing or a timeout",
         incident=True,
     ),
+    "group-awaits-site": ProblemType(
+        CRITICAL, "group", 15, "after an outage, a group stays down because a silent site may have taken it over"
+    ),
     "group-down": ProblemType(CRITICAL, "group", 30, "a group that should be online runs on no node", incident=True),
     "group-stop-failed": ProblemType(CRITICAL, "group", 10, "the group failed to stop on its owner", incident=True),
     "group-unhealthy": ProblemType(

@@ -150,6 +150,10 @@ def _request_start(session: ProcedureSession, announced: SiteGroupPlan, current:
     if group is None or group["state"] != "offline":
         return msg("its last owner has not released it")
     try:
+        if group.get("awaited_sites"):
+            # The operator has confirmed that the silent nodes are off.
+            node = "" if current["loss"] else target
+            session.control.ask(op="start-despite-silent-site", group=name, node=node, by=current_user_label())
         if not current["loss"] or not _accept_loss(session, name, target):
             session.control.request("online", name, target)
     except Refused as refused:

@@ -31,6 +31,7 @@ DEGRADED_MIRROR = Exemption("degraded mirror")
 STRAY = Exemption("stray")
 MISSING_CONFIGURATION = Exemption("missing configuration")
 NO_FIT_HOST = Exemption("no fit host")
+SILENT_SITE = Exemption("silent site")
 MISSING_DATA = Exemption("missing data")
 
 # A documented wait outlasts its cause.

@@ -6,15 +6,16 @@ Each forced quorum begins a new generation of the ledger, with its own chain of 
 * F2: A generation begins with the ledger of the best-informed survivor, and keeps its settings and failures.
 * F3: A node returns to an earlier generation only if the later one runs no group, and has admitted no lost node.
 
-A node cannot know of a later generation until one of its frames arrives, and nothing protects against that. In a storm,
-the simulated operator therefore powers such a host off before it acts, as docs/disaster-recovery.md requires.
+A node cannot know of a later generation until one of its frames arrives. Rule 24 protects the groups that another site
+may have taken over, and nothing excuses their start. Before any other action in a storm, the simulated operator powers
+such a host off, as docs/disaster-recovery.md requires.
 """
 
 from typing import TYPE_CHECKING, Optional, Sequence
 
 from simulation.checks.chosen_ledgers import LedgerChain
 from sundog.core.lead import forced_quorum
-from sundog.core.ledger import forced_quorum_generations
+from sundog.core.ledger import forced_quorum_generations, formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger_generation_filter import generation_of
 from sundog.core.messages.events import QuorumForced
@@ -34,6 +35,7 @@ class ForcedQuorums:
         self.chains: dict[int, LedgerChain] = {0: invariants.ballots}
         self.seen_generation: dict[str, int] = {}  # machine -> the latest generation that it has seen in a frame
         self.is_supervised = False
+        self._survivors: dict[int, set[str]] = {}  # by generation
 
     def chain_of_ballot(self, ballot: Ballot) -> LedgerChain:
         return self.chains[forced_quorum_generations.ballot_generation(ballot)]
@@ -72,6 +74,7 @@ class ForcedQuorums:
         self.world.note(
             "operator", f"forces quorum on {', '.join(survivor.key for survivor in survivors)}: v{ledger.version}"
         )
+        self._survivors[ledger.generation] = {machine.name for machine in survivors}
         known = [machine.stored.ledger for machine in survivors]
         self._check_first_ledger(ledger, max(known, key=lambda stored: (stored.generation, stored.version)))
         for name, device in self.world.devices.items():
@@ -128,11 +131,26 @@ class ForcedQuorums:
     def record_frame(self, machine: "Machine", body: Body) -> None:
         self.seen_generation[machine.key] = max(self.seen_generation.get(machine.key, 0), generation_of(body) or 0)
 
-    def check_action(self, machine: "Machine", action: str) -> bool:
+    def _is_taken_over(self, machine: "Machine", group: str) -> bool:
+        """Return whether quorum was forced on one of the group's nodes at another site, which the host counts on."""
+        cluster = self.world.known_cluster(machine)
+        ledger = machine.stored.ledger
+        if not group or ledger.format < formats.FIFTH:
+            return False
+        return any(
+            cluster.nodes[node].site != cluster.nodes[machine.name].site
+            for generation, survivors in self._survivors.items()
+            if generation > ledger.generation
+            for node in survivors.intersection(cluster.groups[group].nodes, ledger.members)
+            if node not in ledger.written_off
+        )
+
+    def check_action(self, machine: "Machine", action: str, group: str = "") -> bool:
         """Check F1 before a host starts a group or fences a node. Return False if the operator powers the host off."""
         if not self.is_stale(machine):
             return True
-        if not self.is_supervised or self.seen_generation.get(machine.key, 0) > machine.stored.ledger.generation:
+        is_supervised = self.is_supervised and not self._is_taken_over(machine, group)
+        if not is_supervised or self.seen_generation.get(machine.key, 0) > machine.stored.ledger.generation:
             self.invariants.fail("F1", f"{machine.key} {action} by a ledger from before quorum was forced")
             return True
         machine.power_off("switched off by an operator: it does not hear the survivors")

@@ -28,18 +28,22 @@ class WaitChecker:
         self._limit_s = limit_s
         self._waits: dict[str, Wait] = {}
         self._device_faulty_at: dict[str, float] = {}  # by node
+        self._unheard: set[str] = set()  # the hosts that have not been stable since no majority was
         self._lone_hosts: set[str] = set()  # another host was in trouble when these last held a lease
 
     def check(self, stable: set[str], troubled: set[str], unconfigured: set[str]) -> None:
         """Check every group. `troubled` has the hosts that have lately been down or cut off."""
         world = self._world
         self._record_faults(troubled)
+        self._unheard = self._unheard - stable if stable else set(world.machines)
         down = [group for group in world.cluster.groups if stable and not world.online(group)]
         self._waits = {group: self._waits.get(group) or Wait(world.now) for group in down}
         for group, wait in self._waits.items():
             cause = excused_waits.find_present_cause(world, group, stable)
             if cause is None and group in unconfigured:
                 cause = exemptions.MISSING_CONFIGURATION
+            if cause is None and self._awaits_silent_site(group):
+                cause = exemptions.SILENT_SITE
             if cause is None:
                 self._check_unhindered(group, wait, stable)
             else:
@@ -48,6 +52,11 @@ class WaitChecker:
             if world.now > wait.began_at + self._limit_s:
                 world.exemptions.update(wait.applied - wait.counted)
                 wait.counted |= wait.applied
+
+    def _awaits_silent_site(self, group: str) -> bool:
+        cluster = self._world.cluster
+        sites = {cluster.nodes[node].site for node in self._unheard.intersection(cluster.groups[group].nodes)}
+        return not sites.isdisjoint(self._world.entry(group).awaited_sites)
 
     def _record_faults(self, troubled: set[str]) -> None:
         world = self._world

@@ -11,7 +11,14 @@ from typing import TYPE_CHECKING, Callable
 from simulation.checks.placement_rules import needs_request
 from sundog.core.cause import codes
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
-from sundog.core.messages.requests import AcceptDataLoss, LeaderRequest, MoveGroup, OnlineGroup, OnlineGroups
+from sundog.core.messages.requests import (
+    AcceptDataLoss,
+    LeaderRequest,
+    MoveGroup,
+    OnlineGroup,
+    OnlineGroups,
+    StartDespiteSilentSite,
+)
 
 if TYPE_CHECKING:
     from simulation.world import World
@@ -31,7 +38,7 @@ class TakeoverChecker:
         """Record a request, send it, and return its ID."""
         if isinstance(request, OnlineGroups):
             self._sending = dict(request.nodes)
-        elif isinstance(request, (OnlineGroup, MoveGroup, AcceptDataLoss)):
+        elif isinstance(request, (OnlineGroup, MoveGroup, AcceptDataLoss, StartDespiteSilentSite)):
             self._sending = {request.group: request.node}
         key = send(request)
         self._submitted[key] = self._sending

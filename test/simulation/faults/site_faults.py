@@ -3,6 +3,7 @@
 from typing import Sequence
 
 from simulation.faults.fault_mixin import FaultKind, FaultMixin
+from simulation.faults.wan_faults import cut_wan
 from simulation.hardware.machine import Machine
 
 _POLL_S = 0.5
@@ -75,6 +76,10 @@ class SiteFaults(FaultMixin):
             return
         self._forcing = False
         together_s = self.random.choice((0.0, 3.0, 10.0, 30.0)) + self.random_duration()
+        if world.cluster.sites and self.random.random() < 0.7:
+            # The WAN returns last, or while the hosts boot.
+            repair = cut_wan(world, world.cluster.nodes[survivors[0]].site)
+            self.later(together_s + self.random.uniform(0.0, 20.0), repair)
         for machine in lost:
             self.later(together_s if self.random.random() < 0.7 else 3 * self.random_duration(), machine.power_on)
         self.later(

@@ -395,7 +395,7 @@ class Machine(SimulatedHost):
     def _activate(self, effect: effects.Activate) -> None:
         if self.deadline is not None and self.clock.read() >= self.deadline:
             return  # like the daemon: failfast is about to reset this host
-        if not self.world.invariants.generations.check_action(self, f"starts {effect.group}"):
+        if not self.world.invariants.generations.check_action(self, f"starts {effect.group}", effect.group):
             return
         # An order from before a pause starts nothing, because its methods still have to ask for permits.
         if not self._stale_step and not self.is_expiry_undetected:

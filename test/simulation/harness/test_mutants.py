@@ -22,6 +22,7 @@ from simulation.groups import test_pauses as pauses
 from simulation.groups import test_proofs as proofs
 from simulation.groups import test_repaired_hosts
 from simulation.groups import test_replicas as replicas
+from simulation.groups import test_silent_sites as silent_sites
 from simulation.groups import test_strays as strays
 from simulation.scenarios import (
     Scenario,
@@ -276,6 +277,18 @@ MUTANTS = [
         "reset_announcements.reset_complete_at",
         lambda received_at, *_: received_at,
         (proofs.test_a_coordinator_that_starts_after_the_announcement_cannot_prevent_the_reset,),
+    ),
+    Mutant(
+        24,
+        "silent_sites.record_break",
+        lambda _, ledger: ledger,
+        (lambda: silent_sites.test_a_lost_site_returns_in_any_order(("n1", "n2", "witness", "wan")),),
+    ),
+    Mutant(
+        24,
+        "constraints.silent_site_objection",
+        lambda *_: None,
+        (silent_sites.test_a_start_that_was_assigned_before_the_outage_is_cancelled,),
     ),
 ]
 

@@ -19,6 +19,7 @@ CLUSTER_ONLY_KEYS = (
     "on_double_owner",
     "unfenced_vms",
     "site_failover",
+    "silent_site",
 )
 
 

@@ -16,6 +16,10 @@ class SiteFailover(Word):
     allowed = ("manual", "automatic")
 
 
+class SilentSite(Word):
+    allowed = ("wait", "ignore")
+
+
 def node_sites(top: ParsedSection) -> dict[str, str]:
     """Return the site of each node that has one."""
     return {name: str(spec.value("site")) for name, spec in top.record("nodes").records() if "site" in spec}

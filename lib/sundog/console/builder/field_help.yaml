@@ -49,6 +49,11 @@ site_failover:
   meaning: "`automatic` needs a vote at a third place"
   default: "`manual`"
   manual: reference/configuration.html#cluster-and-nodes
+silent_site:
+  title: Silent site after an outage
+  meaning: "`ignore` starts groups that a silent site may have taken over"
+  default: "`wait`"
+  manual: reference/sites.html#a-silent-site-after-an-outage
 nodes.capacity:
   title: Capacity
   manual: reference/placement.html#capacity-and-priority

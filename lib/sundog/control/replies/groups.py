@@ -128,6 +128,7 @@ class GroupExtras(TypedDict):
     limits_s: NotRequired[
         Annotated[float, "The configured timeouts for one stop and one start, added up; absent if zero."]
     ]
+    awaited_sites: NotRequired[Annotated[list[str], "The silent sites that it waits for; absent if there are none."]]
     start_error: NotRequired[Annotated[str, "The reason why a resource of the running group is in SMF maintenance."]]
     replica: NotRequired[Annotated[ReplicaInfo, "The group's replicated dataset; absent if it has none."]]
     drills: NotRequired[Annotated[dict[str, NodeDrillInfo], "The drills by node; absent if no node reports one."]]

@@ -74,7 +74,10 @@ class RequestFunction(Protocol):
     def __call__(self, *args: Any, op: Literal["event-send"], **fields: Any) -> alerts.EventSendReply: ...
     @overload
     def __call__(
-        self, *args: Any, op: Literal["note", "maintain", "stretch", "fence", "freeze"], **fields: Any
+        self,
+        *args: Any,
+        op: Literal["note", "maintain", "stretch", "fence", "freeze", "start-despite-silent-site"],
+        **fields: Any,
     ) -> common.TextReply: ...
     @overload
     def __call__(self, *args: Any, op: Literal["request"], **fields: Any) -> groups.GroupRequestReply: ...

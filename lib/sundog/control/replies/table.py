@@ -76,6 +76,7 @@ REPLY_TYPES: dict[str, type] = {
     "event-send": alerts.EventSendReply,
     "event-step": peers.EventStepReply,
     "note": common.TextReply,
+    "start-despite-silent-site": common.TextReply,
     "request": groups.GroupRequestReply,
     "accept-loss": groups.AcceptLossReply,
     "site-plan": sites.SitePlanReply,

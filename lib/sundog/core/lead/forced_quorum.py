@@ -22,7 +22,7 @@ from sundog.core.vote import paxos, voters
 from sundog.records import dataclass
 
 #: Number of timeouts for which every survivor must have run without a leader.
-LISTEN_TIMEOUTS = 2
+LISTEN_TIMEOUTS = forced_quorum_generations.LISTEN_TIMEOUTS
 #: The same if the responding voters are a majority, so that an election may still succeed.
 LISTEN_TIMEOUTS_WITH_MAJORITY = 10
 

@@ -16,6 +16,7 @@ from sundog.core.lead.backoff import GroupBackoff
 from sundog.core.lead.condition_timer import Stopwatch
 from sundog.core.lead.fence_status import FenceTracker
 from sundog.core.lead.planning_types import Departure, LeaderView, PlanDraft
+from sundog.core.lead.silent_sites import SiteWait
 from sundog.core.lead.split_brain import SplitBrainView
 from sundog.core.ledger import lease
 from sundog.core.ledger.forced_quorum_generations import Abandonment
@@ -68,6 +69,8 @@ class Leadership:
         self.long_leased_at = led_at  # as in LeaderView
         self.dirty = True  # an event may have changed the plan
         self.plan_at = now
+        self.has_chosen_plan = False  # the chosen ledger has the result of a plan of this term
+        self.site_wait = SiteWait()
         self._asking = asking
         self._out = out
         self._requests: dict[str, tuple[str, RequestEnvelope]] = {}
@@ -127,6 +130,7 @@ class Leadership:
             evidence=self._evidence,
             repaired=self._repaired,
             takeover_requests=self._takeover_requests,
+            site_wait=self.site_wait,
         )
 
     def record_fence_result(self, now: float, event: FenceDone, timeout_s: float) -> None:
@@ -232,6 +236,7 @@ class Leadership:
         self._in_use_backoff.record_attempt(now, draft.stop_aborted)
         self.dirty = bool(draft.ordered)
         if draft.ledger.version == ledger.version:
+            self.has_chosen_plan = True
             self._send_replies(draft.replies)
             return None
         self._pending = draft
@@ -277,6 +282,7 @@ class Leadership:
         self._pending = None
         self._out += journal_entries.describe_changes(before, after)
         if pending is not None and pending.ledger == after:
+            self.has_chosen_plan = True
             self._send_replies(pending.replies)
         self._out += [Send(node, LedgerIs(after, self.ballot)) for node in others]
 

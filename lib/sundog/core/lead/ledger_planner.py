@@ -33,6 +33,7 @@ from sundog.core.lead import (
     replica_records,
     replica_standbys,
     request_handlers,
+    silent_sites,
     split_brain,
     stalled_starts,
     start_and_retry_groups,
@@ -89,6 +90,7 @@ def make_plan(
         draft.ledger = replace(ledger, config_version=1, config_digest=view.cluster.digest)
     interrupted = view.cold_start.interrupted_groups(view.cluster, ledger, view.peers)
     draft.ledger = abandoned_takeover.record_abandoned(draft.ledger, view.abandoned)
+    _await_silent_sites(view, draft)
     _admit_nodes(view, draft)
     draft.ledger = forced_quorum.prune_written_off(draft.ledger)
     present = _change_voters(view, draft, present)
@@ -318,6 +320,13 @@ def _groups_active_elsewhere(view: LeaderView, ledger: Ledger) -> dict[str, str]
                 }
             )
     return waits
+
+
+def _await_silent_sites(view: LeaderView, draft: PlanDraft) -> None:
+    """Update the waits of rule 24. A start that is under way is cancelled once the live nodes had time to report."""
+    draft.ledger = view.site_wait.update(view.cluster, draft.ledger, view.peers)
+    if draft.ledger.unheard_nodes and view.now >= view.elected_at + _QUIET_FRACTION * view.cluster.timing.timeout_s:
+        draft.ledger = silent_sites.cancel_starts(draft.ledger)
 
 
 def _admit_nodes(view: LeaderView, draft: PlanDraft) -> None:

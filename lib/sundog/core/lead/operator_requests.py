@@ -34,6 +34,7 @@ from sundog.core.messages.requests import (
     OnlineGroups,
     QueryPlacement,
     RestartGroup,
+    StartDespiteSilentSite,
     UnknownRequest,
 )
 from sundog.core.placement import (
@@ -411,6 +412,9 @@ def _bring_online(
         text = msg("group {group} starts on {node}", group=request.group, node=request.node)
     else:
         text = msg("group {group} starts", group=request.group)
+    if entry.awaited_sites:
+        reason = constraints.silent_site_objection(group, entry)
+        text = msg("group {group} waits: {reason}", group=request.group, reason=reason)
     if entry.cause.code == codes.WAITS_FOR_FENCE:
         text = msg("group {group} starts when {owner} is fenced", group=request.group, owner=entry.owner)
     if constraints.is_owner_lost(entry, ledger):
@@ -424,6 +428,19 @@ def _bring_online(
         True,
         text,
     )
+
+
+def _start_despite_silent_site(
+    request: StartDespiteSilentSite,
+    ledger: Ledger,
+    group: Group,
+    entry: GroupEntry,
+    nodes: group_placement.NodeConditions,
+) -> RequestOutcome:
+    """End the group's wait, and start it. A refused start leaves the wait in force."""
+    consented = _with_entry(ledger, group.name, entry, replace(entry, awaited_sites=()))
+    outcome = handle_group_request(OnlineGroup(group.name, request.node), consented, group, nodes)
+    return outcome if outcome.ok else replace(outcome, ledger=ledger)
 
 
 def _switch_over(
@@ -590,6 +607,7 @@ _GROUP_HANDLERS: Mapping[
     type, Callable[[Any, Ledger, Group, GroupEntry, group_placement.NodeConditions], RequestOutcome]
 ] = {
     OnlineGroup: _bring_online,
+    StartDespiteSilentSite: _start_despite_silent_site,
     OfflineGroup: _take_offline,
     MoveGroup: _switch_over,
     HandOverGroup: _hand_over,

@@ -9,6 +9,7 @@ from sundog.core.lead import split_brain
 from sundog.core.lead.backoff import GroupBackoff
 from sundog.core.lead.condition_timer import Stopwatch
 from sundog.core.lead.fence_status import BootKey, FenceTracker
+from sundog.core.lead.silent_sites import SiteWait
 from sundog.core.ledger import formats
 from sundog.core.ledger.forced_quorum_generations import Abandonment
 from sundog.core.ledger.ledger import NEW_ENTRY, GroupEntry, Ledger
@@ -69,6 +70,7 @@ class LeaderView:
     takeover_requests: set[str] = field(default_factory=set)
     retries: defaultdict[str, GroupRetries] = field(default_factory=lambda: defaultdict(GroupRetries))  # by group
     long_leased_at: float = float("inf")  # like `led_at`, for long leases only
+    site_wait: SiteWait = field(default_factory=SiteWait)
     abandoned: tuple[Abandonment, ...] = ()  # the abandoned generations that this node has heard of
 
     def formats_by_node(self) -> dict[str, int]:

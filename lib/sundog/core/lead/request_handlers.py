@@ -67,6 +67,7 @@ from sundog.core.messages.requests import (
     ResetTimeouts,
     RestartGroup,
     StartCluster,
+    StartDespiteSilentSite,
     StopCluster,
     StretchTimeouts,
     UnknownRequest,
@@ -321,6 +322,7 @@ def _report_shutdown(request: QueryShutdown, context: RequestContext) -> Request
 
 _HANDLERS: Mapping[type, Callable[[Any, RequestContext], RequestOutcome]] = {
     OnlineGroup: _handle_group,
+    StartDespiteSilentSite: _handle_group,
     OfflineGroup: _handle_group,
     MoveGroup: _handle_group,
     HandOverGroup: _handle_group,

@@ -93,7 +93,7 @@ def _release(entry: GroupEntry, lost: Collection[str], has_quorum: bool) -> Grou
         entry = forgotten_copies.after_forced_quorum(entry, runs_on=False)
     if entry.replica is not None and entry.replica.source in lost:
         entry = data_placement.after_loss_of_source(entry)
-    return replace(entry, state=OFFLINE, target=None, waits_for=()).with_causes(Cause(codes.NO_NODE))
+    return replace(entry, state=OFFLINE, target=None, waits_for=(), awaited_sites=()).with_causes(Cause(codes.NO_NODE))
 
 
 class _SitePlanner:

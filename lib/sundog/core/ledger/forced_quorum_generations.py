@@ -9,6 +9,8 @@ from typing import Mapping
 
 from sundog.records import dataclass
 
+#: Number of timeouts for which every survivor must have run without a leader, before quorum can be forced.
+LISTEN_TIMEOUTS = 2
 _BALLOTS_PER_GENERATION = 1 << 64
 _MICROSECONDS = 1_000_000
 #: The number of abandoned generations that ledgers and nodes remember.

@@ -173,6 +173,8 @@ class GroupEntry:
     requested_node: str = field(default="", metadata=formats.IN_FOURTH)
     # Until a start has succeeded, if the group has manual standbys: the node where it was last online.
     origin: str = field(default="", metadata=formats.IN_FOURTH)
+    # The silent sites that may have taken the group over, so that it must not start (core/lead/silent_sites.py).
+    awaited_sites: tuple[str, ...] = field(default=(), metadata=formats.IN_FIFTH)
 
     @property
     def causes(self) -> Causes:
@@ -274,6 +276,9 @@ class Ledger:
     long_leases: Mapping[str, LongLease] = field(default_factory=dict, metadata=formats.IN_FIFTH)  # by node
     fence_records: Mapping[str, FenceRecord] = field(default_factory=dict, metadata=formats.IN_FIFTH)  # by node
     locations: VoterLocations = field(default=NO_LOCATIONS, metadata=formats.IN_FIFTH)
+    # While a group has `awaited_sites`: each node not heard since a break in quorum -> whether the run in `members`
+    # began before the first such break.
+    unheard_nodes: Mapping[str, bool] = field(default_factory=dict, metadata=formats.IN_FIFTH)
     # The generations that were given up. A generation ends with the ledger that lists it.
     abandoned: tuple[int, ...] = field(default=(), metadata=formats.IN_FIFTH)
 

@@ -37,6 +37,7 @@ class LastHeartbeat(NamedTuple):
     sent_at: float = NEVER  # by the sender's clock
     lost_networks: tuple[LostNetwork, ...] = ()
     lease_shortened_in: int = 0
+    saw_succession: bool = False
 
     def has_same_content(self, other: "LastHeartbeat") -> bool:
         return (
@@ -49,6 +50,7 @@ class LastHeartbeat(NamedTuple):
             and self.vote == other.vote
             and self.rechecks == other.rechecks
             and self.lease_shortened_in == other.lease_shortened_in
+            and self.saw_succession == other.saw_succession
             and self.strays == other.strays
             and self.lost_networks == other.lost_networks
             and (not (self.replicas or other.replicas) or self._replica_summaries() == other._replica_summaries())
@@ -139,6 +141,7 @@ class Membership:
             sent_at=body.sent_at,
             lease_shortened_in=body.lease_shortened_in,
             lost_networks=body.lost_networks,
+            saw_succession=body.saw_succession,
         )
         peer.beat = new
         peer.leaving_run = (boot_id, incarnation) if SHUTDOWN_MARK in new.unfit else None

@@ -162,6 +162,8 @@ class Heartbeat:
     lost_networks: tuple[LostNetwork, ...] = field(default=(), metadata=formats.IN_FIFTH)
     # `LongLease.ended_in`, once failfast enforces a short lease on the sender (core/member/lease_shortening.py)
     lease_shortened_in: int = field(default=0, metadata=formats.IN_FIFTH)
+    # As in core/member/quorum_continuity.py. Only sent in a cluster with sites.
+    saw_succession: bool = field(default=False, metadata=formats.IN_FIFTH)
     # those that the sender's ledger lacks, or that the receiver does not seem to know
     abandoned: tuple[Abandonment, ...] = field(default=(), metadata=formats.IN_FIFTH)
 

@@ -185,6 +185,7 @@ _ENCODERS: Mapping[type, Callable[[Any], Ask]] = {
     requests.HandOverGroup: lambda request: Ask(
         "", "leave" if request.force else "leave-gently", request.group, request.node
     ),
+    requests.StartDespiteSilentSite: lambda request: Ask("", "start-despite-silent-site", request.group, request.node),
     requests.RestartGroup: lambda request: Ask("", "restart", request.group),
     requests.ClearFailures: lambda request: Ask("", "clear", request.group, request.node),
     requests.AcceptIdentity: lambda request: Ask("", "accept", request.group),
@@ -279,6 +280,7 @@ _DECODERS: Mapping[str, Callable[[Ask], LeaderRequest]] = {
     "move-anyway": lambda ask: requests.MoveGroup(ask.group, ask.node, force=True),
     "leave-gently": lambda ask: requests.HandOverGroup(ask.group, ask.node),
     "leave": lambda ask: requests.HandOverGroup(ask.group, ask.node, force=True),
+    "start-despite-silent-site": lambda ask: requests.StartDespiteSilentSite(ask.group, ask.node),
     "restart": lambda ask: requests.RestartGroup(ask.group),
     "clear": lambda ask: requests.ClearFailures(ask.group, ask.node),
     "accept": lambda ask: requests.AcceptIdentity(ask.group),

@@ -26,6 +26,14 @@ class OnlineGroup:
 
 
 @dataclass(frozen=True)
+class StartDespiteSilentSite:
+    """OnlineGroup, with an operator's word that no silent site has taken the group over (rule 24)."""
+
+    group: str
+    node: str = ""
+
+
+@dataclass(frozen=True)
 class OfflineGroup:
     """Stop a group, and keep it offline."""
 
@@ -347,6 +355,7 @@ class UnknownRequest:
 
 GroupRequest = Union[
     OnlineGroup,
+    StartDespiteSilentSite,
     OfflineGroup,
     MoveGroup,
     HandOverGroup,

@@ -1,8 +1,8 @@
 """Placement constraints. Each check returns the reason why a node cannot run a group, or None.
 
-The checks run in this order: the node is among the group's nodes; the group has not failed there; the node is up and
-ready, and has the group's replicated data; it is no manual standby, or a request names it; ordering, affinity and
-anti-affinity allow it; the node has enough capacity.
+The checks run in this order: the node is among the group's nodes; the group waits for no silent site, and has not
+failed there; the node is up and ready, and has the group's replicated data; it is no manual standby, or a request names
+it; ordering, affinity and anti-affinity allow it; the node has enough capacity.
 """
 
 from dataclasses import field, replace
@@ -123,6 +123,7 @@ def _host_objection(group: Group, node: str, nodes: NodeConditions, entry: Group
         return msg("not among the nodes of {group}: {nodes}", group=group.name, nodes=", ".join(group.nodes))
     return (
         nodes.down.get(node)
+        or silent_site_objection(group, entry)
         or (failure_records.failure_objection(group.name, node, entry) if entry.failures else None)
         or nodes.blocked_groups.get(group.name)
         or stray_objection(entry, node)
@@ -130,6 +131,21 @@ def _host_objection(group: Group, node: str, nodes: NodeConditions, entry: Group
         or (nodes.not_ready.get(node, _NONE).get(SWITCHOVER_PREFIX + group.name) if nodes.is_switchover else None)
         or (cut_off_nodes.move_objection(group, node, entry, nodes.lost_networks) if nodes.lost_networks else None)
     )
+
+
+def silent_site_objection(group: Group, entry: GroupEntry) -> Optional[str]:
+    """Return why the group starts on no node while another site may be running it, or None (rule 24)."""
+    if not entry.awaited_sites:
+        return None
+    return join("; ", [describe_site_wait(entry), describe_site_consent(group.name)])
+
+
+def describe_site_wait(entry: GroupEntry) -> str:
+    return msg("site {sites} is silent, and may have taken it over", sites=", ".join(entry.awaited_sites))
+
+
+def describe_site_consent(group: str) -> str:
+    return msg("if you are sure that it has not, run 'sundog group online {group} --despite-silent-site'", group=group)
 
 
 def storage_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:

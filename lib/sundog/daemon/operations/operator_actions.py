@@ -6,7 +6,13 @@ from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.messages.effects import Fence
 from sundog.core.messages.query_replies import Findings, encode_findings
 from sundog.core.messages.request_codec import parse_command
-from sundog.core.messages.requests import AcceptIdentity, BeginMaintenance, EndMaintenance, QueryPlacement
+from sundog.core.messages.requests import (
+    AcceptIdentity,
+    BeginMaintenance,
+    EndMaintenance,
+    QueryPlacement,
+    StartDespiteSilentSite,
+)
 from sundog.daemon.config_changes import target_checks
 from sundog.daemon.fence_devices.delegation import is_order_current
 from sundog.daemon.operations import Answer, ClientCall, SharedCall, one_line
@@ -38,6 +44,12 @@ async def submit_request(call: ClientCall, request: str, group: str, node: str, 
     reply = await call.daemon.request(AcceptIdentity(group))
     released = await accept_pools_on_all_nodes(call, group)
     return {**reply, "changed": released or bool(before and before.identities)}
+
+
+async def start_despite_silent_site(call: ClientCall, group: str, node: str, by: str) -> Answer:
+    call.log_request(by, describe_request("start-despite-silent-site", group, node), group)
+    note = await call.daemon.check_strays_before("online", group)
+    return _with_note(await call.daemon.request(StartDespiteSilentSite(group, node)), note)
 
 
 async def change_maintenance(
@@ -90,6 +102,7 @@ async def check_fence_devices(call: ClientCall, node: str, by: str) -> Answer:
 HANDLERS = {
     "note": write_note,
     "request": submit_request,
+    "start-despite-silent-site": start_despite_silent_site,
     "maintain": change_maintenance,
     "fence": fence_node,
     "fence-for-leader": fence_for_leader,

@@ -225,6 +225,8 @@ def _group_status(
         extras["limits_s"] = limits_s
     if start_error := daemon.execution.start_error(name).get("start_error"):
         extras["start_error"] = start_error
+    if entry.awaited_sites:
+        extras["awaited_sites"] = list(entry.awaited_sites)
     if replica is not None:
         extras["replica"] = replica
         drills = build_drill_status(group, evidence.reports)

@@ -1,0 +1,46 @@
+"""Tracks whether this node can attest that the cluster has had quorum without a long break (rule 24).
+
+Quorum can be forced elsewhere only after `LISTEN_TIMEOUTS` without a leader, so a shorter break is an ordinary
+election. The evidence is kept in memory on purpose: a host that has rebooted cannot tell how long it was off.
+
+Contact with a leader counts only once that leader's first plan is chosen, because that plan records any earlier break
+(core/lead/silent_sites.py). Otherwise a leader that died at once would hide the break from its successor.
+"""
+
+from math import inf
+from typing import Optional
+
+from sundog.core.ledger.forced_quorum_generations import LISTEN_TIMEOUTS
+
+
+class QuorumContinuity:
+    """Times are seconds on this node's clock."""
+
+    def __init__(self) -> None:
+        self.saw_succession = False  # the present leader has followed the previous one without a break
+        self._unbroken_until = -inf
+        self._leader_known_at = inf
+
+    def is_unbroken(self, now: float) -> bool:
+        return now < self._unbroken_until
+
+    def record_new_leader(self, now: float) -> None:
+        self.saw_succession = self.is_unbroken(now)
+        self._leader_known_at = now
+
+    def record_grant(self, sent_at: float, timeout_s: float, lease_until: Optional[float]) -> None:
+        """Record a lease. If its heartbeat was addressed to this leader, the grant follows the leader's first plan."""
+        if sent_at >= self._leader_known_at:
+            self.record_quorum(sent_at, timeout_s, lease_until)
+
+    def record_quorum(self, at: float, timeout_s: float, lease_until: Optional[float]) -> None:
+        self.extend(at + LISTEN_TIMEOUTS * timeout_s)
+        self.extend(lease_until)
+
+    def extend(self, until: Optional[float]) -> None:
+        if until is not None:
+            self._unbroken_until = max(self._unbroken_until, until)
+
+    def record_clock_jump(self, by_s: float) -> None:
+        """Count a forward jump of the wall clock as a pause that the monotonic clock has missed."""
+        self._unbroken_until -= max(0.0, by_s)
