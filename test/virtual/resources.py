@@ -26,6 +26,7 @@ class VirtualResource:
     during_stop: Callable[[], None] = lambda: None
     is_active: bool = False  # also while it starts, and after a failed start or stop
     has_started: bool = False  # from the end of a good start until the next stop or start begins
+    permit: object = None  # of the last start
     runs: list = field(default_factory=list)  # "start" or "stop", each with the variables of its command
 
     def start(self, variables):
@@ -63,6 +64,7 @@ class VirtualType:
 
     def start(self, host, params, permit):
         self._machine.cluster.invariants.check_resource_start(self._machine, self._unit, permit)
+        self._resource.permit = permit
         self._resource.start(dict(host.variables))
 
     def stop(self, host, params):

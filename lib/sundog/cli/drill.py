@@ -31,11 +31,21 @@ _SILENCE_LIMIT_S = 30.0
     shell_complete=completion.complete_nodes,
     help="The standby. Default: the first that is in step; all nodes for --abort and --clear.",
 )
+@click.option(
+    "--kept",
+    default="",
+    metavar="DATASET",
+    shell_complete=completion.complete_kept_datasets,
+    help="Try this kept data, on the node that keeps it. The result does not affect health.",
+)
+@click.option("--hold", is_flag=True, help="With --kept: leave the clone running until Ctrl-C, to read from it.")
 @click.option("--abort", is_flag=True, help="End a running drill, such as a scheduled one.")
 @click.option("--clear", is_flag=True, help="Forget the last result, so that a failure no longer degrades health.")
 @json_option
 @pass_session
-def command(session: Session, group: str, node: str, abort: bool, clear: bool) -> None:
+def command(
+    session: Session, group: str, node: str, abort: bool, clear: bool, kept: str = "", hold: bool = False
+) -> None:
     """Test a standby by starting GROUP on a clone of its copy.
 
     The standby clones its last round of replication, starts the group's zone and databases on the clone without a
@@ -49,9 +59,12 @@ def command(session: Session, group: str, node: str, abort: bool, clear: bool) -
     Examples:
       sundog drill shop
       sundog drill shop --node n2 --json
+      sundog drill shop --kept kept-1 --hold
     """
     if abort and clear:
         raise click.UsageError(msg("--abort and --clear exclude each other"))
+    if (hold and not kept) or (kept and (abort or clear)):
+        raise click.UsageError(msg("--hold needs --kept, which excludes --abort and --clear"))
     if abort:
         changed = send_request(session, "drill-abort", group, node)["changed"]
         text = (
@@ -67,22 +80,23 @@ def command(session: Session, group: str, node: str, abort: bool, clear: bool) -
             else msg("group {group} has no drill result", group=group)
         )
     else:
-        report_outcome(session, run_drill(session, group, node))
+        report_outcome(session, run_drill(session, group, node, kept, hold), kept)
         return
     session.record_change(changed)
     session.print_result(text, {"ok": True, "group": group})
 
 
-def send_request(session: Session, operation: str, group: str, node: str) -> Any:
+def send_request(session: Session, operation: str, group: str, node: str, **fields: Any) -> Any:
     return resource_table.send_request(
-        session, "sundog preflight", op=operation, group=group, node=node, by=current_user_label()
+        session, "sundog preflight", op=operation, group=group, node=node, by=current_user_label(), **fields
     )
 
 
-def run_drill(session: Session, group: str, node: str) -> DrillReply:
+def run_drill(session: Session, group: str, node: str, kept: str = "", hold: bool = False) -> DrillReply:
     """Return the finished drill. Ctrl-C aborts it, and a second Ctrl-C ends the wait for its cleanup."""
+    fields = {"name": kept, "hold": hold} if kept else {}
     try:
-        drill: DrillReply = send_request(session, "drill", group, node)
+        drill: DrillReply = send_request(session, "drill-kept" if kept else "drill", group, node, **fields)
     except KeyboardInterrupt:
         raise Failed(
             msg("the drill may have begun"), msg("to end it, run 'sundog drill {group} --abort'", group=group)
@@ -106,6 +120,8 @@ def follow_drill(session: Session, drill: DrillReply) -> None:
         session.facts.update({key: drill[key] for key in ("group", "node", "outcome", "text", "seconds", "steps")})
         for step in drill["steps"][printed:]:
             print_line(session, drills.format_step(step))
+        if drill["steps"][printed:] and drill["steps"][-1]["step"] == "hold":
+            print_line(session, msg("the clone runs on {node} until you press Ctrl-C", node=drill["node"]))
         if drill["current"]:
             session.step(drills.name_step(drill["current"]))
 
@@ -126,11 +142,11 @@ def print_line(session: Session, line: str) -> None:
         session.print_result(line, None)
 
 
-def report_outcome(session: Session, drill: DrillReply) -> None:
+def report_outcome(session: Session, drill: DrillReply, kept: str = "") -> None:
     """Print the summary of a drill that has passed. Raises Failed for any other outcome."""
     group = drill["group"]
     node = drill["node"]
-    session.record_change(drill["outcome"] != "aborted")  # the last result
+    session.record_change(drill["outcome"] != "aborted" and not kept)  # the last result
     if drill["outcome"] == "aborted":
         raise Failed(
             msg("the drill of group {group} was aborted on {node}: {text}", group=group, node=node, text=drill["text"]),
@@ -139,7 +155,9 @@ def report_outcome(session: Session, drill: DrillReply) -> None:
     if drill["outcome"] != "passed":
         raise Failed(
             msg("the drill of group {group} failed on {node}: {text}", group=group, node=node, text=drill["text"]),
-            msg("remove the cause, then run 'sundog drill {group} --node {node}'", group=group, node=node),
+            ""
+            if kept
+            else msg("remove the cause, then run 'sundog drill {group} --node {node}'", group=group, node=node),
             code="drill-failed",
         )
     skipped = sum(step["outcome"] == "skipped" for step in drill["steps"])

@@ -1,4 +1,4 @@
-"""`sundog replica`: shows, synchronises, verifies, pauses and rebuilds replicated datasets, and discards kept data."""
+"""`sundog replica`: shows and controls replicated datasets, and restores or discards kept data."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import click
 
 from sundog import runtime
 from sundog.cli.fence import require_confirmation
+from sundog.cli.group import wait_options
 from sundog.cli.parts import completion, resource_table
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.durations import parse_seconds
@@ -18,6 +19,7 @@ from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import REPLY_TIMEOUT_S, Control
 from sundog.control.operation_table import MAX_RESTART_WAIT_S
 from sundog.messages import join, msg
+from sundog.procedures import kept_restore
 from sundog.terminal import formatting, replicas
 from sundog.terminal.vocabulary import word
 
@@ -279,6 +281,7 @@ def discard(session: Session, group: str, dataset: str, node: str, yes: bool, dr
       sundog replica discard shop tank/shop.sundog/kept-1 --node n1 --yes
     """
     keeper, kept = find_kept(fetch_replicas(session, group), dataset, node)
+    dataset = kept["name"]
     size = "" if kept["used_bytes"] is None else f" ({replicas.format_size(kept['used_bytes'])})"
     subject = formatting.printable(msg("{datasets} on {node}", datasets=dataset, node=keeper) + size)
     session.record_change(False)
@@ -293,6 +296,37 @@ def discard(session: Session, group: str, dataset: str, node: str, yes: bool, dr
     session.record_change(reply["result"] != "failed")
     lines = [msg("{subject} was destroyed", subject=subject)] if reply["result"] == "done" else []
     report_task(session, msg("the removal of {dataset}", dataset=dataset), reply, lines)
+
+
+@command.command(epilog=EXITS)
+@group_argument
+@click.argument("dataset", shell_complete=completion.complete_kept_datasets)
+@node_option("The node that keeps the dataset. Needed only if several keep one of that name.")
+@click.option("--yes", "-y", is_flag=True, help="Do not ask for confirmation.")
+@click.option("--dry-run", "-n", is_flag=True, help="Only show the plan.")
+@wait_options
+def restore(
+    session: Session, group: str, dataset: str, node: str, yes: bool, dry_run: bool, wait: bool, timeout: float
+) -> None:
+    """Put kept data back into service.
+
+    GROUP stops, and starts on the node that keeps DATASET, with that data. Its present data is kept in turn, so another
+    restore undoes this one. To try the data first, run 'sundog drill GROUP --kept DATASET'.
+
+    \b
+    Examples:
+      sundog replica restore shop kept-1 --dry-run
+      sundog replica restore shop tank/shop.sundog/kept-1 --node n1 --yes
+    """
+    keeper, kept = find_kept(fetch_replicas(session, group), dataset, node)
+    plan = kept_restore.prepare(session, group, kept["name"], keeper)
+    if dry_run or not session.json:
+        session.print_result(join("\n", replicas.restore_plan_lines(group, plan)), {"ok": True, **session.facts})
+    if dry_run:
+        return
+    require_confirmation(session, msg("Replace the data of group {group} with the kept data?", group=group), yes)
+    text = kept_restore.carry_out(session, group, plan, timeout if wait else None)
+    session.print_result(text, {"ok": True, **session.facts})
 
 
 @command.command(epilog=EXITS)
@@ -387,7 +421,7 @@ def find_kept(answer: ReplicasReply, dataset: str, node: str) -> tuple[str, Kept
         keeper: kept
         for keeper, copy in replica["copies"].items()
         for kept in copy["kept"]
-        if kept["name"] == dataset and node in ("", keeper)
+        if dataset in (kept["name"], kept["name"].rpartition("/")[2]) and node in ("", keeper)
     }
     if len(found) > 1:
         raise Failed(

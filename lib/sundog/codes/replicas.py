@@ -45,4 +45,12 @@ REPLICAS: dict[str, JournalCode] = {
         msg("run 'sundog replica resume {group}'", group="GROUP"),
     ),
     "REPLICA-RESUMED": JournalCode(576, NOTICE, "leader", "an operator has resumed replication"),
+    "REPLICA-RESTORED": JournalCode(577, NOTICE, "leader", "kept data has become the data of its group"),
+    "REPLICA-NOT-RESTORED": JournalCode(
+        578,
+        WARNING,
+        "leader",
+        "a restore failed before the kept data was used, so the group starts on the data that it had",
+        msg("see 'sundog explain {group}'", group="GROUP"),
+    ),
 }

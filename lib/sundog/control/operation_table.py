@@ -532,6 +532,21 @@ OPERATIONS: dict[str, Operation] = {
         "Destroys the kept dataset `name`, and waits like `replica-sync`. `node` is needed if several "
         "nodes keep one of that name",
     ),
+    "replica-restore": Operation(
+        COMMAND,
+        CONFIGURE,
+        {
+            "group": TEXT,
+            "name": TEXT,
+            "node": OPTIONAL_TEXT,
+            "plan": OPTIONAL_TEXT,
+            "dry_run": RequestField("flag", False),
+            "here": RequestField("flag", False),
+            "by": OPTIONAL_TEXT,
+        },
+        "Begins to stop the group and to start it on the kept dataset `name`. With the `plan` of a `dry_run`, the "
+        "request is refused if that plan has changed",
+    ),
     "replica-rebuild": Operation(
         COMMAND,
         CONFIGURE,
@@ -741,6 +756,13 @@ OPERATIONS: dict[str, Operation] = {
         MANAGE,
         _DRILL_REQUEST,
         "Begins a drill on `node` or on the first suitable standby, and replies at once",
+        by_group=True,
+    ),
+    "drill-kept": Operation(
+        COMMAND,
+        MANAGE,
+        {**_DRILL_REQUEST, "name": TEXT, "hold": RequestField("flag", False)},
+        "Begins a drill on the kept dataset `name`. With `hold`, one that has passed stays up until `drill-abort`",
         by_group=True,
     ),
     "drill-progress": Operation(

@@ -33,6 +33,7 @@ _LABELS = {
     "replica resume": msg_in("request", "replica resume"),
     "replica sync": msg_in("request", "replica sync"),
     "replica verify": msg_in("request", "replica verify"),
+    "replica restore": msg_in("request", "replica restore"),
     "replica rebuild": msg_in("request", "replica rebuild"),
     "replica discard": msg_in("request", "replica discard"),
 }

@@ -1,4 +1,4 @@
-"""Clones a standby's last complete round, and mounts it below the drill's directory."""
+"""Clones a standby's last complete round or a kept tree, and mounts it below the drill's directory."""
 
 import os
 import posixpath
@@ -8,12 +8,15 @@ from sundog.directories import make_directory
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.replication.drill_site import MOUNTS, DrillSite
+from sundog.replication.execution import new_token
 from sundog.replication.model import PoolView, store_name
 from sundog.replication.planning.arrangement import has_complete_round
 from sundog.replication.planning.inventory import PoolInventory
-from sundog.replication.planning.names import absolute_name, is_within, leaf_of, parent_of
+from sundog.replication.planning.kept_layout import find_kept, read_layout, resolve_tips
+from sundog.replication.planning.names import absolute_name, is_within, kept_snapshot_name, leaf_of, parent_of
 from sundog.replication.planning.properties import SPACE_PROPERTIES, TUNING_PROPERTIES, replicated_properties
 from sundog.replication.planning.record import RecordedDataset, read_record
+from sundog.replication.zfs.interface import Zfs
 from sundog.replication.zfs.invocation import call_zfs
 from sundog.replication.zfs.selection import open_zfs
 from sundog.solaris.storage import zfs
@@ -100,12 +103,14 @@ def plan_clones(
     return list(planned.values())
 
 
-def clone_last_round(site: DrillSite, space: int, zonepaths: Collection[str], managed: Collection[str]) -> list[str]:
+def clone_last_round(
+    site: DrillSite, space: int, zonepaths: Collection[str], managed: Collection[str], kept: str = ""
+) -> list[str]:
     """Create and mount the clones, and return the mount points that they have in production.
 
     `managed` has the datasets that the group's resources mount. Raises SundogError.
     """
-    planned = _create_clones(site, space, managed)
+    planned = _create_clones(site, space, managed, kept)
     for clone in reversed(planned):
         if clone.sets_zoned:
             _set(clone.name, "zoned=on")
@@ -131,23 +136,45 @@ def clone_last_round(site: DrillSite, space: int, zonepaths: Collection[str], ma
     return places
 
 
-def _create_clones(site: DrillSite, space: int, managed: Collection[str]) -> list[PlannedClone]:
+def _create_clones(site: DrillSite, space: int, managed: Collection[str], kept: str) -> list[PlannedClone]:
     adapter = open_zfs("command")
     with exclusive_lock(site.cloning_lock, wait=True):
-        # The record is read first, so that the tree has every snapshot that it names.
-        store = adapter.read_tree(store_name(site.dataset))
-        view = PoolView(adapter.read_tree(site.dataset), store, adapter.capabilities.stream_format)
-        record = read_record(view)
-        inventory = PoolInventory(view)
-        if record is None or record.is_source or not has_complete_round(inventory, record):
-            raise SundogError(msg("this node has received no complete round of {dataset}", dataset=site.dataset))
-        adapter.load_keys(site.dataset)
-        planned = plan_clones(site, inventory, record.datasets, _read("mountpoint", site.dataset)[0], managed)
+        planned = _plan_kept(adapter, site, managed, kept) if kept else _plan_last_round(adapter, site, managed)
+        adapter.load_keys(kept or site.dataset)
         off = dict.fromkeys(("readonly", "sharenfs", "sharesmb"), "off")
         _create(site.top, {**off, "mountpoint": site.directory, "quota": str(space)})
         for clone in planned:
             call_zfs("create the clone", clone.name, "clone", *_options(clone.properties), clone.origin, clone.name)
     return planned
+
+
+def _read_inventory(adapter: Zfs, site: DrillSite) -> PoolInventory:
+    # The record is read first, so that the tree has every snapshot that it names.
+    store = adapter.read_tree(store_name(site.dataset))
+    return PoolInventory(PoolView(adapter.read_tree(site.dataset), store, adapter.capabilities.stream_format))
+
+
+def _plan_last_round(adapter: Zfs, site: DrillSite, managed: Collection[str]) -> list[PlannedClone]:
+    inventory = _read_inventory(adapter, site)
+    record = read_record(inventory.view)
+    if record is None or record.is_source or not has_complete_round(inventory, record):
+        raise SundogError(msg("this node has received no complete round of {dataset}", dataset=site.dataset))
+    return plan_clones(site, inventory, record.datasets, _read("mountpoint", site.dataset)[0], managed)
+
+
+def _plan_kept(adapter: Zfs, site: DrillSite, managed: Collection[str], kept: str) -> list[PlannedClone]:
+    """Clone the data that a restore would serve. The empty snapshot for that stays as long as the kept tree."""
+    snapshot = kept_snapshot_name(new_token())
+    top = find_kept(_read_inventory(adapter, site), kept)
+    adapter.snapshot(f"{top}@{snapshot}", recursive=True)
+    inventory = _read_inventory(adapter, site)
+    datasets = resolve_tips(inventory, top, read_layout(inventory, top), snapshot)
+    if datasets is None:
+        raise SundogError(msg("{dataset} keeps changing while Sundog works on it", dataset=top))
+    mountpoint = _read("mountpoint", parent_of(site.dataset))[0]
+    if mountpoint.startswith("/"):
+        mountpoint = posixpath.join(mountpoint, leaf_of(site.dataset))
+    return plan_clones(site, inventory, datasets, mountpoint, managed)
 
 
 def _create(name: str, properties: Mapping[str, str]) -> None:

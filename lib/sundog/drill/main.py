@@ -1,6 +1,6 @@
 """Runs or removes a drill. The coordinator of the standby starts this module as a child process.
 
-Usage: python -m sundog.drill.main run GROUP --timeout SECONDS --space BYTES | clean [GROUP]
+Usage: python -m sundog.drill.main run GROUP --timeout SECONDS --space BYTES [--kept NAME] [--hold] | clean [GROUP]
 
 `run` prints events (events.py), and aborts at SIGTERM or at the end of its standard input.
 """
@@ -20,9 +20,9 @@ from sundog.errors import SundogError
 from sundog.messages import msg, text_of
 
 
-def run_drill(name: str, timeout_s: float, space: int) -> bool:
+def run_drill(name: str, timeout_s: float, space: int, kept: str = "", hold: bool = False) -> bool:
     reporter = DrillReporter(sys.stdout.fileno())
-    supervisor = DrillSupervisor(reporter, timeout_s, space)
+    supervisor = DrillSupervisor(reporter, timeout_s, space, kept, hold)
     try:
         cluster = load(os.path.join(install.DIRECTORY, install.FILE), resource.parameters())
         group = cluster.at_node(os.uname().nodename.split(".")[0]).groups.get(name)
@@ -42,6 +42,8 @@ def main(arguments: Sequence[str]) -> int:
     run.add_argument("group")
     run.add_argument("--timeout", type=float, required=True)
     run.add_argument("--space", type=int, required=True)
+    run.add_argument("--kept", default="")
+    run.add_argument("--hold", action="store_true")
     commands.add_parser("clean").add_argument("group", nargs="?", default="")
     options = parser.parse_args(arguments)
     os.environ.pop("SMF_FMRI", None)  # a resource type would take the coordinator's processes for its own
@@ -49,7 +51,7 @@ def main(arguments: Sequence[str]) -> int:
     os.chdir("/")
     if options.command == "clean":
         return 0 if leftovers.clean(options.group) else 1
-    return 0 if run_drill(options.group, options.timeout, options.space) else 1
+    return 0 if run_drill(options.group, options.timeout, options.space, options.kept, options.hold) else 1
 
 
 if __name__ == "__main__":

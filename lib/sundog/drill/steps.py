@@ -47,8 +47,17 @@ CHECK_PAUSE_S = 2.0
 
 class DrillSteps:
     def __init__(
-        self, reporter: DrillReporter, group: Group, replica: ReplicaSpec, site: DrillSite, space: int
+        self,
+        reporter: DrillReporter,
+        group: Group,
+        replica: ReplicaSpec,
+        site: DrillSite,
+        space: int,
+        kept: str = "",
+        hold: bool = False,
     ) -> None:
+        self._kept = kept
+        self._hold = hold
         self._reporter = reporter
         self._group = group
         self._replica = replica
@@ -71,18 +80,33 @@ class DrillSteps:
         if reporter.failures or untried:
             reporter.send(event="end", outcome=FAILED, text=(reporter.failures or untried)[0])
         elif passed:
+            if self._hold:
+                self._report_access()
             reporter.send(
                 event="end", outcome=PASSED, text=msg("tried {passed} on the clone", passed=", ".join(passed))
             )
         else:
             reporter.send(event="end", outcome=FAILED, text=msg("the clone mounts, but nothing could be tried"))
 
+    def _report_access(self) -> None:
+        """Say where an operator finds the files and servers of a drill that is held."""
+        places = {self._replica.resource: msg("the files are below {path}", path=self._site.directory)}
+        for name, server in self._servers.items():
+            places[name] = msg("its socket is in {path}", path=server.user_directory)
+        for each in self._group.resources:
+            if _role(each) == "zone":
+                places[each.name] = f"zlogin {zone_copy.copy_name(each.params.zone)}"
+        for name, text in places.items():
+            self._reporter.end_step("hold", name, PASSED, text)
+
     def _clone(self) -> str:
         zonepaths = [_zonepath(each.params) for each in self._group.resources if _role(each) == "zone"]
         managed = [each.params.dataset for each in self._group.resources if _role(each) == "dataset"]
-        mountpoints = clones.clone_last_round(self._site, self._space, zonepaths, managed)
+        mountpoints = clones.clone_last_round(self._site, self._space, zonepaths, managed, self._kept)
         has_other_storage = any(_role(each) == "other-storage" for each in self._group.resources)
         self._paths = ClonePaths(self._site.directory, mountpoints, has_other_storage)
+        if self._kept:
+            return msg("{dataset} is cloned", dataset=self._kept)
         return msg("the last round of {dataset} is cloned", dataset=self._site.dataset)
 
     def _try_resources(self) -> list[str]:

@@ -34,7 +34,11 @@ DrillEnding = tuple[str, str]
 
 
 class DrillSupervisor:
-    def __init__(self, reporter: DrillReporter, timeout_s: float, space: int) -> None:
+    def __init__(
+        self, reporter: DrillReporter, timeout_s: float, space: int, kept: str = "", hold: bool = False
+    ) -> None:
+        self._kept = kept
+        self._hold = hold
         self._reporter = reporter
         self._timeout_s = timeout_s
         self._deadline = time.monotonic() + timeout_s
@@ -77,7 +81,10 @@ class DrillSupervisor:
         worker = os.fork()
         if not worker:
             os.close(lifeline_end)
-            _work(DrillSteps(DrillReporter(events_end), group, replica, site, self._space), lifeline)
+            _work(
+                DrillSteps(DrillReporter(events_end), group, replica, site, self._space, self._kept, self._hold),
+                lifeline,
+            )
         os.close(events_end)
         has_ended = threading.Event()
         try:
@@ -98,6 +105,7 @@ class DrillSupervisor:
         buffer = LineBuffer()
         last: dict[str, Any] = {}
         last_at = 0.0
+        held: Optional[DrillEnding] = None
         while (ending := self._find_interruption(site)) is None:
             readable = select.select([0, events], [], [], POLL_INTERVAL_S)[0]
             if 0 in readable and not os.read(0, 4096):
@@ -110,6 +118,9 @@ class DrillSupervisor:
                 break
             for line in buffer.feed(data):
                 last = restore(decode_line(line))
+                if last["event"] == "end" and last["outcome"] == PASSED and self._hold:
+                    held = PASSED, last["text"]
+                    break
                 if last["event"] == "end":
                     interruption = None if last["outcome"] == PASSED else self._find_interruption(site)
                     return interruption or (last["outcome"], last["text"])
@@ -118,7 +129,9 @@ class DrillSupervisor:
         if last.get("event") == "begin":
             outcome = FAILED if ending[0] == FAILED else SKIPPED
             self._reporter.end_step(last["step"], last["resource"], outcome, ending[1], time.monotonic() - last_at)
-        return ending
+        if held and not self._is_cancelled:
+            return ABORTED, ending[1]  # the operator may not have finished with the clone
+        return held or ending
 
     def _find_interruption(self, site: DrillSite) -> Optional[DrillEnding]:
         if ReceiveGuard(site.dataset).is_claimed(0):

@@ -120,9 +120,11 @@ def _own_problems(replica: Replica, node: str) -> Iterator[Problem]:
                 datasets=join_names(names),
             ),
             msg(
-                "copy what you need, then run 'sundog replica discard {group} {dataset} --node {node}'",
+                "try it with 'sundog drill {group} --kept {dataset} --node {node}', "
+                "serve it with 'sundog replica restore {group} {dataset} --node {node}', "
+                "or destroy it with 'sundog replica discard {group} {dataset} --node {node}'",
                 group=group,
-                dataset=names[0],
+                dataset=names[0].rpartition("/")[2],
                 node=node,
             ),
             group,

@@ -27,6 +27,8 @@ from sundog.replication.local_pool import has_other_hostid, is_pool_missing, poo
 from sundog.replication.model import Dataset, PoolView, Round
 from sundog.replication.planning.copies import describe_copy
 from sundog.replication.planning.history import StartMark, list_timelines, read_start_mark
+from sundog.replication.planning.inventory import PoolInventory
+from sundog.replication.planning.kept_layout import list_kept_bases, read_times
 from sundog.replication.planning.names import is_within
 from sundog.replication.receive_guard import ReceiveGuard
 from sundog.replication.takeover import list_ancestors
@@ -74,6 +76,7 @@ class DatasetCopy:
         self.lock = threading.Lock()
         self.guard = ReceiveGuard(dataset, context.settings.directory)
         self.report = CopyReport()
+        self.kept_bases: tuple[int, ...] = ()
         self.is_shared = False  # as in DutyList.shared
         self.removed_standbys = RemovedStandbyBases()
         self._context = context
@@ -145,12 +148,14 @@ class DatasetCopy:
         times = (each.created for dataset in view.live.datasets for each in dataset.snapshots if each.guid == guid)
         timelines = list_timelines(view, latest) if state is CopyState.COMPLETE else []
         start = read_start_mark(view, timelines[0].timeline) if summary.is_source else StartMark()
+        inventory = PoolInventory(view) if summary.kept else None
+        self.kept_bases = tuple(list_kept_bases(inventory)) if inventory else ()
         self.report = CopyReport(
             state,
             guid,
             list_ancestors(view, latest)[:MAX_ANCESTORS] if latest else (),
             summary.is_source,
-            tuple(self._describe_kept(view, name) for name in summary.kept),
+            tuple(self._describe_kept(inventory, name) for name in summary.kept) if inventory else (),
             created=next(times, 0),
             history=tuple(TimelineEnd(end.timeline, end.txg) for end in timelines),
             started_txg=start.txg,
@@ -159,20 +164,17 @@ class DatasetCopy:
         )
         self._measured_trees = {name: _list_kept_tree(view, name) for name in summary.kept}
 
-    def _describe_kept(self, view: PoolView, name: str) -> KeptDataset:
+    def _describe_kept(self, inventory: PoolInventory, name: str) -> KeptDataset:
         """Read the size again only if the tree has changed. A promote, for one, moves the shared data out of it."""
-        created = max(
-            (each.created for dataset in view.store.datasets if dataset.name == name for each in dataset.snapshots),
-            default=None,
-        )
-        is_unchanged = self._measured_trees.get(name) == _list_kept_tree(view, name)
+        kept = KeptDataset(name, None, *read_times(inventory, name), inventory.datasets[name].guid)
+        is_unchanged = self._measured_trees.get(name) == _list_kept_tree(inventory.view, name)
         for known in self.report.kept:
             if known.name == name and is_unchanged and known.used is not None:
-                return known
+                return replace(kept, used=known.used)
         try:
-            return KeptDataset(name, self._context.zfs.read_space(name).used, created)
+            return replace(kept, used=self._context.zfs.read_space(name).used)
         except ZfsError:
-            return KeptDataset(name, None, created)
+            return kept
 
     def log_cleanup_error(self, text: str) -> None:
         """Log the error of a step that each round tries again, unless it is the same as last time."""

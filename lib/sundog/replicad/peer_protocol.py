@@ -64,7 +64,9 @@ class ServiceReply:
     fault: Optional[ReplicationFault] = None
     zfs_failure: str = ""
     round: int = 0  # INVENTORY: the standby's last complete round
-    needed: tuple[int, ...] = ()  # INVENTORY: the GUIDs that the standby would go on from
+    needed: tuple[
+        int, ...
+    ] = ()  # INVENTORY: the GUIDs that the standby would go on from; ROUND: those of its kept data
     differences: tuple[str, ...] = ()  # VERIFY
     position: Optional[TimelineEnd] = None  # INVENTORY: of `round`
 

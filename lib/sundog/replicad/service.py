@@ -44,7 +44,10 @@ from sundog.replication.duties import (
 )
 from sundog.replication.execution import run_job
 from sundog.replication.local_pool import mount_unreplicated, pool_of
+from sundog.replication.planning.inventory import PoolInventory
+from sundog.replication.planning.kept_layout import find_kept
 from sundog.replication.planning.removal import plan_discard
+from sundog.replication.planning.restore import check_restore
 from sundog.replication.transport.channel import ChannelBroken, PeerChannel
 from sundog.replication.transport.channel_pool import MAX_IDLE_S, PeerChannelPool
 from sundog.replication.transport.listener import Endpoint, PeerListener
@@ -272,6 +275,11 @@ class ReplicationService:
             for stage in (task.stage,) if task.stage else (ReleaseStage.BEGIN, ReleaseStage.END):
                 is_retained = self._advance_release(copy, stage)
             return (TaskOutcome(node, is_retained=is_retained),)
+        if task.kind is TaskKind.CHECK_RESTORE:
+            with copy.lock:
+                inventory = PoolInventory(copy.read())
+            check_restore(inventory, find_kept(inventory, task.name))
+            return (TaskOutcome(node),)
         # A standby's group may start at any moment, and its takeover must not meet a discard.
         guard = contextlib.nullcontext() if duty is None or is_source else copy.guard.receiving(duty.epoch)
         with copy.lock, guard:

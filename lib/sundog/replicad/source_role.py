@@ -132,6 +132,7 @@ class SourceRole:
                 self.rounds.prune()
             if time.monotonic() >= self._space_read_at + interval_s:
                 self._space_read_at = time.monotonic()
+                self.rounds.drop_kept_bases_if_short()
                 self._protect_free_space()
                 self.rounds.fill_reserve()
 

@@ -65,6 +65,7 @@ class SourceRounds:
         self._taken_at: Optional[float] = None
         self._final_token = ""
         self._is_pruned = False
+        self._has_room_for_kept_bases = True
         self.read_at = float("-inf")
 
     def note_inventory(self, standby: str, *positional: Any, **named: Any) -> None:
@@ -103,10 +104,10 @@ class SourceRounds:
             assert self._taken_at is not None
             return OfferedRound(manifest, self._taken_at, self._final_token, self._included_changes)
 
-    def note_acknowledgement(self, standby: str, manifest: Manifest) -> None:
+    def note_acknowledgement(self, standby: str, manifest: Manifest, kept_bases: Collection[int] = ()) -> None:
         with self._copy.lock:
             assert self._needs is not None
-            self._needs.note_acknowledgement(standby, manifest)
+            self._needs.note_acknowledgement(standby, manifest, kept_bases if self._has_room_for_kept_bases else ())
             self._standby_rounds[standby] = BranchPoint(*manifest.round[:3])
 
     def note_drop(self, standby: str) -> None:
@@ -150,6 +151,15 @@ class SourceRounds:
                 node=node,
             )
             raise FaultError(ReplicationFault(FaultCode.REFUSED, detail, msg("see 'sundog health'")))
+
+    def drop_kept_bases_if_short(self) -> None:
+        """Stop retaining snapshots for the standbys' kept data if the pool fills. They only spare a full copy."""
+        with self._copy.lock:
+            if self._needs is None or not self._needs.has_kept_bases:
+                return
+        space = self._context.zfs.read_space(self._copy.dataset)
+        if is_short_of_space(space.used, space.available, space.used):
+            self._has_room_for_kept_bases = False
 
     def give_up_if_short(self, standbys: Collection[str], bytes_behind: Optional[int] = None) -> bool:
         """Stop keeping snapshots for these standbys if that endangers the pool, and return whether it did.

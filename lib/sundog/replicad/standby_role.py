@@ -146,7 +146,7 @@ class StandbyRole:
                 with contextlib.suppress(FaultError):
                     self._copy.read()  # the round may have been recorded before the failure
             raise
-        job.finish(ServiceReply())
+        job.finish(ServiceReply(needed=self._copy.kept_bases))
         self._context.report_now()
         for step in cleanup:
             if is_cancelled():

@@ -241,7 +241,7 @@ class StandbySender:
         outgoing = OutgoingRound(self._context, duty.dataset, self.node, manifest, self._limiter, self._interrupted)
         self.outgoing = outgoing
         try:
-            self._call(PeerOperation.ROUND, manifest)
+            reply = self._call(PeerOperation.ROUND, manifest)
             self._report = StandbyReport(self.node, manifest.round.guid, offered.taken_at, duty.epoch)
             self.is_given_up = False
         finally:
@@ -253,7 +253,7 @@ class StandbySender:
         self.failures = 0
         self._log.note(None)
         self._context.report_now()
-        self._rounds.note_acknowledgement(self.node, manifest)
+        self._rounds.note_acknowledgement(self.node, manifest, reply.needed)
         return offered
 
     def _offer(self, not_before: float) -> OfferedRound:

@@ -94,6 +94,7 @@ class TaskKind(str, Enum):
     VERIFY = "verify"  # on the source: compare the copies of `nodes` with the last round that each has acknowledged
     REBUILD = "rebuild"  # on the source: have `nodes` drop their copies, and the kept datasets in `kept`
     DISCARD = "discard"  # on any node: destroy the kept dataset `name`
+    CHECK_RESTORE = "check-restore"  # on any node: fail if the kept dataset `name` could not be restored
     RELEASE = "release"  # on any node: the resource was removed, so remove Sundog's holds and snapshots
 
 
@@ -172,6 +173,8 @@ class KeptDataset:
     name: str
     used: Optional[int] = None  # bytes
     created: Optional[int] = None  # seconds since 1970
+    diverged: Optional[int] = None  # the time of the last snapshot that it shares with the replica
+    guid: int = 0
 
 
 @dataclass(frozen=True)

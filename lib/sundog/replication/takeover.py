@@ -19,6 +19,7 @@ from sundog.replication.planning.history import has_reached, is_behind, write_st
 from sundog.replication.planning.names import is_round_snapshot
 from sundog.replication.planning.record import read_record
 from sundog.replication.planning.removal import plan_release
+from sundog.replication.planning.restore import plan_restore
 from sundog.replication.planning.takeover import plan_takeover
 from sundog.replication.receive_guard import ReceiveGuard
 from sundog.replication.space_reserve import SpaceReserve
@@ -43,6 +44,7 @@ def take_over(
     zfs: Optional[Zfs] = None,
     directory: str = receive_guard.DIRECTORY,
     may_import: bool = True,
+    restore: Sequence[int] = (),
 ) -> None:
     """Make the local copy the source: import its pool, end all receives, and roll back to the last complete round.
 
@@ -50,6 +52,8 @@ def take_over(
     rolled back, is accepted only with `may_adopt`. So is a source that is behind a timeline and txg that a standby has
     `received`. The copy must have `required_round` and the timeline and txg of `position`, or descend from them. Raises
     PlanRefused, RoundMissing, CopyInUse, and the errors of an import.
+
+    With `restore`, which has the last arguments of `plan_restore`, kept data takes the place of the copy.
     """
     zfs = zfs or open_zfs()
     if may_import:
@@ -58,6 +62,8 @@ def take_over(
     guard = ReceiveGuard(dataset, directory)
 
     def plan_stage(view: PoolView) -> Plan:
+        if restore:
+            return plan_restore(_confirm_standby_writes(zfs, view), token, *restore)
         return plan_takeover(_confirm_standby_writes(zfs, view), token, may_adopt=may_adopt)
 
     try:
@@ -79,6 +85,8 @@ def take_over(
                 _require_round(view, required_round)
             views = iter([view])  # a second attempt reads the pool again
             SpaceReserve(zfs, dataset).run(lambda: run_job(zfs, dataset, plan_stage, next(views, None)))
+            if restore:
+                view = read_view(zfs, dataset)  # even a source has begun a new timeline
             mark = write_start_mark(view, token, int(time.time()))
             run_job(zfs, dataset, lambda _: Plan((mark,), is_last=True), view)
         mount_ancestors(dataset)

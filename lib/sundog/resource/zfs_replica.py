@@ -97,6 +97,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         received=terms.get("received", ()),
         position=terms.get("position", ()),
         may_import=dataset not in permit.shared_replicas,
+        restore=terms.get("restore", ()),
     )
     replica_pool.keep_from_boot(host, dataset)
     if zpool.has_encryption(host.run, dataset.pool):

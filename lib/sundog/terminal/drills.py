@@ -23,6 +23,7 @@ _STEPS = {
     "command": msg_in("drill step", "command"),
     "config-test": msg_in("drill step", "config-test"),
     "monitor": msg_in("drill step", "monitor"),
+    "hold": msg_in("drill step", "hold"),
     "remove": msg_in("drill step", "remove"),
 }
 

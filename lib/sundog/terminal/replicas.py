@@ -12,7 +12,13 @@ from sundog.terminal.vocabulary import word
 from sundog.text import format_bytes
 
 if TYPE_CHECKING:
-    from sundog.control.replies.replicas import CopyHistoryInfo, FullCopyInfo, ReplicaCopyStatus, ReplicaInfo
+    from sundog.control.replies.replicas import (
+        CopyHistoryInfo,
+        FullCopyInfo,
+        ReplicaCopyStatus,
+        ReplicaInfo,
+        ReplicaRestoreReply,
+    )
 
 
 COLUMNS = ("GROUP", "DATASET", "NODE", "ROLE", "LAG", "UNSENT", "STATE")
@@ -150,5 +156,27 @@ def kept_lines(replicas: Iterable[ReplicaInfo]) -> list[str]:
         for node, copy in replica["copies"].items()
         for kept in copy["kept"]
     ]
-    advice = msg("kept data stays until you run 'sundog replica discard GROUP DATASET'")
+    advice = msg("kept data stays until you run 'sundog replica discard GROUP DATASET' or 'sundog replica restore'")
     return [formatting.table(KEPT_COLUMNS, rows), advice] if rows else []
+
+
+def restore_plan_lines(group: str, plan: ReplicaRestoreReply) -> list[str]:
+    """Compare the kept data with the present data, and say what a restore does."""
+    kept, present, common = (
+        formatting.format_clock_time(time) or msg("unknown")
+        for time in (plan["kept_until"], plan["displaced_until"], plan["common_until"])
+    )
+    node = plan["node"]
+    lines = [
+        msg("kept data: {dataset} on {node}, last snapshot {time}", dataset=plan["dataset"], node=node, time=kept),
+        msg("present data: last snapshot {time}", time=present),
+        msg("last snapshot that both have: {time}", time=common),
+    ]
+    if plan["stops_on"]:
+        lines.append(msg("group {group} stops on {node}", group=group, node=plan["stops_on"]))
+    lines += [
+        msg("group {group} starts on {node} with the kept data", group=group, node=node),
+        msg("each node keeps the present data aside, and cannot take over until it has the restored data"),
+        *(msg("{node} did not reply", node=other) for other in plan["unreached"]),
+    ]
+    return [formatting.printable(line) for line in lines]

@@ -73,6 +73,8 @@ def type_commands(replica, advice):
 
 def run_sundog(replica, words):
     _, noun, verb, *arguments = words
+    if noun == "drill" or verb == "restore":
+        return None  # these alternatives to a discard need coordinators; see groups/test_mistaken_takeover.py
     params = replica_command.commands[verb].make_context(verb, arguments).params
     assert (noun, params["group"]) == ("replica", replica.group)
     if verb == "resume":

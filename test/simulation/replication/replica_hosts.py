@@ -12,7 +12,18 @@ from simulation.replication.memory_pool import LOCAL_DEFAULTS, PLATFORMS, Memory
 from sundog.replication.execution import plan_around_clones
 from sundog.replication.manifest_codec import decode_manifest, encode_manifest
 from sundog.replication.model import DestroySnapshots, ReceiveSnapshot, TakeSnapshot, store_name
-from sundog.replication.planning import anchor, copies, removal, retention, source, standby, takeover
+from sundog.replication.planning import (
+    anchor,
+    copies,
+    kept_layout,
+    removal,
+    restore,
+    retention,
+    source,
+    standby,
+    takeover,
+)
+from sundog.replication.planning.inventory import PoolInventory
 from sundog.replication.zfs import solaris_encryption
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
 
@@ -201,7 +212,7 @@ class ReplicaHosts:
         host.completed.add(manifest.round.guid)
         check(not any(each.is_mounted for each in host.pool.subtree(STORE)), "nothing mounts", host.name)
         yield  # the acknowledgement can be lost here
-        self.needs.note_acknowledgement(host.name, manifest)
+        self.needs.note_acknowledgement(host.name, manifest, kept_layout.list_kept_bases(PoolInventory(host.view)))
 
     def sync(self, *hosts, is_final=False):
         finish(self.take_round(is_final))
@@ -228,6 +239,9 @@ class ReplicaHosts:
             served = [each for each in host.allowed if without_quotas(each.state) == without_quotas(state)]
             check(served, "serves a complete round", f"{host.name} has {state}, not one of {host.allowed}")
             self.ancestors = next((each for each in served if guid in each.ancestors), served[0]).ancestors
+        self._serve_from(host)
+
+    def _serve_from(self, host):
         self.source = host
         host.pool.mount_all()
         check(not any(each.is_mounted for each in host.pool.subtree(STORE)), "nothing mounts", "kept data is mounted")
@@ -256,6 +270,14 @@ class ReplicaHosts:
         host.unsent -= {each.content for dataset in doomed for each in (dataset, *dataset.snapshots)}
         host.user_snapshots -= host.guids(name)
         return self.run_plans(host, lambda view, _: removal.plan_discard(view, name))
+
+    def restore(self, host, guid, timeline):
+        token = self.random.getrandbits(64)
+        yield from self.run_plans(host, lambda view, _: restore.plan_restore(view, token, guid, timeline))
+        self.ancestors = frozenset()
+        if len(host.allowed) == 1:
+            host.unsent.update(content for content, _ in host.allowed[0].state.values())
+        self._serve_from(host)
 
     def release(self, host):
         return self.run_plans(host, lambda view, _: removal.plan_release(view))

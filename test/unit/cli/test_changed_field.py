@@ -123,6 +123,7 @@ NOT_IN_STEPS = {
     "replica discard",
     "replica pause",
     "replica rebuild",
+    "replica restore",
     "replica resume",
     "replica sync",
     "restore",

@@ -45,6 +45,14 @@ WIRE = [
         requests.AcceptDataLoss("web", "n2", 3, {}, replica=True),
         b'j["Ask",["n1:1","accept-replica-loss","web","n2","3",[],"old"]]',
     ),
+    (
+        requests.RestoreKeptData("web", "n2", 3, 4, 5),
+        b'j["Ask",["n1:1","replica-restore","web","n2","3,4,5",[],"old"]]',
+    ),
+    (
+        requests.RestoreKeptData("web", "n2", 3, 4, 5, dry_run=True),
+        b'j["Ask",["n1:1","replica-restore-check","web","n2","3,4,5",[],"old"]]',
+    ),
     (requests.PauseReplica("web"), b'j["Ask",["n1:1","replica-pause","web","","",[],"old"]]'),
     (requests.PauseReplica("web", paused=False), b'j["Ask",["n1:1","replica-resume","web","","",[],"old"]]'),
     (

@@ -15,6 +15,7 @@ class ReplicaTerms(TypedDict):
     was_source: Annotated[bool, "True if this node was the source before this start."]
     is_original: Annotated[bool, "True if the dataset may never have been replicated."]
     received: Annotated[list[list[int]], "Pairs of a timeline and the highest txg that a standby has received on it."]
+    restore: NotRequired[Annotated[list[int], "The GUID of the kept dataset to serve, and its new timeline; or empty."]]
     position: Annotated[list[int], "A timeline and a txg that this copy has had; empty if none is known."]
 
 

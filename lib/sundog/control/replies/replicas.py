@@ -98,6 +98,7 @@ class ReplicaInfo(TypedDict):
         Optional[float], "The age of the source's report (lags, full copies and their causes); null without one."
     ]
     has_quorum: NotRequired[Annotated[bool, "If false, `source`, `active` and `paused` are the last known values."]]
+    last_restore: NotRequired[Annotated[str, "The `restore` of the last `replica-restore`, once it has succeeded."]]
 
 
 class ReplicasReply(Reply):
@@ -122,6 +123,20 @@ class ReplicaTaskReply(Reply):
     node: Annotated[str, "The node that carried out the request."]
     result: Annotated[str, "`done`, `failed`, or `running` if `wait_s` has passed."]
     outcomes: Annotated[list[ReplicaOutcome], "The result for each node concerned; empty while it is running."]
+
+
+class ReplicaRestoreReply(Reply):
+    """The plan for a restore of kept data. Times are in UTC, and null if unknown."""
+
+    node: Annotated[str, "The node that keeps the data, and starts the group."]
+    dataset: Annotated[str, "The kept dataset."]
+    kept_until: Annotated[Optional[str], "Its last snapshot. After a crash, that was taken when the host returned."]
+    common_until: Annotated[Optional[str], "The last snapshot that it shares with the group's present data."]
+    displaced_until: Annotated[Optional[str], "The last known round of the group's present data."]
+    stops_on: Annotated[Optional[str], "The node on which the group is stopped first; null if it is offline."]
+    unreached: Annotated[list[str], "The nodes that did not reply. They follow when they return."]
+    plan: Annotated[str, "Identifies the kept dataset and the group's state, for the confirmed request."]
+    restore: Annotated[Optional[str], "Identifies the restore that has begun; null with `dry_run`."]
 
 
 class ReplicaDutiesReply(Reply):

@@ -92,6 +92,8 @@ class RequestFunction(Protocol):
     @overload
     def __call__(self, *args: Any, op: Literal["replicas"], **fields: Any) -> replicas.ReplicasReply: ...
     @overload
+    def __call__(self, *args: Any, op: Literal["replica-restore"], **fields: Any) -> replicas.ReplicaRestoreReply: ...
+    @overload
     def __call__(
         self,
         *args: Any,
@@ -103,7 +105,9 @@ class RequestFunction(Protocol):
         self, *args: Any, op: Literal["replica-pause", "replica-resume", "drill-abort", "drill-clear"], **fields: Any
     ) -> common.ChangedReply: ...
     @overload
-    def __call__(self, *args: Any, op: Literal["drill", "drill-progress"], **fields: Any) -> drills.DrillReply: ...
+    def __call__(
+        self, *args: Any, op: Literal["drill", "drill-kept", "drill-progress"], **fields: Any
+    ) -> drills.DrillReply: ...
     @overload
     def __call__(self, *args: Any, op: Literal["apply"], **fields: Any) -> configuration.ApplyReply: ...
     @overload

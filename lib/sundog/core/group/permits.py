@@ -50,7 +50,9 @@ def _replica_permit(node: str, entry: GroupEntry) -> Optional[ReplicaPermit]:
     basis = record.basis if entry.state == STARTING else replicas.ON_SOURCE
     was_source = basis == replicas.ON_SOURCE
     position = record.position_of(node)
-    return ReplicaPermit(record.dataset, record.base, basis, was_source, record.is_original, record.received, position)
+    return ReplicaPermit(
+        record.dataset, record.base, basis, was_source, record.is_original, record.received, position, record.restoring
+    )
 
 
 class PermitQueue:

@@ -13,7 +13,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
-from sundog.core.ledger.replicas import RemovedReplica, ReplicaRecord
+from sundog.core.ledger.replicas import SOURCE_GONE, RemovedReplica, ReplicaRecord
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.replicas import FOREIGN, INCOMPLETE, MISSING, LocalCopy, ReplicaBeat
 from sundog.core.replica import data_placement, final_round, shared_copy
@@ -35,6 +35,7 @@ def update_records(view: LeaderView, draft: PlanDraft) -> None:
         if entry.replica is not None:
             _follow_shared_pool(view, draft, name)
             _drop_lost_copies(view, draft, name)
+            _follow_restore(view, draft, name)
             if entry.state == OFFLINE:
                 _choose_source(view, draft, name)
                 _record_final_round(view, draft, name)
@@ -184,6 +185,29 @@ def _drop_lost_copies(view: LeaderView, draft: PlanDraft, name: str) -> None:
         if copy.state in (MISSING, FOREIGN, INCOMPLETE) and not copy.was_source:
             record = record.without_standby(node)
     put_record(draft, name, record)
+
+
+def _follow_restore(view: LeaderView, draft: PlanDraft, name: str) -> None:
+    """End a restore that has succeeded, or return to the displaced data if the kept data was provably never used."""
+    entry = draft.entry(name)
+    record = entry.replica
+    if record is None or not record.restoring:
+        return
+    beat = member_beat(view, draft.ledger, record.source, name) or ReplicaBeat(name, entry.epoch)
+    copy = beat.copy or LocalCopy()
+    is_committed = copy.has_restored(record.restoring)
+    ended = replace(record, restoring=(), former_source="")
+    if entry.state == ONLINE or (is_committed and copy.was_source):
+        put_record(draft, name, replace(ended, restored=record.restoring[1]))
+        text = msg("kept data has replaced {dataset} on {node}", dataset=record.dataset, node=record.source)
+        draft.effects.append(JournalMessage("REPLICA-RESTORED", "notice", text, name, record.source))
+    elif entry.state == OFFLINE and beat.is_unused and beat.copy is not None:
+        if is_committed and record.former_source == record.source:
+            return  # the displaced data is kept aside already, so the next start finishes the restore
+        basis = "" if record.former_source else SOURCE_GONE
+        put_record(draft, name, replace(ended, source=record.former_source, basis=basis))
+        text = msg("the restore on {node} has failed, and group {group} keeps its data", node=record.source, group=name)
+        draft.effects.append(JournalMessage("REPLICA-NOT-RESTORED", "warning", text, name, record.source))
 
 
 def _choose_source(view: LeaderView, draft: PlanDraft, name: str) -> None:

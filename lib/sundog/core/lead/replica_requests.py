@@ -1,4 +1,4 @@
-"""Carries out the operators' requests for replicated groups: pause, resume, and the consent to a loss (rule 18)."""
+"""Carries out the operators' requests for replicated groups: pause, resume, restore, and accept a loss (rule 18)."""
 
 from dataclasses import replace
 from typing import Optional
@@ -6,13 +6,14 @@ from typing import Optional
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
+from sundog.core.cause.state_words import describe_group_state
 from sundog.core.lead import failover, replica_records
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
-from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, STOPPING, Ledger
 from sundog.core.messages.replicas import FOREIGN, INCOMPLETE, MISSING
-from sundog.core.messages.requests import AcceptDataLoss, PauseReplica
-from sundog.core.placement import constraints, group_placement, manual_standbys
+from sundog.core.messages.requests import AcceptDataLoss, PauseReplica, RestoreKeptData
+from sundog.core.placement import constraints, group_placement, manual_standbys, state_transitions
 from sundog.core.recovery import failure_records
 from sundog.core.replica import data_placement
 from sundog.messages import msg
@@ -55,7 +56,11 @@ def accept_replica_loss(
         )
     copy = nodes.copies.get(name, {}).get(node)
     is_foreign = copy is not None and copy.state == FOREIGN
-    consented = replace(record, accepted=node, is_original=is_foreign or (record.is_original and node == record.source))
+    consented = replace(
+        record.without_consent(),
+        accepted=node,
+        is_original=is_foreign or (record.is_original and node == record.source),
+    )
     wanted = replace(failure_records.clear_failures(entry, node), replica=consented, wanted=ONLINE, target=node)
     wanted = manual_standbys.with_request(group, wanted, node)
     accepted = ledger.with_group(name, wanted.with_causes(Cause(codes.ONLINE_REQUESTED)))
@@ -94,6 +99,40 @@ def accept_loss_or_fail_over(
         True,
         msg("group {group} starts on {node}: {loss}", group=name, node=node, loss=loss),
     )
+
+
+def restore_kept_data(
+    request: RestoreKeptData, ledger: Ledger, group: Optional[Group], nodes: group_placement.NodeConditions
+) -> RequestOutcome:
+    """Move the group to the node with the consent to one start on its kept data, or refuse."""
+    name = request.group
+    node = request.node
+    entry = ledger.groups.get(name, NEW_ENTRY)
+    record = None if group is None else data_placement.record_of(group, entry)
+    if group is None or record is None:
+        return _refuse_unreplicated(name, ledger, group)
+    remedy = msg("see 'sundog explain {group}', and repeat the command if necessary", group=name)
+    if request.epoch != entry.epoch:
+        text = msg("group {group} has been started in the meantime, so nothing was restored", group=name)
+        return RequestOutcome(ledger, False, text, remedy, code=codes.WRONG_STATE)
+    if entry.state in (STOPPING, STOP_FAILED) or (record.restoring and entry.state != OFFLINE):
+        state = describe_group_state(entry.state)
+        text = msg("group {group} is {state}: {reason}", group=name, state=state, reason=entry.reason)
+        return RequestOutcome(ledger, False, text, remedy, code=codes.WRONG_STATE)
+    record = replace(record, accepted=node, accepted_restore=(request.kept_guid, request.timeline))
+    entry = failure_records.clear_failures(entry, node)
+    if entry.state == OFFLINE:
+        entry = entry.with_causes(Cause(codes.ONLINE_REQUESTED))
+        record = record.with_repeated_final() if node == record.source else record
+    entry = state_transitions.begin_stop(entry, Cause(codes.MOVE_REQUESTED, node), node, gentle=True)
+    entry = manual_standbys.with_request(group, replace(entry, replica=record, wanted=ONLINE), node)
+    accepted = ledger.with_group(name, entry)
+    objection = group_placement.objection(group, node, constraints.assume_request(group, node, nodes, ledger), accepted)
+    if objection is not None:
+        text = msg("group {group} cannot run on {target}: {reason}", group=name, target=node, reason=objection)
+        return RequestOutcome(ledger, False, text, remedy, code=codes.CANNOT_PLACE)
+    text = msg("group {group} starts on {node}", group=name, node=node)
+    return RequestOutcome(ledger if request.dry_run else accepted, True, text)
 
 
 def _refuse_node(name: str, node: str, ledger: Ledger, objection: str) -> RequestOutcome:

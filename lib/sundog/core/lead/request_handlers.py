@@ -66,6 +66,7 @@ from sundog.core.messages.requests import (
     RequestEnvelope,
     ResetTimeouts,
     RestartGroup,
+    RestoreKeptData,
     StartCluster,
     StartDespiteSilentSite,
     StopCluster,
@@ -137,6 +138,11 @@ def _accept_data_loss(request: AcceptDataLoss, context: RequestContext) -> Reque
         return replica_requests.accept_loss_or_fail_over(request, context.view, context.draft, context.nodes)
     group = context.view.cluster.groups.get(request.group)
     return data_loss_consent.accept_data_loss(request, context.ledger, group, context.nodes)
+
+
+def _restore_kept_data(request: RestoreKeptData, context: RequestContext) -> RequestOutcome:
+    group = context.view.cluster.groups.get(request.group)
+    return replica_requests.restore_kept_data(request, context.ledger, group, context.nodes)
 
 
 def _pause_replica(request: PauseReplica, context: RequestContext) -> RequestOutcome:
@@ -330,6 +336,7 @@ _HANDLERS: Mapping[type, Callable[[Any, RequestContext], RequestOutcome]] = {
     AcceptIdentity: _handle_group,
     ClearFailures: _clear_group,
     AcceptDataLoss: _accept_data_loss,
+    RestoreKeptData: _restore_kept_data,
     PauseReplica: _pause_replica,
     OnlineGroups: _handle_batch,
     OfflineGroups: _handle_batch,

@@ -18,6 +18,7 @@ ON_SOURCE: Final = "source"  # the node had the newest data already
 ON_FINAL: Final = "final"  # it has the final round, so nothing is lost
 ON_IN_STEP: Final = "in-step"  # it was in step, so at most `max_loss` is lost
 ON_CONSENT: Final = "accepted"  # an operator accepted the loss
+ON_KEPT: Final = "kept"  # an operator has chosen data that the node had kept aside
 #: In place of a basis: the source was removed, replaced or restored, so no comparison of copies can find its data.
 SOURCE_GONE: Final = "gone"
 
@@ -55,6 +56,7 @@ class ReplicaRecord:
     # While the group is offline: the standbys whose final round lacks a later change on the source.
     outdated: tuple[str, ...] = field(default=(), metadata=formats.IN_FOURTH)
     # While `source` is unknown: the source at the time when the dataset was removed from the configuration.
+    # While `restoring`: the source of the data that is being displaced.
     former_source: str = field(default="", metadata=formats.IN_FOURTH)
     # Until the group is online: each timeline with the highest txg that a standby has reported while it was offline.
     received: tuple[tuple[int, int], ...] = field(default=(), metadata=formats.IN_FOURTH)
@@ -69,6 +71,15 @@ class ReplicaRecord:
     # The last known timeline of a source, and the txg of a round on it that each trusted copy has had.
     timeline: int = field(default=0, metadata=formats.IN_FIFTH)
     reached: Mapping[str, int] = field(default_factory=dict, metadata=formats.IN_FIFTH)
+    # A restore of kept data is the GUID of the kept dataset, and the timeline that it gets. It is `accepted_restore`
+    # until the start on `accepted`, and then `restoring` until the source is known to have taken it over, or not.
+    accepted_restore: tuple[int, ...] = field(default=(), metadata=formats.IN_FIFTH)
+    restoring: tuple[int, ...] = field(default=(), metadata=formats.IN_FIFTH)
+    restored: int = field(default=0, metadata=formats.IN_FIFTH)  # the timeline of the last finished restore
+
+    @property
+    def is_restore_due_on_source(self) -> bool:
+        return bool(self.accepted_restore) and self.accepted == self.source
 
     @property
     def trusted_nodes(self) -> set[str]:
@@ -141,7 +152,11 @@ class ReplicaRecord:
         The other nodes that could have started the group stay in step for now, so that the group can still go there if
         this start fails. core/replica/lag_bound.py decides how long that lasts.
         """
-        complete = {self.source, *self.final} - {"", node}
+        if self.accepted_restore and node == self.accepted:
+            return self._restoring_on(node, self.accepted_restore, "" if self.restoring else self.source)
+        if self.restoring and node == self.source != self.accepted:
+            return self._restoring_on(node, self.restoring, self.former_source)
+        complete = {"" if self.restoring else self.source, *self.final} - {"", node}
         able = tuple(sorted({*complete, *self.in_step} - {node}))
         continues_timeline = node in self.reached and node != self.accepted
         received = self.received
@@ -167,6 +182,22 @@ class ReplicaRecord:
             received=received if node == self.source else (),
             timeline=self.timeline if continues_timeline else 0,
             reached=self.reached if continues_timeline else {},
+            accepted_restore=(),
+            restoring=(),
+        )
+
+    def _restoring_on(self, node: str, restore: tuple[int, ...], displaced: str) -> "ReplicaRecord":
+        """No other copy counts until it has received the restored data."""
+        return ReplicaRecord(
+            self.dataset,
+            self.max_loss_s,
+            source=node,
+            basis=ON_KEPT,
+            paused=self.paused,
+            former_source=displaced,
+            bounds_s=self.bounds_s,
+            sharers=self.sharers,
+            restoring=restore,
         )
 
     def after_unused_start(self) -> "ReplicaRecord":
@@ -196,7 +227,7 @@ class ReplicaRecord:
 
     def without_consent(self) -> "ReplicaRecord":
         """Return the record after a consent has lapsed, and with it the leave to adopt a dataset without rounds."""
-        return replace(self, accepted="", is_original=False)
+        return replace(self, accepted="", is_original=False, accepted_restore=())
 
     def _basis_for(self, node: str) -> str:
         if node == self.source:

@@ -68,6 +68,10 @@ class LocalCopy:
     # Of a former source: the txg of its latest round when the group last started on it.
     started_txg: int = field(default=0, metadata=formats.IN_FOURTH)
 
+    def has_restored(self, restore: tuple[int, ...]) -> bool:
+        """Return whether the copy's data is that of this restore, which is as `ReplicaRecord.restoring`."""
+        return restore[1] in dict(self.history)
+
 
 @dataclass(frozen=True)
 class AcknowledgedRound:
@@ -122,6 +126,7 @@ class ReplicaPermit:
     is_original: bool  # the dataset may be without any round
     received: tuple[tuple[int, int], ...] = ()  # as in ReplicaRecord; a source that is behind these was rewound
     position: tuple[int, ...] = ()  # a timeline and a txg; a copy that lacks them was rewound
+    restore: tuple[int, ...] = ()  # as ReplicaRecord.restoring: that kept data takes the place of the copy
 
 
 @dataclass(frozen=True)

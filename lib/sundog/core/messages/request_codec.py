@@ -85,6 +85,12 @@ def _decode_number(text: str) -> int:
     return number if str(number) == text else _INVALID_NUMBER
 
 
+def _decode_restore(ask: Ask) -> requests.RestoreKeptData:
+    numbers = [_decode_number(text) for text in _split(ask.digest)]
+    epoch, guid, timeline = numbers if len(numbers) == 3 and min(numbers) >= 0 else [_INVALID_NUMBER] * 3
+    return requests.RestoreKeptData(ask.group, ask.node, epoch, guid, timeline)
+
+
 def _encode_expiry(expired_at: Optional[int]) -> str:
     return "" if expired_at is None else str(expired_at)
 
@@ -197,6 +203,13 @@ _ENCODERS: Mapping[type, Callable[[Any], Ask]] = {
         str(request.epoch),
         extends={**request.device_tags, "logs": request.without_logs} if request.without_logs else request.device_tags,
     ),
+    requests.RestoreKeptData: lambda request: Ask(
+        "",
+        "replica-restore-check" if request.dry_run else "replica-restore",
+        request.group,
+        request.node,
+        f"{request.epoch},{request.kept_guid},{request.timeline}",
+    ),
     requests.PauseReplica: lambda request: Ask(
         "", "replica-pause" if request.paused else "replica-resume", request.group
     ),
@@ -294,6 +307,8 @@ _DECODERS: Mapping[str, Callable[[Ask], LeaderRequest]] = {
     "accept-replica-loss": lambda ask: requests.AcceptDataLoss(
         ask.group, ask.node, _decode_number(ask.digest), ask.extends, replica=True
     ),
+    "replica-restore": _decode_restore,
+    "replica-restore-check": lambda ask: replace(_decode_restore(ask), dry_run=True),
     "replica-pause": lambda ask: requests.PauseReplica(ask.group),
     "replica-resume": lambda ask: requests.PauseReplica(ask.group, paused=False),
     "online-each": lambda ask: requests.OnlineGroups(_decode_batch(ask), restarter=ask.digest),

@@ -95,6 +95,18 @@ class AcceptDataLoss:
 
 
 @dataclass(frozen=True)
+class RestoreKeptData:
+    """Stop a replicated group, and start it on data that `node` has kept aside."""
+
+    group: str
+    node: str
+    epoch: int  # the group's epoch when the operator saw the plan
+    kept_guid: int
+    timeline: int  # a new random number
+    dry_run: bool = False
+
+
+@dataclass(frozen=True)
 class PauseReplica:
     """Stop the scheduled rounds of a replicated group, or resume them."""
 
@@ -371,6 +383,7 @@ LeaderRequest = Union[
     BatchRequest,
     AcceptDataLoss,
     PauseReplica,
+    RestoreKeptData,
     StopCluster,
     StartCluster,
     AbandonTakeover,

@@ -32,6 +32,8 @@ def record_of(group: Group, entry: GroupEntry) -> Optional[ReplicaRecord]:
 def awaits_final(entry: GroupEntry, node: str) -> bool:
     """Return whether the start of an offline group on this node has to wait for the final round (rule 19)."""
     record = entry.replica
+    if record is not None and record.is_restore_due_on_source and node == record.source:
+        return not record.is_final_over  # the service must have let go of the tree
     if record is None or record.source in ("", record.keeper_of(node)) or record.is_final_over:
         return False
     return node not in record.final or record.repeats > 0

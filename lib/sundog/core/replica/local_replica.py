@@ -131,7 +131,12 @@ class LocalReplica:
     def _has_taken_over(self) -> bool:
         """Whether the dataset is ready for use here. Until then it may hold part of a round, and must not be sent."""
         status = self._current_status
-        return self._was_online or (status is not None and status.copy.was_source)
+        record = self._record
+        if record.is_restore_due_on_source and not self._is_active:
+            return False
+        if status is None or (record.restoring and not status.copy.has_restored(record.restoring)):
+            return self._was_online
+        return self._was_online or status.copy.was_source
 
     def build_order(self) -> ReplicaOrder:
         """Return the order for the service."""
@@ -264,7 +269,13 @@ class LocalReplica:
         A takeover marks the pool before it mounts anything. Only a reading from after the stop (`is_fresh`) proves that
         the mark was never set, because an earlier one may have been overtaken by the takeover.
         """
-        if self._record.fallback and copy.state == replicas.COMPLETE:
+        record = self._record
+        if record.is_restore_due_on_source:
+            if not is_fresh:
+                return
+        elif (record.fallback and copy.state == replicas.COMPLETE) or (
+            record.restoring and copy.state != replicas.FOREIGN
+        ):
             if not is_fresh:
                 return
             final.is_unused = True

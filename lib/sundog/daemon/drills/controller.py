@@ -71,8 +71,8 @@ class DrillController:
             await self.stored.save()
             self._begin_scheduled()
 
-    def begin(self, group: Group) -> DrillProgress:
-        """Begin a drill of a replicated group. Raises NotPermitted."""
+    def begin(self, group: Group, kept: str = "", hold: bool = False) -> DrillProgress:
+        """Begin a drill of a replicated group, or of its `kept` dataset. Raises NotPermitted."""
         name = self._daemon.name
         require_drill_support(self._daemon.node.ledger)
         if self.running is not None:
@@ -80,18 +80,28 @@ class DrillController:
                 msg("another drill is running on {name}", name=name), msg("wait for its end; see 'sundog status'")
             )
         replica = self._daemon.replica_statuses().get(group.name)
-        if replica is None or name not in replica["copies"] or replica["copies"][name]["state"] != "complete":
+        if (
+            replica is None
+            or name not in replica["copies"]
+            or not (kept or replica["copies"][name]["state"] == "complete")
+        ):
             raise NotPermitted(
                 msg("{name} is not known to have a complete copy of group {group}", name=name, group=group.name),
                 msg("see 'sundog replica list {group}'", group=group.name),
             )
-        drill = DrillProgress(group.name, name, replica["source"] or "")
+        drill = DrillProgress(group.name, name, replica["source"] or "", kept)
         conflict = self._find_conflict(drill)
+        if conflict and kept and drill.source == name:
+            raise NotPermitted(
+                conflict,
+                msg("a drill never runs beside production; first run 'sundog group move {group}'", group=group.name),
+            )
         if conflict:
             raise NotPermitted(conflict, msg("see 'sundog status {group}'", group=group.name))
         self.running = drill
         self.latest[group.name] = drill
-        self._daemon.start_task(self._carry_out(drill, group.drill or DrillSettings()))
+        settings = group.drill or DrillSettings()
+        self._daemon.start_task(self._try_kept(drill, settings, hold) if kept else self._carry_out(drill, settings))
         return drill
 
     def abort(self, group: str, reason: str) -> bool:
@@ -129,7 +139,11 @@ class DrillController:
             return msg("the coordinator of {node} is shutting down", node=daemon.name)
         if entry.target == daemon.name or (entry.state != OFFLINE and entry.owner == daemon.name):
             return msg("group {group} is assigned to {node}", group=drill.group, node=daemon.name)
-        if not self._has_copy(drill.group) or entry.replica is None or drill.source in ("", daemon.name):
+        if (
+            not self._has_copy(drill.group)
+            or entry.replica is None
+            or (drill.source in ("", daemon.name) and not drill.kept)
+        ):
             return msg("{node} is not a standby of group {group}", node=daemon.name, group=drill.group)
         if self._lacks_pool(daemon.cluster.groups[drill.group]):
             return msg("{node} is not a standby of group {group}", node=daemon.name, group=drill.group)
@@ -149,7 +163,19 @@ class DrillController:
         # Stored first, so that a drill that brings the host down is not repeated after each boot.
         self.stored.began[group] = runtime.current().time()
         await self.stored.save()
-        arguments = ["run", group, "--timeout", str(math.ceil(settings.timeout_s)), "--space", str(settings.space)]
+        await self._run_program(drill, settings)
+        if drill.outcome != ABORTED:
+            self.stored.results[group] = drill.as_result()
+        self._log_end(drill)
+        await self.stored.save()
+
+    async def _try_kept(self, drill: DrillProgress, settings: DrillSettings, hold: bool) -> None:
+        """The outcome says nothing about the standby, so it changes neither health nor the schedule."""
+        await self._run_program(drill, settings, "--kept", drill.kept, *(["--hold"] if hold else []))
+
+    async def _run_program(self, drill: DrillProgress, settings: DrillSettings, *options: str) -> None:
+        limits = ["--timeout", str(math.ceil(settings.timeout_s)), "--space", str(settings.space)]
+        arguments = ["run", drill.group, *limits, *options]
         async with self._program_lock:
             error = ""
             if not drill.aborted.is_set():
@@ -157,10 +183,6 @@ class DrillController:
             await self._remove_leftovers()
         drill.finish(error)
         self.running = None
-        if drill.outcome != ABORTED:
-            self.stored.results[group] = drill.as_result()
-        self._log_end(drill)
-        await self.stored.save()
 
     def _log_end(self, drill: DrillProgress) -> None:
         log = self._daemon.log

@@ -26,11 +26,12 @@ _MAX_RESULT_CHARS = 300
 class DrillProgress:
     """`source` is the node that had the group's newest data when the drill began."""
 
-    def __init__(self, group: str, node: str, source: str) -> None:
+    def __init__(self, group: str, node: str, source: str, kept: str = "") -> None:
         self.id = runtime.current().random_bytes(8).hex()
         self.group = group
         self.node = node
         self.source = source
+        self.kept = kept  # the kept dataset that is tried in place of the last round
         self.outcome = RUNNING
         self.text = ""
         self.aborted = asyncio.Event()

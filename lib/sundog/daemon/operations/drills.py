@@ -5,7 +5,7 @@ from sundog.config.model import Group
 from sundog.control.operation_table import BadRequest
 from sundog.daemon.drills.controller import require_drill_support
 from sundog.daemon.operations import Answer, ClientCall, one_line
-from sundog.daemon.operations.replicas import require_replica
+from sundog.daemon.operations.replicas import locate_kept, require_kept_data_support, require_replica
 from sundog.daemon.request_labels import describe_request
 from sundog.errors import NotPermitted, SundogError
 from sundog.messages import msg
@@ -20,6 +20,17 @@ async def begin_drill(call: ClientCall, group: str, node: str, by: str) -> Answe
         return await _forward(call, node)
     drill = call.daemon.drills.begin(configured)
     call.log_request(by, describe_request("drill", group), group)
+    return dict(drill.as_reply())
+
+
+async def begin_kept_drill(call: ClientCall, group: str, name: str, node: str, hold: bool, by: str) -> Answer:
+    configured = _require_group(call, group, node)
+    keeper, kept = await locate_kept(call.daemon, configured, name, node)
+    require_kept_data_support(call.daemon, kept)
+    if keeper != call.daemon.name:
+        return await _forward(call, keeper)
+    drill = call.daemon.drills.begin(configured, kept.name, hold)
+    call.log_request(by, describe_request("drill", group, "--kept", kept.name), group)
     return dict(drill.as_reply())
 
 
@@ -99,6 +110,7 @@ async def _forward(call: ClientCall, node: str) -> Answer:
 
 HANDLERS = {
     "drill": begin_drill,
+    "drill-kept": begin_kept_drill,
     "drill-progress": show_progress,
     "drill-abort": abort_drill,
     "drill-clear": clear_result,

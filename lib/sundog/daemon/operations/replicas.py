@@ -4,24 +4,28 @@ import asyncio
 from functools import partial
 from typing import Optional
 
+from sundog import runtime
 from sundog.config.fields import quoted
 from sundog.config.model import Group, ReplicaSpec
 from sundog.control.operation_table import MAX_RESTART_WAIT_S, BadRequest
 from sundog.core.ledger import formats
-from sundog.core.ledger.ledger import NEW_ENTRY
-from sundog.core.messages.requests import PauseReplica
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE
+from sundog.core.messages.requests import PauseReplica, RestoreKeptData
 from sundog.daemon.components import Daemon
+from sundog.daemon.config_changes import target_checks
 from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.replication.copy_histories import format_reported_time
 from sundog.daemon.replication.replica_status import describe_fault_on, silent_service_fault
 from sundog.daemon.request_labels import describe_request
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.errors import NotPermitted, SundogError
 from sundog.messages import join, msg
-from sundog.replication.duties import DutyList, ReplicaTask, TaskKind, TaskResult, encode_message
+from sundog.replication.duties import DutyList, KeptDataset, ReplicaTask, TaskKind, TaskResult, encode_message
 
 #: The time that another node's reply may take in addition to the requested wait.
 _FORWARDING_MARGIN_S = 25.0
 _SERVICE_CHECK_INTERVAL_S = 1.0
+_RESTORE_CHECK_S = 60.0
 
 
 class NotReplicated(SundogError):
@@ -98,17 +102,17 @@ async def rebuild_copy(call: ClientCall, group: str, node: str, kept: str, wait_
     return await run_on_source(TaskKind.REBUILD, call, group, node, wait_s, here, by, names)
 
 
-async def discard_kept(call: ClientCall, group: str, name: str, node: str, wait_s: int, here: bool, by: str) -> Answer:
-    daemon = call.daemon
-    configured, spec = require_replica(daemon, group)
-    _check_request(configured, node, wait_s)
+async def locate_kept(daemon: Daemon, configured: Group, name: str, node: str) -> tuple[str, KeptDataset]:
+    """Return the one node that keeps a dataset with this name or last component, and its report. Raises BadRequest."""
+    group = configured.name
     nodes = [node] if node else list(configured.nodes)
-    unreached = {} if here else await daemon.replication.exchange.fetch(set(nodes))
-    keepers = [
-        keeper
+    unreached = {} if node == daemon.name else await daemon.replication.exchange.fetch(set(nodes))
+    keepers = {
+        keeper: kept
         for keeper in nodes
-        if any(kept.name == name for kept in daemon.replication.knowledge(group, keeper).copy.kept)
-    ]
+        for kept in daemon.replication.knowledge(group, keeper).copy.kept
+        if name in (kept.name, kept.name.rpartition("/")[2])
+    }
     if not keepers:
         refusal = (
             msg("{dataset} is not a kept dataset of group {group} on {node}")
@@ -125,10 +129,85 @@ async def discard_kept(call: ClientCall, group: str, name: str, node: str, wait_
             msg("{keepers} each keep a dataset {name}", keepers=join(msg(" and "), keepers), name=name),
             msg("name one of these nodes"),
         )
-    if keepers != [daemon.name]:
-        return await _forward(call, keepers[0], node=keepers[0])
-    task = ReplicaTask("", TaskKind.DISCARD, group, spec.dataset, name=name)
-    return await _run_task(call, task, describe_request("replica discard", group, name))
+    return keepers.popitem()
+
+
+def require_kept_data_support(daemon: Daemon, kept: KeptDataset) -> None:
+    """A replication service of an earlier release reports no GUID."""
+    if daemon.node.ledger.format < formats.FIFTH or not kept.guid:
+        raise NotPermitted(
+            msg("kept data cannot be used until every node has been upgraded"), msg("see 'sundog status'")
+        )
+
+
+async def discard_kept(call: ClientCall, group: str, name: str, node: str, wait_s: int, here: bool, by: str) -> Answer:
+    daemon = call.daemon
+    configured, spec = require_replica(daemon, group)
+    _check_request(configured, node, wait_s)
+    keeper, kept = await locate_kept(daemon, configured, name, node)
+    if keeper != daemon.name:
+        return await _forward(call, keeper, node=keeper, name=kept.name)
+    record = daemon.node.ledger.groups.get(group, NEW_ENTRY).replica
+    if record is not None and (record.accepted_restore or record.restoring):
+        raise NotPermitted(
+            msg("kept data of group {group} is being restored", group=group), msg("wait until it has ended")
+        )
+    task = ReplicaTask("", TaskKind.DISCARD, group, spec.dataset, name=kept.name)
+    return await _run_task(call, task, describe_request("replica discard", group, kept.name))
+
+
+async def restore_kept(
+    call: ClientCall, group: str, name: str, node: str, plan: str, dry_run: bool, here: bool, by: str
+) -> Answer:
+    daemon = call.daemon
+    configured, spec = require_replica(daemon, group)
+    _check_request(configured, node, 0)
+    keeper, kept = await locate_kept(daemon, configured, name, node)
+    require_kept_data_support(daemon, kept)
+    if keeper != daemon.name:
+        return await _forward(call, keeper, node=keeper)
+    entry = daemon.node.ledger.groups.get(group, NEW_ENTRY)
+    present_plan = f"{kept.guid:x}.{entry.epoch}"
+    if plan not in ("", present_plan):
+        raise NotPermitted(
+            msg("group {group} or its kept data has changed since the plan was made", group=group),
+            msg("repeat the command"),
+        )
+    unreached = await daemon.replication.exchange.fetch(set(configured.nodes))
+    await target_checks.check_before_request(daemon, "move", group, keeper)
+    await _check_restore(daemon, ReplicaTask("", TaskKind.CHECK_RESTORE, group, spec.dataset, name=kept.name))
+    if not dry_run:
+        call.log_request(by, describe_request("replica restore", group, kept.name), group)
+    timeline = int.from_bytes(runtime.current().random_bytes(8), "big")
+    await daemon.request(RestoreKeptData(group, keeper, entry.epoch, kept.guid, timeline, dry_run))
+    last_round = max(daemon.replication.knowledge(group, each).copy.created for each in configured.nodes)
+    return {
+        "ok": True,
+        "node": keeper,
+        "dataset": kept.name,
+        "kept_until": format_reported_time(kept.created or 0),
+        "common_until": format_reported_time(kept.diverged or 0),
+        "displaced_until": format_reported_time(last_round),
+        "stops_on": None if entry.state == OFFLINE else entry.owner,
+        "unreached": sorted(unreached),
+        "plan": present_plan,
+        "restore": None if dry_run else f"{timeline:x}",
+    }
+
+
+async def _check_restore(daemon: Daemon, task: ReplicaTask) -> None:
+    """Have the service read the pool, after any discard that is running, so that the group does not stop in vain."""
+    _require_service(daemon)
+    result = daemon.replication.bridge.begin_task(task)
+    await asyncio.wait([result], timeout=_RESTORE_CHECK_S)
+    if not result.done():
+        raise NotPermitted(
+            msg("the replication service on {node} is busy with {dataset}", node=daemon.name, dataset=task.dataset),
+            msg("see 'sundog replica list {group}'", group=task.group),
+        )
+    for outcome in result.result().outcomes:
+        if outcome.fault is not None:
+            raise NotPermitted(outcome.fault.detail, outcome.fault.remedy)
 
 
 def _check_request(group: Group, node: str, wait_s: int) -> None:
@@ -152,7 +231,9 @@ async def _forward(call: ClientCall, target: str, **changes: str) -> Answer:
             msg("see 'sundog status {group}'", group=group),
         )
     request = {**call.params, **changes, "op": call.name, "here": True}
-    return await daemon.peers.ask(target, request, within_s=call.params["wait_s"] + _FORWARDING_MARGIN_S)
+    return await daemon.peers.ask(
+        target, request, within_s=call.params.get("wait_s", _RESTORE_CHECK_S) + _FORWARDING_MARGIN_S
+    )
 
 
 async def _run_task(call: ClientCall, task: ReplicaTask, action: str) -> Answer:
@@ -242,6 +323,7 @@ HANDLERS = {
     "replica-verify": partial(run_on_source, TaskKind.VERIFY),
     "replica-rebuild": rebuild_copy,
     "replica-discard": discard_kept,
+    "replica-restore": restore_kept,
     "replica-pause": partial(set_paused, True),
     "replica-resume": partial(set_paused, False),
     "replica-exchange": exchange_reports,

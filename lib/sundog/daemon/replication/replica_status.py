@@ -96,7 +96,7 @@ def build_replica_status(
     for node, copy in standbys.items():
         copy["manual"] = is_manual_standby(group, entry, node)
     automatic_bounds_s = [copy["max_loss_s"] for copy in standbys.values() if not copy["manual"]]
-    return {
+    status: ReplicaInfo = {
         "group": group.name,
         "resource": spec.resource,
         "dataset": spec.dataset,
@@ -110,6 +110,9 @@ def build_replica_status(
         "age_s": source.age_s,
         "has_quorum": has_quorum,
     }
+    if record.restored:
+        status["last_restore"] = f"{record.restored:x}"
+    return status
 
 
 def _copy_status(

@@ -20,11 +20,10 @@ from sundog.replication.model import (
 )
 from sundog.replication.planning.clones import promote_clones
 from sundog.replication.planning.inventory import PoolInventory
+from sundog.replication.planning.kept_layout import COMPETING_PROPERTIES as COMPETING_PROPERTIES
+from sundog.replication.planning.kept_layout import is_competing, save_layout
 from sundog.replication.planning.names import KEPT_PROPERTY, SCRATCH_PROPERTY, STAGING_PREFIX, leaf_of
-from sundog.replication.planning.properties import RESERVATIONS, replicated_properties
-
-#: A kept dataset loses these properties, and those that begin with "share".
-COMPETING_PROPERTIES = ("mountpoint", "readonly", "zoned", *RESERVATIONS)
+from sundog.replication.planning.properties import replicated_properties
 
 
 def has_own_writes(dataset: Dataset, modified: Collection[str]) -> bool:
@@ -45,7 +44,7 @@ def keep_aside(
     """
     for top in inventory.kept:
         if KEPT_PROPERTY not in inventory.datasets[top].properties:
-            return _make_inert(inventory, top)
+            return [*save_layout(inventory, top), *_make_inert(inventory, top)]
     for dataset in inventory.working.values():
         surplus = (each for each in dataset.snapshots if each.guid not in used)
         if has_own_writes(dataset, modified) or any(is_valuable(each) or inventory.is_pinned(each) for each in surplus):
@@ -73,6 +72,5 @@ def _make_inert(inventory: PoolInventory, top: str) -> list[PlanStep]:
         properties = replicated_properties(dataset.properties)
         if not dataset.is_volume and "canmount" not in properties:
             steps.append(SetProperties(dataset.name, {"canmount": "noauto"}))
-        competing = (name for name in sorted(properties) if name in COMPETING_PROPERTIES or name.startswith("share"))
-        steps += [ClearProperty(dataset.name, name) for name in competing]
+        steps += [ClearProperty(dataset.name, name) for name in sorted(properties) if is_competing(name)]
     return [*steps, SetProperties(top, {KEPT_PROPERTY: "on"})]

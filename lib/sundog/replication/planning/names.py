@@ -21,6 +21,15 @@ def round_snapshot_name(token: int, is_final: bool = False) -> str:
     return f"sundog-{token % (1 << 64):016x}{'-final' if is_final else ''}"
 
 
+def kept_snapshot_name(token: int) -> str:
+    """Name the snapshot by which a drill or a restore clones a kept tree. Its time says nothing about the data."""
+    return round_snapshot_name(token % (1 << 32))
+
+
+def is_kept_snapshot(snapshot: Snapshot) -> bool:
+    return snapshot.name.startswith("sundog-00000000")
+
+
 def is_round_snapshot(snapshot: Snapshot) -> bool:
     return ROUND_SNAPSHOT.fullmatch(snapshot.name) is not None
 

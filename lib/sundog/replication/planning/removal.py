@@ -17,7 +17,8 @@ from sundog.replication.model import (
 from sundog.replication.planning.arrangement import has_complete_round, plan_arrangement
 from sundog.replication.planning.clones import destroy_datasets
 from sundog.replication.planning.inventory import PoolInventory
-from sundog.replication.planning.names import is_round_snapshot, leaf_of
+from sundog.replication.planning.kept_layout import find_kept
+from sundog.replication.planning.names import is_round_snapshot
 from sundog.replication.planning.record import HEAD_PROPERTY, read_record, release_reserve, store_properties
 from sundog.replication.planning.standby import release_holds
 
@@ -25,15 +26,7 @@ from sundog.replication.planning.standby import release_holds
 def plan_discard(view: PoolView, name: str, rebuild_command: str = "sundog replica rebuild") -> Plan:
     """Return the next stage of destroying a kept tree, given by its complete name or its last component."""
     inventory = PoolInventory(view)
-    top = next((each for each in inventory.kept if name in (each, leaf_of(each))), None)
-    if top is None:
-        raise PlanRefused(
-            RefusalCode.NOT_KEPT,
-            msg("{name} is not kept aside on this node", name=name),
-            msg("choose one of {kept}", kept=", ".join(inventory.kept))
-            if inventory.kept
-            else msg("see 'sundog replica list'"),
-        )
+    top = find_kept(inventory, name)
     doomed = {each.name: each for each in inventory.subtree(top)}
     record = read_record(view)
     for recorded in record.datasets if record else ():

@@ -26,6 +26,7 @@ class SnapshotNeeds:
         self._acknowledged = dict.fromkeys(standbys, present)
         self._reported: dict[str, frozenset[int]] = {}
         self._offered: dict[str, Manifest] = {}
+        self._kept_bases: dict[str, frozenset[int]] = {}
 
     def note_report(self, standby: str, needed: Iterable[int]) -> None:
         """Note a standby's `needed_snapshots`.
@@ -40,21 +41,30 @@ class SnapshotNeeds:
         """Call this before the manifest is sent: the standby may complete the round without being heard."""
         self._offered[standby] = manifest
 
-    def note_acknowledgement(self, standby: str, manifest: Manifest) -> None:
+    def note_acknowledgement(self, standby: str, manifest: Manifest, kept_bases: Iterable[int] = ()) -> None:
+        """`kept_bases` are the snapshots at which the standby's kept data branches off."""
         self.give_up(standby)
         self._acknowledged[standby] = _tips(manifest)
+        self._kept_bases[standby] = listed_snapshots(manifest).intersection(kept_bases)
+
+    @property
+    def has_kept_bases(self) -> bool:
+        return any(self._kept_bases.values())
 
     def give_up(self, standby: str) -> None:
         """Keep nothing for a standby that was removed, or that endangers the pool. It will need a full copy."""
         self._acknowledged.pop(standby, None)
         self._reported.pop(standby, None)
+        self._kept_bases.pop(standby, None)
         self._offered.pop(standby, None)
 
     @property
     def needed(self) -> frozenset[int]:
         """The argument of `build_manifest`."""
         tips = map(_tips, self._offered.values())
-        return frozenset[int]().union(*self._acknowledged.values(), *self._reported.values(), *tips)
+        return frozenset[int]().union(
+            *self._acknowledged.values(), *self._reported.values(), *self._kept_bases.values(), *tips
+        )
 
     @property
     def keep(self) -> frozenset[int]:

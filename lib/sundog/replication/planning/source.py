@@ -28,6 +28,7 @@ from sundog.replication.model import (
 from sundog.replication.planning.anchor import read_anchor, require_anchor, write_anchor
 from sundog.replication.planning.copies import identify_round, latest_round_snapshot
 from sundog.replication.planning.inventory import PoolInventory
+from sundog.replication.planning.kept_layout import list_kept_bases
 from sundog.replication.planning.names import (
     absolute_name,
     is_round_snapshot,
@@ -64,7 +65,8 @@ def build_manifest(view: PoolView, needed: Collection[int], token: Optional[int]
     latest = latest_round_snapshot(view)
     if token is not None and (latest is None or not latest.name.startswith(round_snapshot_name(token))):
         raise _tree_changed(view.live.root)
-    return describe_latest_round(PoolInventory(view), start, needed)
+    inventory = PoolInventory(view)
+    return describe_latest_round(inventory, start, {*needed, *list_kept_bases(inventory)})
 
 
 def check_tree(view: PoolView) -> None:

@@ -51,7 +51,7 @@ def plan_round(view: PoolView, manifest: Manifest, modified: Collection[str] = (
         return Plan(tuple(write_record(view, CompletionRecord())))
     inventory = PoolInventory(view)
     if record.is_source and record.round is not None:
-        return Plan((*release_reserve(view), *_demote(inventory, record.round, manifest)))
+        return Plan((*release_reserve(view), *demote_source(inventory, record.round, listed_snapshots(manifest))))
     transfer = RoundTransfer(inventory, record, manifest)
     steps: list[PlanStep] = []
     # Once the round is committed, matching again would branch off what the arrangement is putting in order.
@@ -106,7 +106,7 @@ def _check_platform(view: PoolView, manifest: Manifest) -> None:
         )
 
 
-def _demote(inventory: PoolInventory, start: Round, manifest: Manifest) -> list[PlanStep]:
+def demote_source(inventory: PoolInventory, start: Round, needed: Collection[int]) -> list[PlanStep]:
     """Make a former source a standby whose complete round is all that it has.
 
     Whatever the new source lacks is then kept aside like that of any other standby. Until the first round from there
@@ -121,7 +121,7 @@ def _demote(inventory: PoolInventory, start: Round, manifest: Manifest) -> list[
         return [UnmountDataset(name) for name in mounted]
     if _is_unchanged_since_round(without_unfinished_receives(view), start):
         try:
-            own = describe_latest_round(inventory, start, listed_snapshots(manifest))
+            own = describe_latest_round(inventory, start, needed)
             return [*release_holds(inventory), *write_record(view, record_of_round(own))]
         except PlanRefused as error:
             if error.refusal is not RefusalCode.TREE_CHANGED:
