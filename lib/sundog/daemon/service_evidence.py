@@ -51,6 +51,7 @@ class VerdictRecorder:
         self._runs_since: Optional[float] = None  # all resources run
         self._up_at = daemon.loop.time()  # bad results from before this time belong to an earlier outage
         self._unverified_since: Optional[float] = None  # an outage has ended with a start, ahead of the checks
+        self._unwatched_since: Optional[float] = None  # monitord went away, and its checks have had no result since
         self._was_excused = False  # a suspension came before that outage
         self._answered: object = None  # the open outage whose end was last recorded
         self._reset_outage()
@@ -81,6 +82,7 @@ class VerdictRecorder:
 
         If a stoppage has just ended, all resources had already run for `unchecked_s`.
         """
+        self._follow_monitord(checks)
         for check in checks:
             if check.name in assessment.failures and check.failure and not check.is_ignored:
                 self._record_failed_check(check, assessment.failures[check.name], stopped_s)
@@ -102,9 +104,24 @@ class VerdictRecorder:
 
     # ---- the beginning of an outage
 
+    def _follow_monitord(self, checks: Sequence[CheckEvidence]) -> None:
+        counted = [one for one in checks if not one.is_ignored]
+        if self._unwatched_since is None and any(not one.is_running for one in counted):
+            self._unwatched_since = self._daemon.loop.time()
+        elif checks and all(one.is_running and (one.result is not None or one.was_last_bad) for one in counted):
+            self._unwatched_since = None
+
+    def _may_have_failed_unwatched(self) -> bool:
+        """Return whether the group has probably missed a check, so that it may have been down before a stop."""
+        if self._unwatched_since is None or self.unconfirmed_failure_s():
+            return False
+        unwatched_s = self._daemon.loop.time() - self._unwatched_since
+        settings = check_settings(self._execution.tracks[self._group].checked_group)
+        return any(unwatched_s > watch.every_s / 2 for watch, _ in settings.values())
+
     def _record_stoppage(self, cause: Cause, ago_s: float, is_unseen: bool) -> None:
         if cause.code == codes.RESOURCE_FAILED and not self._is_unplanned:
-            self._write_down(cause, ago_s, is_unseen)
+            self._write_down(cause, ago_s, is_unseen or self._may_have_failed_unwatched())
         elif cause.code == codes.RESOURCES_CHANGING and cause.resource and not self.is_open:
             self._record_ordered_stop(ago_s)
 
@@ -118,7 +135,7 @@ class VerdictRecorder:
         else:
             cause = Cause(codes.RESTART_REQUESTED)
         text = msg("group {group} stops serving on {node}", group=self._group, node=self._daemon.name)
-        self._open_outage("SERVICE-STOPS", text, cause, fields, ago_s, False)
+        self._open_outage("SERVICE-STOPS", text, cause, fields, ago_s, self._may_have_failed_unwatched())
 
     def _record_failed_check(self, check: CheckEvidence, cause: Cause, stopped_s: float) -> None:
         name = check.name

@@ -24,6 +24,7 @@ SEEDS = {
     "poll comes before the exit of a failed start method": 583100395,
     "server hangs while a long fault fails its check on both nodes": 583100492,
     "coordinator restarts while the owner is silent": 26990149,
+    "stop of a group that has failed while monitord was away": 26990469,
 }
 
 

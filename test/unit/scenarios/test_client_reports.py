@@ -334,6 +334,26 @@ def test_group_whose_clients_are_blocked_is_not_logged_as_answering(tmp_path):
     judge(tmp_path, script)
 
 
+@pytest.mark.full
+@pytest.mark.parametrize(("is_hung", "is_checked_again"), [(True, False), (False, False), (False, True)])
+def test_move_of_an_unwatched_group_gives_a_lower_bound(tmp_path, is_hung, is_checked_again):
+    async def script(sequence):
+        owner = sequence.cluster["n1"]
+        owner.monitord.kill()
+        sequence.client.applications["web"]["n1"].is_hung = is_hung
+        await asyncio.sleep(5)
+        if is_checked_again:
+            owner.start_monitord()
+            await asyncio.sleep(3)
+        await run_command(sequence, "group move web")
+        if not is_checked_again:
+            owner.start_monitord()
+        (outage,) = (await owner.ask(op="timeline", group="web"))["outages"]
+        assert outage["at_least"] != is_checked_again
+
+    judge(tmp_path, script)
+
+
 # ---- defective products
 
 
