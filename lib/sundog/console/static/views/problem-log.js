@@ -15,7 +15,7 @@ function eventList({ entries }) {
   return entries.length ? h("ul.log", [...entries].reverse().map(line)) : empty(t("Nothing matches."));
 }
 
-/** A problem without a group has the warnings and errors of its node if that is up, or else those of the whole cluster. */
+/** A problem without a group has the warnings and errors of its node if that is up, or else of the cluster. */
 export function showLog(cluster, problem) {
   const { group, node } = problem;
   const host = !cluster.status.manager && cluster.status.nodes[node]?.state === "up" && node;
