@@ -56,7 +56,7 @@ rehearsal:     config core incident resource
 drill:         config replication resource scripts solaris system
 trial:         config resource solaris system
 console:       clusterpro config control core journal language net procedures resource solaris system
-alertd:        alert config control incident resource system
+alertd:        alert config control health incident resource system
 joining:       config control net quorum resource secret solaris system
 witness:       config language net quorum system
 replicad:      control failfast net replication system

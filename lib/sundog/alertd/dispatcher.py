@@ -21,6 +21,7 @@ from sundog.alertd.queue import QUEUE_DIRECTORY, AlertQueue
 from sundog.alertd.queue_delivery import AlertChannel
 from sundog.alertd.rate_limit import RepeatLimiter
 from sundog.alertd.recorded_downtime import RecordedDowntime
+from sundog.alertd.root_causes import RootCauses
 from sundog.alertd.sender_election import SenderElection
 from sundog.alertd.sender_thread import SenderThread, log_line
 from sundog.alertd.state_message import build_state_message
@@ -98,7 +99,8 @@ class AlertDispatcher:
             self._answered_at = now
             self._duty.follow(status, now)
             recorded = RecordedDowntime(self._var, wall) if "manager" in status else None
-            due += self._problems.due(cluster, status, self._notes.unresolved, now, wall, recorded)
+            advised = self._notes.list_advised_causes()
+            due += self._problems.due(cluster, status, self._notes.unresolved, now, wall, recorded, advised)
             due += self._failovers.due(cluster.name, status, recorded)
         for one in due:
             self._problems.record_recoveries(list_recovered_groups(one.message))
@@ -158,6 +160,7 @@ class AlertDispatcher:
         status = self._ask(op="status").get("status")
         groups = GroupStates(status, list(cluster.groups))
         self._notes.follow_groups(groups)
+        self._notes.follow_causes(RootCauses(status))
         for channel in self._channels.values():
             channel.follow_groups(groups)
         return status

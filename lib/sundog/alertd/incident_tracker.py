@@ -22,6 +22,7 @@ from sundog.alertd.messages import (
     incident_message,
     mark_flapping,
 )
+from sundog.alertd.root_causes import RootCauses
 from sundog.alertd.state_files import parse_rows, read_object, write_object
 from sundog.incident import render
 from sundog.incident.failure_keys import identify_failures
@@ -50,7 +51,7 @@ class IncidentRecord(NamedTuple):
     state: str  # the last state that was due or skipped; "" if none yet
     at: float  # when that was, or when the incident was first seen
     messages: int = 0  # the number of messages so far
-    opened: Optional[Mapping[str, Any]] = None  # `headline` and `groups`, while the last one is unresolved
+    opened: Optional[Mapping[str, Any]] = None  # `headline`, `groups`, `advised`, while the last one is unresolved
     only: Optional[list[str]] = None  # the alerts that the next message is for; None: all
     failures: Optional[int] = None  # how many different failures `state` has; None in an earlier version's record
     down: Sequence[str] = ()  # the groups that the last message reported as down
@@ -95,6 +96,19 @@ class IncidentTracker:
         self._vanished: set[str] = set()
         self._once_resolved: set[str] = set()  # incidents that a message has reported as resolved
         self._groups = GroupStates(None)
+        self._causes = RootCauses(None)
+
+    def follow_causes(self, causes: RootCauses) -> None:
+        self._causes = causes
+
+    def list_advised_causes(self) -> set[str]:
+        """Return the IDs of the root causes whose next step is in an open alert, or will be within seconds."""
+        sent = {cause for note in self._notes.values() if note.opened for cause in note.opened.get("advised", ())}
+        urgent = (one for name, one in self._changed.items() if name in self._worse_since)
+        return sent.union(*map(self._list_advised, urgent))
+
+    def _list_advised(self, incident: Incident) -> list[str]:
+        return [cause["id"] for cause in self._causes.select(incident) if cause["next_step"]]
 
     def follow_groups(self, groups: GroupStates) -> None:
         self._groups = groups
@@ -154,7 +168,7 @@ class IncidentTracker:
 
     def _record(self, incident: Incident, at: float, messages: int, is_open: bool) -> None:
         """Record that the incident's present state needs no further message."""
-        opened = _summary(incident) if is_open else None
+        opened = {**_summary(incident), "advised": self._list_advised(incident)} if is_open else None
         failures = len(self._failures[incident.id])
         state = self.states[incident.id]
         self._notes[incident.id] = IncidentRecord(
@@ -189,7 +203,7 @@ class IncidentTracker:
     def _report(self, cluster: str, incident: Incident, now: float) -> DueMessage:
         name = incident.id
         note = self._notes[name]
-        message = incident_message(cluster, incident, note.messages)
+        message = incident_message(cluster, incident, note.messages, self._causes.select(incident))
         if not note.messages:
             message = add_omitted_count(message, self._count_omitted(incident))
         is_recent_outage = now < self._worse_since.pop(name, -math.inf) + MAX_DELAY_S
@@ -345,7 +359,11 @@ def _summary(incident: Incident) -> dict[str, Any]:
 def _parse(row: Any, now: float) -> IncidentRecord:
     state, at, count, opened, only, failures, down, relapses = IncidentRecord(*row)
     if opened is not None:
-        opened = {"headline": str(opened["headline"]), "groups": [str(group) for group in opened["groups"]]}
+        opened = {
+            "headline": str(opened["headline"]),
+            "groups": [str(group) for group in opened["groups"]],
+            "advised": [str(cause) for cause in opened.get("advised", ())],
+        }
     return IncidentRecord(
         str(state),
         min(float(at), now),

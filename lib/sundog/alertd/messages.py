@@ -43,13 +43,19 @@ def digest(text: str) -> str:
     return str(_sha256(text.encode("utf-8", "replace")).hexdigest()[:12])
 
 
-def incident_message(cluster: str, incident: Incident, number: int) -> Message:
+def incident_message(
+    cluster: str, incident: Incident, number: int, causes: Sequence[Mapping[str, Any]] = ()
+) -> Message:
+    """`causes` are the root causes in the status of its lost nodes and quorum. They decide what there is to do."""
     # The receivers of an alert need not have the right to read an application's log.
     incident = incident._replace(groups=tuple(outcome._replace(output=()) for outcome in incident.groups))
-    text = (
-        f"{render.render_text(incident)}\n\nCluster {cluster}, incident {incident.id}: sundog incident show "
-        f"{incident.id}\n"
-    )
+    facts = render.as_json(incident)
+    if causes:
+        facts["headline"] = _lead_with_sites(incident, causes)
+        facts["todo"] = render.next_steps(incident, [cause["remedy"] for cause in causes])
+    lines = [line for cause in causes if "consequences" in cause for line in _describe_cause(cause)]
+    lines += [render.render_report(facts, str), ""]
+    text = "\n".join([*lines, f"Cluster {cluster}, incident {incident.id}: sundog incident show {incident.id}", ""])
     # A message without a kind would be taken for a test.
     kinds = tuple(sorted(render.incident_kinds(incident, number > 0))) or (render.WELL,)
     return sanitized(
@@ -59,11 +65,27 @@ def incident_message(cluster: str, incident: Incident, number: int) -> Message:
             number,
             kinds,
             render.incident_severity(incident),
-            clean(render.render_headline(incident), _LONGEST_HEADLINE),
+            clean(facts["headline"], _LONGEST_HEADLINE),
             text,
-            render.as_json(incident),
+            facts,
         )
     )
+
+
+def _lead_with_sites(incident: Incident, causes: Sequence[Mapping[str, Any]]) -> str:
+    """Return a headline that begins with the silent sites. It ends there if they account for all groups."""
+    sites = [cause for cause in causes if "site" in cause]
+    if not sites:
+        return render.render_headline(incident)
+    parts = [site["message"] for site in sites]
+    stranded = {group for site in sites for group in site["site"]["groups"]}
+    if not stranded or len(sites) < len(causes) or any(one.group not in stranded for one in incident.groups):
+        parts.append(render.render_headline(incident._replace(silent_sites=())))
+    return "; ".join(parts)
+
+
+def _describe_cause(problem: Mapping[str, Any]) -> list[str]:
+    return [problem["message"], *(f"  - {message}" for message in problem.get("consequences", ())), ""]
 
 
 def mark_flapping(message: Message, outages: int, quiet_s: float) -> Message:
@@ -148,7 +170,7 @@ def problem_message(
     else:
         severity = "warning"
     todo = [problem["remedy"]] if is_open and problem["remedy"] else []
-    lines = [problem["message"], "", f"Since: {render.format_local_time(format_timestamp(began))}"]
+    lines = [*_describe_cause(problem), f"Since: {render.format_local_time(format_timestamp(began))}"]
     if ended is not None:
         lines.append(f"Resolved: {render.format_local_time(format_timestamp(ended))}")
     if downtime is not None:

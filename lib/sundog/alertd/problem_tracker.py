@@ -2,17 +2,19 @@
 
 import os
 from collections import Counter
-from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, Collection, Iterator, Mapping, NamedTuple, Optional, Sequence
 
-from sundog.alert import problem_key
+from sundog.alert import DEGRADED, problem_key
 from sundog.alertd.group_states import GroupStates
 from sundog.alertd.incident_tracker import FLAPS_WITHIN_S, OUTAGE_DELAY_S
 from sundog.alertd.messages import DueMessage, digest, problem_message
 from sundog.alertd.recorded_downtime import RecordedDowntime
+from sundog.alertd.root_causes import RootCauses
 from sundog.alertd.state_files import parse_rows, read_object, write_object
 from sundog.config.model import Cluster
 from sundog.incident.model import OFF, SERVES, Incident
 from sundog.incident.outcome_sentences import join_names
+from sundog.incident.render import AWAY, HOST_LOST
 
 FILE = "problems"
 OPEN = "open"
@@ -36,6 +38,8 @@ _NEVER_SENT = ("check-warning", "failure-recorded")
 #: A node with one of these cannot report its own incidents.
 _SILENCING = ("alertd-down", "state-disk-full", "history-failed")
 NO_QUORUM = "no-quorum"
+#: An alert whose `when` has all these kinds hears of every root cause.
+_CAUSE_KINDS = frozenset((AWAY, HOST_LOST, DEGRADED))
 
 Problem = Mapping[str, Any]
 
@@ -53,6 +57,7 @@ class ProblemTracker:
         self._saved = dict(self._opened)
         self._gone_since: dict[str, float] = {}
         self._suppressed_at: dict[str, float] = {}  # when it was last planned, or left to an incident
+        self._folded_at: dict[str, float] = {}  # when it was last left to the message about its cause
         self._flaps: dict[str, tuple[int, float]] = {}  # how often it has ended recently, and when it last did
         self._repeat_at: dict[str, float] = {}  # the earliest time for its next follow-up
         # This is not saved, because another node may announce a recovery while this one is off.
@@ -71,8 +76,9 @@ class ProblemTracker:
         now: float,
         wall: float,
         recorded: Optional[RecordedDowntime] = None,
+        advised: Collection[str] = (),
     ) -> list[DueMessage]:
-        """Return the messages that are due.
+        """Return the messages that are due. `advised` has the root causes whose next step an incident reports.
 
         Without a leader, the list of problems is incomplete, so only the loss of quorum is sent. The problems of
         another manager are sent regardless.
@@ -80,13 +86,19 @@ class ProblemTracker:
         if "problems" not in status:
             self._gone_since.clear()
             return []
-        view = _StatusView(cluster, status, unresolved)
+        view = _StatusView(status, unresolved, advised)
         present = {problem_key(problem): problem for problem in view.problems}
         self._suppressed_at = {
             key: now if view.is_suppressed(one) else self._suppressed_at.get(key, float("-inf"))
             for key, one in present.items()
         }
-        lasting = {key: one for key, one in present.items() if _has_lasted(one, now - self._suppressed_at[key])}
+        self._folded_at = {
+            key: now if _is_folded(one) else self._folded_at.get(key, float("-inf")) for key, one in present.items()
+        }
+        lasting = {key: one for key, one in present.items() if _has_lasted(one, now - self._find_excused_at(key, one))}
+        for key in lasting.keys() & self._opened.keys():
+            if _is_folded(self._opened[key].problem) and not _is_folded(lasting[key]):
+                del self._opened[key]  # it has outlasted its cause, so it is news
         due = list(self._open(cluster, [one for key, one in lasting.items() if key not in self._opened]))
         due += self._follow_up(cluster, present, now)
         for summary in _summaries(cluster, self._opened):
@@ -104,16 +116,21 @@ class ProblemTracker:
         }
         return [*due, *self._resolve(cluster, now, wall, recorded)]
 
+    def _find_excused_at(self, key: str, problem: Problem) -> float:
+        """Return the time from which the problem's delay counts. A consequence needs time to follow its cause's end."""
+        return self._suppressed_at[key] if _is_folded(problem) else max(self._suppressed_at[key], self._folded_at[key])
+
     @property
     def ending(self) -> dict[str, str]:
         """The state of each problem that is gone, but whose end is not due yet."""
         return dict.fromkeys(self._gone_since, RESOLVED)
 
     def _open(self, cluster: Cluster, problems: Sequence[Problem]) -> Iterator[DueMessage]:
-        counts = Counter(one.problem["code"] for one in self._opened.values())
+        counts = Counter((one.problem["code"], _is_folded(one.problem)) for one in self._opened.values())
         for problem in problems:
-            counts[problem["code"]] += 1
-            yield self._report(cluster, OpenProblem(problem, counts[problem["code"]] > MAX_PER_CODE))
+            kind = problem["code"], _is_folded(problem)
+            counts[kind] += 1
+            yield self._report(cluster, OpenProblem(problem, counts[kind] > MAX_PER_CODE))
 
     def _report(self, cluster: Cluster, opened: OpenProblem) -> DueMessage:
         key = problem_key(opened.problem)
@@ -173,18 +190,21 @@ class ProblemTracker:
 class _StatusView:
     """One status, with the incidents that this node knows to be unresolved."""
 
-    def __init__(self, cluster: Cluster, status: Mapping[str, Any], unresolved: Sequence[Incident]) -> None:
-        problems = status["problems"]
-        self._cluster = cluster
+    def __init__(self, status: Mapping[str, Any], unresolved: Sequence[Incident], advised: Collection[str]) -> None:
+        problems = RootCauses(status).list_problems()
+        self._advised = advised
+        self._sites = {name: node.get("site") for name, node in status["nodes"].items()}
         self._me = status["node"]
         self._groups = GroupStates(status)
-        self.problems: list[Problem] = problems
+        sent = {one["id"] for one in problems if "id" in one and one["code"] not in _NEVER_SENT}
+        self.problems = [_prepare(one, one.get("caused_by") in sent) for one in problems]
         if not status["leader"] and "manager" not in status:
             owners = self._groups.list_last_owners()
-            self.problems = [_add_groups(one, self._me, owners) for one in problems if one["code"] == NO_QUORUM]
+            by_key = {problem_key(one): one for one in problems}
+            losses = [by_key.get(one.get("caused_by") or "", one) for one in problems if one["code"] == NO_QUORUM]
+            self.problems = [_add_groups(one, self._me, owners) for one in losses]
         self._up = {name for name, node in status["nodes"].items() if node["state"] == "up"}
         self._silenced = {one["node"] for one in problems if one["code"] in _SILENCING}
-        self._unmonitored = {one["node"] for one in problems if one["code"] == "monitord-down"}
         self._unheard = (status["nodes"].keys() - self._up) | {
             one["node"] for one in problems if one["code"] == "report-missing"
         }
@@ -199,16 +219,14 @@ class _StatusView:
     def is_suppressed(self, problem: Problem) -> bool:
         if problem.get("planned") or problem["code"] in _NEVER_SENT:
             return True
-        if problem["code"] == "alertd-down" and problem["node"] in self._unmonitored:
-            return True  # Both are processes of one service.
-        return self._is_left_to_an_incident(problem) if problem.get("incident") else self._follows_lost_node(problem)
-
-    def _follows_lost_node(self, problem: Problem) -> bool:
-        group = self._cluster.groups.get(problem["subject"]["name"]) if problem["code"] == "no-standby" else None
-        return group is not None and not self._lost.isdisjoint(group.nodes)
+        return bool(problem.get("incident")) and self._is_left_to_an_incident(problem)
 
     def _is_left_to_an_incident(self, problem: Problem) -> bool:
-        if problem["code"] == NO_QUORUM:
+        if "site" in problem and problem["next_step"]:
+            return problem["id"] in self._advised
+        if "site" in problem and "leaderless" not in problem:
+            return any(self._sites.get(node) == problem["subject"]["name"] for node in self._lost)
+        if problem["code"] == NO_QUORUM or "site" in problem:
             return any(one.groups or not _list_groups(problem) for one in self._quorum_losses)
         node = problem.get("node")
         reporting = self._up - self._silenced
@@ -230,10 +248,23 @@ class _StatusView:
         return problem.get("node") not in self._unheard and problem.get("group") not in self._critical_groups
 
 
+def _prepare(problem: Problem, is_cause_sent: bool) -> Problem:
+    """Add the groups of a silent site, and mark a consequence that needs no message. An outage always needs one."""
+    if "site" in problem:
+        return {**problem, "groups": dict.fromkeys(problem["site"]["groups"], "")}
+    return {**problem, "folded": True} if is_cause_sent and problem["severity"] != "critical" else problem
+
+
+def _is_folded(problem: Problem) -> bool:
+    return bool(problem.get("folded"))
+
+
 def _add_groups(problem: Problem, node: str, owners: Mapping[str, str]) -> Problem:
-    """Extend the loss of quorum on `node` by the groups that ran, with their last `owners`."""
-    consequence = f"; {join_names(list(owners))} may be down" if owners else ""
-    message = f"{node} has {problem['message']}{consequence}"
+    """Extend the cause of a loss of quorum on `node` by the groups that ran, with their last `owners`."""
+    message = problem["message"] if "site" in problem else f"{node} has {problem['message']}"
+    unnamed = [group for group in owners if group not in problem.get("site", {}).get("groups", ())]
+    if unnamed:
+        message += f"; {join_names(unnamed)} may be down"
     return {**problem, "message": message, "groups": dict(owners), "leaderless": node}
 
 
@@ -264,7 +295,7 @@ def _summaries(cluster: Cluster, opened: Mapping[str, OpenProblem]) -> Iterator[
     """Yield one summary problem for each code that has too many problems."""
     rest: dict[str, list[Problem]] = {}
     for one in opened.values():
-        if one.summarised:
+        if one.summarised and not _is_folded(one.problem):
             rest.setdefault(one.problem["code"], []).append(one.problem)
     for code, problems in rest.items():
         owners = {one["group"]: one["node"] or "" for one in problems if _find_down_groups(one)}
@@ -280,6 +311,10 @@ def _summaries(cluster: Cluster, opened: Mapping[str, OpenProblem]) -> Iterator[
 
 
 def _audience(cluster: Cluster, opened: OpenProblem) -> Optional[list[str]]:
+    """Return the alerts that get the problem, or None for all. A consequence goes to those that may miss its cause."""
+    if _is_folded(opened.problem) and not opened.summarised:
+        alerts = cluster.alerts.items()
+        return [name for name, one in alerts if one.groups or (one.when and not _CAUSE_KINDS.issubset(one.when))]
     return [name for name, one in cluster.alerts.items() if one.groups] if opened.summarised else None
 
 

@@ -10,7 +10,7 @@ from sundog.cli.parts.command_context import BAD, EXITS, Session, json_option, p
 from sundog.config.fault_tolerance import describe_fault_tolerance, voters
 from sundog.config.load import ValidationResult
 from sundog.config.model import Cluster, ZooKeeperHolder
-from sundog.config.sections.fencing import describe_protection
+from sundog.config.sections.fencing import describe_protection, summarise_protection
 from sundog.config.site_loss import forecast_site_losses
 from sundog.config.validation_errors import ERROR, RISK, WARNING, ConfigError, Problem
 from sundog.control.client import PACEMAKER_FILE, NoDaemon
@@ -75,7 +75,7 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
     sites = forecast_site_losses(voting) if voting else None
     lines = [
         *map(str, reading.problems),
-        *fencing,
+        *(summarise_protection(voting) if voting else ()),
         *(votes.lines() if votes else ()),
         *(sites.lines() if sites else ()),
         *(votes.assumptions() if votes and explain else ()),

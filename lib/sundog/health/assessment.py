@@ -115,7 +115,9 @@ def _node_problems(evidence: Evidence) -> Iterator[Problem]:
                 "node-down",
                 node,
                 node,
-                msg("{node} is down", node=node),
+                msg("{node} has not joined the cluster", node=node)
+                if node == evidence.observer
+                else msg("{node} is down", node=node),
                 see_log
                 if evidence.cluster.single
                 else msg(

@@ -116,7 +116,7 @@ def describe_nodes(kind: str, names: list[str]) -> str:
         return msg_plural("{nodes} is back", "{nodes} are back", len(names), nodes=nodes)
     if kind == "shut down":
         return msg_plural("{nodes} is shut down", "{nodes} are shut down", len(names), nodes=nodes)
-    return msg_plural("{nodes} is lost", "{nodes} are lost", len(names), nodes=nodes)
+    return msg_plural("{nodes} is down", "{nodes} are down", len(names), nodes=nodes)
 
 
 def join_names(names: list[str]) -> str:

@@ -1,7 +1,7 @@
 """Renders an incident for operators: the current state first, then the cause and the next steps. Pure."""
 
 from datetime import datetime
-from typing import Any, Callable, Iterator, Mapping, Optional
+from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from sundog import platforms
 from sundog.codes.remedies import find_remedy
@@ -305,22 +305,25 @@ def _describe_node_loss(lost: LostNode, planned: bool) -> str:
         template = (
             msg("{node} was shut down at {time} and rejoined at {return_time}")
             if planned
-            else msg("{node} was lost at {time} and rejoined at {return_time}")
+            else msg("{node} went down at {time} and rejoined at {return_time}")
         )
         return template.format(
             node=lost.node, time=format_local_time(lost.since), return_time=format_local_time(lost.back)
         )
-    template = msg("{node} was shut down at {time}") if planned else msg("{node} was lost at {time}")
+    template = msg("{node} was shut down at {time}") if planned else msg("{node} went down at {time}")
     gone = template.format(node=lost.node, time=format_local_time(lost.since))
     return join("; ", [gone, describe_nodes("removed", [lost.node])]) if lost.removed else gone
 
 
-def next_steps(incident: Incident) -> list[str]:
-    """Return the operator's next steps, without duplicates."""
-    return list(dict.fromkeys(_iter_next_steps(incident)))
+def next_steps(incident: Incident, present: Sequence[str] = ()) -> list[str]:
+    """Return the operator's next steps, without duplicates.
+
+    `present` has the remedies in the status for the lost nodes and quorum. They replace the general advice on those.
+    """
+    return list(dict.fromkeys([*present, *_iter_next_steps(incident, bool(present))]))
 
 
-def _iter_next_steps(incident: Incident) -> Iterator[str]:
+def _iter_next_steps(incident: Incident, is_diagnosed: bool) -> Iterator[str]:
     if incident.double_run:
         yield msg(
             "check the data of {group}, because each copy may have accepted writes", group=incident.double_run.group
@@ -332,10 +335,8 @@ def _iter_next_steps(incident: Incident) -> Iterator[str]:
     if incident.finding and (incident.finding.warning or not incident.ended):
         check = entry_fields.entry_check_result(incident.entries[0])
         yield _remedy(str(incident.entries[0]["code"]), monitor=check.resource or check.monitor)
-    if incident.leaderless:
-        yield _remedy("NO-LEADER")
-        if incident.silent_sites:
-            yield msg("if a site is lost, see 'sundog site takeover --help'")
+    if incident.leaderless and not is_diagnosed:
+        yield msg("see 'sundog status'") if incident.silent_sites else _remedy("NO-LEADER")
     failures = [
         (str(entry["group"]), failure)
         for entry in incident.entries
@@ -348,6 +349,8 @@ def _iter_next_steps(incident: Incident) -> Iterator[str]:
     for outcome in incident.groups:
         if outcome.state not in (SERVES, OFF) and not incident.asked:
             yield from _advice_for_cause(entries_by_group.get(outcome.group, []))
+        if outcome.state == WAITS and is_diagnosed:
+            continue
         if outcome.state == NOWHERE:
             yield msg("run 'sundog explain {group}' to see why no node can run it", group=outcome.group)
         elif outcome.state == WAITS:
@@ -357,7 +360,7 @@ def _iter_next_steps(incident: Incident) -> Iterator[str]:
     if any(outcome.lost_writes for outcome in incident.groups):
         yield _remedy("REPLICA-TAKEOVER")
     for lost in () if incident.asked else incident.nodes:
-        if not lost.back:
+        if not lost.back and (lost.cut_off_leader or not is_diagnosed):
             yield _remedy("STILL-HEARD" if lost.cut_off_leader else "NODE-DOWN")
     yield from (_advice_for_failure(group, failure) for group, failure in failures if failure.code in _FAILURES)
 

@@ -6,7 +6,7 @@ import re
 import sys
 from datetime import date, datetime
 from functools import lru_cache
-from typing import TYPE_CHECKING, Any, Iterator, Mapping, NamedTuple, Optional, Sequence, cast
+from typing import TYPE_CHECKING, Any, Collection, Iterator, Mapping, NamedTuple, Optional, Sequence, cast
 
 from sundog.durations import format_duration
 from sundog.language import current_language
@@ -264,8 +264,11 @@ NODE_COLUMNS = ("NODE", "STATE", "FOR", "LINKS", "GROUPS")
 GROUP_COLUMNS = ("GROUP", "STATE", "FOR", "NODE", "RESOURCES", "WHY")
 
 
-def group_rows(status: ClusterStatus, brief: bool = False) -> list[Row]:
-    """Return the rows of the group table. With `brief`, resources are only counted."""
+def group_rows(status: ClusterStatus, brief: bool = False, diagnosed: Collection[str] = ()) -> list[Row]:
+    """Return the rows of the group table. With `brief`, resources are only counted.
+
+    The rows of the `diagnosed` groups refer to the list of problems above them.
+    """
     rows: list[Row] = []
     for name, group in status["groups"].items():
         owner = format_active_nodes(group)
@@ -276,9 +279,15 @@ def group_rows(status: ClusterStatus, brief: bool = False) -> list[Row]:
         elif "service" in group and "resumed_s" in group["service"]:
             resumed_s = group["service"]["resumed_s"]
             lasts = format_age(resumed_s) if resumed_s < (group.get("since_s") or 0) else lasts
-        resources = "?" if is_only_remembered(status) else summarise_resources(group, brief)
-        rows.append((name, state, lasts, owner or "-", resources, _format_present_cause(group) or "-"))
+        is_diagnosed = name in diagnosed and "service" in group
+        resources = "?" if is_only_remembered(status) else summarise_resources(group, brief or is_diagnosed)
+        why = _refer_to_problems(group["service"]) if is_diagnosed else _format_present_cause(group)
+        rows.append((name, state, lasts, owner or "-", resources, why or "-"))
     return rows
+
+
+def _refer_to_problems(service: ServiceStatus) -> str:
+    return _describe_last_known(service["last_known"]) if "last_known" in service else msg("see PROBLEMS")
 
 
 def _format_present_cause(group: GroupStatus) -> str:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from itertools import groupby
-from typing import TYPE_CHECKING, Callable, Iterable
+from typing import TYPE_CHECKING, Callable, Iterable, Sequence
 
 from sundog.health.problem import join_names
+from sundog.health.problem_folds import fold_problems
 from sundog.language.records import localise_problem
 from sundog.messages import join, msg
 from sundog.terminal import formatting
@@ -16,6 +17,12 @@ if TYPE_CHECKING:
 
 #: If more problems have the same code, as when a node with many groups is down, the rest share a line.
 MAX_LINES_PER_CODE = 4
+#: The messages of these problems quote their cause, which a consequence need not repeat.
+_SHORT_FORMS = {
+    "failure-recorded": msg("group {group} has a fail count"),
+    "no-standby": msg("group {group} has no ready standby"),
+    "standby-not-ready": msg("standby {node} is not ready for group {group}"),
+}
 
 
 def describe(problem: HealthProblem) -> str:
@@ -36,15 +43,38 @@ def describe_notice(notice: HealthNotice) -> str:
 def format_problems(
     problems: Iterable[HealthProblem], every: bool, prefix: Callable[[HealthProblem], str] = lambda problem: ""
 ) -> list[str]:
-    """Return a line for each problem. Problems are sorted worst first, so those with the same code are adjacent."""
-    result = []
-    for _, run in groupby(problems, key=lambda problem: problem["code"]):
-        alike = list(run)
-        shown = len(alike) if every or len(alike) <= MAX_LINES_PER_CODE else MAX_LINES_PER_CODE - 1
-        result += [prefix(problem) + describe(problem) for problem in alike[:shown]]
-        if alike[shown:]:
-            names = join_names(list(dict.fromkeys(problem["subject"]["name"] for problem in alike[shown:])))
-            result.append(
-                prefix(alike[0]) + msg("{count} more of this kind: {names}", count=len(alike) - shown, names=names)
-            )
-    return result
+    """Return a line for each root cause with its remedy, and below it an indented line for each consequence."""
+    lines = []
+    folds = fold_problems(list(problems))
+    for (_, is_alone), run in groupby(folds, key=lambda fold: (fold[0]["code"], len(fold) == 1)):
+        if is_alone:
+            lines += _format_alike([fold[0] for fold in run], every, prefix, describe)
+            continue
+        for root, *consequences in run:
+            lines.append(prefix(root) + describe(root))
+            for _, alike in groupby(consequences, key=lambda problem: problem["code"]):
+                texts = _format_alike(list(alike), every, prefix, describe if every else _describe_consequence)
+                lines += ["  - " + text for text in texts]
+    return lines
+
+
+def _describe_consequence(problem: HealthProblem) -> str:
+    if problem["code"] in _SHORT_FORMS:
+        return _SHORT_FORMS[problem["code"]].format(group=problem["group"], node=problem["node"])
+    return formatting.printable(localise_problem(problem, "message"))
+
+
+def _format_alike(
+    alike: Sequence[HealthProblem],
+    every: bool,
+    prefix: Callable[[HealthProblem], str],
+    describe_one: Callable[[HealthProblem], str],
+) -> list[str]:
+    shown = len(alike) if every or len(alike) <= MAX_LINES_PER_CODE else MAX_LINES_PER_CODE - 1
+    lines = [prefix(problem) + describe_one(problem) for problem in alike[:shown]]
+    if alike[shown:]:
+        names = join_names(list(dict.fromkeys(problem["subject"]["name"] for problem in alike[shown:])))
+        lines.append(
+            prefix(alike[0]) + msg("{count} more of this kind: {names}", count=len(alike) - shown, names=names)
+        )
+    return lines

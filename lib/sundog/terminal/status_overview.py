@@ -11,9 +11,11 @@ from typing import TYPE_CHECKING, Collection, Iterable, Mapping, Sequence, Union
 
 from sundog import platforms
 from sundog.control.maintenance_scope import is_about, scope_of
+from sundog.health.problem_codes import OUTAGE_CODES
+from sundog.health.problem_folds import fold_problems
 from sundog.language.translation import translate
 from sundog.messages import join, msg, msg_plural
-from sundog.terminal import drills, formatting, problems, replicas
+from sundog.terminal import drills, formatting, node_roles, problems, replicas
 from sundog.terminal.colour import coloured
 from sundog.terminal.formatting import TerminalSize, printable
 from sundog.terminal.vocabulary import word
@@ -48,7 +50,8 @@ def render_overview(
     first = _headline(status, remote)
     if status.get("mode") == "single":
         without_standby = {}
-    lines = [line for text in (first, status.get("waits")) if text for line in formatting.wrap_text(text, page.width)]
+    waits = "" if _reports_lost_quorum(status) else status.get("waits")
+    lines = [line for text in (first, waits) if text for line in formatting.wrap_text(text, page.width)]
     troubled: Collection[str]
     if "problems" in status:
         troubled = [name for name, group in status["groups"].items() if not group.get("serving")]
@@ -68,9 +71,10 @@ def render_overview(
     moving = [formatting.describe_progress(name, group) for name, group in status["groups"].items()]
     lines += render_section(msg("UNDER WAY"), [line for line in moving if line], page, "yellow")
     lines += ["", *formatting.table(formatting.NODE_COLUMNS, node_table_rows(status, page), page).split("\n")]
+    roles = [*node_roles.vote_lines(status), *node_roles.site_lines(status), *node_roles.standby_lines(status, every)]
     end = [
         line
-        for text in (*version_lines(status), *notes, *long_lease_lines(status), *tie_breaker_lines(status))
+        for text in (*roles, *version_lines(status), *notes, *long_lease_lines(status), *tie_breaker_lines(status))
         for line in formatting.wrap_text(text, page.width, "  ")
     ]
     end = ["", *end] if end else []
@@ -79,6 +83,20 @@ def render_overview(
     max_lines = max(room, 1) if page.height and not every else 0
     table = group_table(status, troubled, page, max_lines)
     return "\n".join(map(translate, [*lines, "", *table, *end]))
+
+
+def _reports_lost_quorum(status: ClusterStatus) -> bool:
+    return any(problem["code"] == "no-quorum" for problem in status.get("problems", ()))
+
+
+def _list_diagnosed_groups(status: ClusterStatus) -> Collection[str]:
+    """Return the groups whose present cause is among the problems, so that their rows need not repeat it."""
+    if _reports_lost_quorum(status):
+        return status["groups"].keys()
+    # Only the row of a group whose owner is down has the reply of the fence device.
+    outages = [one for one in status.get("problems", ()) if one["code"] in OUTAGE_CODES]
+    names = [one["subject"]["name"] for one in outages if one["code"] != "group-owner-down"]
+    return names if len(names) <= problems.MAX_LINES_PER_CODE else ()
 
 
 def _headline(status: ClusterStatus, remote: bool) -> str:
@@ -129,8 +147,11 @@ def health_lines(status: ClusterStatus, page: TerminalSize, every: bool) -> list
         and not (problem["code"] == "group-in-transition" and problem["group"] in moving)
     ]
     stale = [line for name, group in status["groups"].items() for line in formatting.stale_pool_lines(name, group)]
-    known = problems.format_problems((problem for problem in shown if problem["severity"] != "unknown"), every)
-    unknown = problems.format_problems((problem for problem in shown if problem["severity"] == "unknown"), every)
+    folds = fold_problems(shown)
+    known = problems.format_problems((one for fold in folds if fold[0]["severity"] != "unknown" for one in fold), every)
+    unknown = problems.format_problems(
+        (one for fold in folds if fold[0]["severity"] == "unknown" for one in fold), every
+    )
     line = translate(msg("health: {health}", health=word(health)))
     return [
         coloured(line, _HEALTH_COLOURS.get(health, "yellow")) if page.width else line,
@@ -236,7 +257,7 @@ def group_table(status: ClusterStatus, troubled: Collection[str], page: Terminal
     if max_lines and len(shown) > max_lines:
         shown = {name: group for name, group in shown.items() if name in troubled or not is_settled(group)}
     # At a terminal, the details of single resources are already shown among the problems.
-    rows = formatting.group_rows({**status, "groups": shown}, brief=bool(page.width))
+    rows = formatting.group_rows({**status, "groups": shown}, bool(page.width), _list_diagnosed_groups(status))
     more = len(status["groups"]) - len(shown)
     summary = (
         msg("{count} more groups are online and healthy: 'sundog status --all' lists them", count=more)

@@ -148,8 +148,10 @@ class Site:
             "nodes": {name: {"state": "up" if name in self.up else "down"} for name in ("n1", "n2", "n3")},
         }
 
-    def begin(self, code, name, node=None, group=None, planned=False):
-        problem = Problem(code, name, node, f"{name} has {code}", "repair it", group, planned)
+    def begin(self, code, name, node=None, group=None, planned=False, cause=None):
+        problem = Problem(
+            code, name, node, f"{name} has {code}", "repair it", group, planned, caused_by=cause and cause.id
+        )
         self.problems[problem] = self.now
         return problem
 

@@ -45,7 +45,7 @@ def test_incident_is_sent_when_it_ends_and_again_after_a_later_change(site):
     site["n2"].restart()
     site.until(500, step=20)
     assert site.subjects() == [
-        "WARNING: [shop] db failed over to n2; n1 is lost",
+        "WARNING: [shop] db failed over to n2; n1 is down",
         "WARNING: [shop] db failed over to n2; n1 is back",
     ]
     assert [(one.key, one.number, one.resolved) for _, one in site.sent] == [("100", 0, False), ("100", 1, True)]
@@ -88,7 +88,7 @@ def test_mail_server_gets_the_latest_of_each_incident_in_order_after_its_outage(
     with fake_server(mails, port=port):
         site.until(300, step=20)
     assert [mail["Subject"].partition("] ")[2] for mail in mails.mails] == [
-        "db failed over to n2; n1 is lost",
+        "db failed over to n2; n1 is down",
         "web recovered on n2",
     ]
     assert site["n2"].channel() == {

@@ -76,24 +76,24 @@ def test_unplaceable_group_and_lost_quorum_are_reported_while_they_last() -> Non
         return build_incidents(lines[:end], parse_timestamp(lines[end - 1]["time"]) + 10)[0]
 
     nowhere = until("OFFLINE")
-    assert render.render_headline(nowhere) == "web is down: no node can run it; n1 is lost" and not nowhere.ended
+    assert render.render_headline(nowhere) == "web is down: no node can run it; n1 is down" and not nowhere.ended
     assert render.render_text(nowhere).splitlines()[0].count("no node can run it") == 1
     assert render.incident_kinds(nowhere) == {"down", "no-host", "host-lost"}
     assert render.next_steps(nowhere)[0] == "run 'sundog explain web' to see why no node can run it"
     assert (nowhere.groups[0].away_s or 0) > 10
     two = nowhere._replace(groups=(*nowhere.groups, nowhere.groups[0]._replace(group="db")))
-    assert render.render_headline(two) == "web, db are down: no node can run them; n1 is lost"
-    assert render.render_headline(until("NO-LEADER")) == "n2 has no quorum; n1 is lost"
+    assert render.render_headline(two) == "web, db are down: no node can run them; n1 is down"
+    assert render.render_headline(until("NO-LEADER")) == "n2 has no quorum; n1 is down"
     (whole,) = recorded("nowhere")
     assert (
-        render.render_headline(whole) == "web failed over to n3; n1 is lost" and whole.ended and whole.id == nowhere.id
+        render.render_headline(whole) == "web failed over to n3; n1 is down" and whole.ended and whole.id == nowhere.id
     )
 
 
 def test_group_that_waits_for_fencing_has_advice_for_the_operator() -> None:
     story = [lost(0), db(0, "WAITS-FOR-FENCE", "n1", "waits for fencing of n1: ipmi is silent", "n1")]
     (one,) = build_incidents(story, BEGAN + 30)
-    assert render.render_headline(one) == "db is down: failover waits for fencing of n1; n1 is lost"
+    assert render.render_headline(one) == "db is down: failover waits for fencing of n1; n1 is down"
     assert "make sure that n1 is powered off, then run 'sundog fence confirm n1'" in render.next_steps(one)
     story += [db(40, "TAKEOVER", "n2", "an operator confirms that n1 is off"), db(41, "GROUP-ONLINE", "n2", "")]
     (one,) = build_incidents(story, BEGAN + 9999)

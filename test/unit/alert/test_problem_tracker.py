@@ -83,8 +83,7 @@ def test_planned_work_sends_nothing_nor_does_the_time_just_after_it(site):
 
 def test_problem_that_an_incident_reports_is_not_sent_again(site):
     site.happens(*FALLS, SERVES, fails(100))
-    site.begin("node-down", "n1", "n1")
-    site.begin("no-standby", "db", group="db")
+    site.begin("no-standby", "db", group="db", cause=site.begin("node-down", "n1", "n1"))
     site.begin("group-down", "db", group="db")
     site.begin("failure-recorded", "db", "n2", "db")
     site.until(300, step=5)
@@ -177,7 +176,33 @@ def test_a_node_that_comes_back_does_not_open_a_problem_that_another_has_closed(
 
 @pytest.mark.parametrize(("node", "count"), [("n3", 1), ("n2", 2)])
 def test_a_stopped_monitor_service_is_one_alert(site, node, count):
-    site.begin("monitord-down", "monitord", node)
-    site.begin("alertd-down", "alertd", "n3")
+    cause = site.begin("monitord-down", "monitord", node)
+    site.begin("alertd-down", "alertd", "n3", cause=cause if node == "n3" else None)
     site.until(100, step=5)
     assert len(site.sent) == count
+
+
+def test_a_consequence_is_sent_with_its_cause_and_alone_if_it_outlasts_that(site):
+    lag = site.begin("replica-behind", "db", "n3", "db", cause=site.begin("replicad-down", "replicad", "n3"))
+    site.until(100, step=5)
+    ((_, message),) = site.sent
+    assert lag.message in message.text
+    site.problems = {lag._replace(caused_by=None): 0}
+    site.until(150, step=5)
+    assert len(site.sent) == 2
+    site.until(180, step=5)
+    assert site.subjects()[2:] == ["WARNING: [shop] db has replica-behind"]
+
+
+@pytest.mark.parametrize("keys", ["groups: [db]", "when: [degraded]"])
+def test_an_alert_that_misses_the_cause_gets_the_consequence(tmp_path, monkeypatch, keys):
+    site = Site(tmp_path, monkeypatch, alerts=f"alerts: {{ops: {{type: syslog, {keys}}}}}")
+    site.begin("no-standby", "db", group="db", cause=site.begin("node-down", "n1", "n1"))
+    site.until(80, step=5)
+    assert site.subjects() == ["WARNING: [shop] db has no-standby"]
+
+
+def test_a_cause_that_is_never_sent_covers_nothing(site):
+    site.begin("no-standby", "db", group="db", cause=site.begin("failure-recorded", "db", "n3", "db"))
+    site.until(80, step=5)
+    assert site.subjects() == ["WARNING: [shop] db has no-standby"]

@@ -112,5 +112,5 @@ def test_the_files_of_the_last_release_are_taken_over(tmp_path, monkeypatch, by,
     site.until(100)
     assert [one.headline for _, one in site.sent] == [
         "web recovered on n2 (4 more times since the last alert)",
-        *["db failed over to n2; n1 is lost"] * expected,
+        *["db failed over to n2; n1 is down"] * expected,
     ]

@@ -392,3 +392,9 @@ def test_an_install_that_fails_leaves_the_old_configuration(file: Path, tmp_path
         install(new.source, new.files, str(etc))
     assert load(str(etc / "cluster.yaml"), TYPES).name == "shop"
     assert (etc / "zones/web1.cfg").read_text() == "create -b\n"
+
+
+def test_nodes_without_a_fence_device_share_one_line(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    assert sundog(file, "check", str(file)) == 0
+    (line,) = (line for line in read_output(capsys)[0].splitlines() if "fence device" in line)
+    assert "n1, n2, n3" in line and "corrupt" not in line

@@ -133,3 +133,9 @@ def test_a_group_waits_for_the_group_that_it_requires():
     waiting = entry("offline", codes.NO_NODE)
     assert list_roots(build(db=failed, web=waiting)) == {"group-down db": {"action": "clear", "group": "db"}}
     assert "group-down web" in list_roots(build(db=failed, web=failed))
+
+
+@pytest.mark.parametrize(("node", "count"), [("n1", 1), ("n2", 2)])
+def test_alertd_is_down_with_the_monitord_of_its_own_node(node, count):
+    problems = Problem("monitord-down", "monitord", "n1", "", ""), Problem("alertd-down", "alertd", node, "", "")
+    assert len(list_roots(build(reports={"n1": {"problems": problems}}))) == count

@@ -60,7 +60,7 @@ def test_a_shared_incident_is_cut_down_to_the_users_groups(ask):
     own = ask("ann")
     assert [len(one["groups"]) for one in every] == [2, 2, 1]
     assert [one["id"] for one in own] == [one["id"] for one in every[:2]]
-    assert own[0]["headline"] == "web failed over to n3; n1 is lost"
+    assert own[0]["headline"] == "web failed over to n3; n1 is down"
     assert all("payroll" in one["cause"] for one in every) and "payroll" not in json.dumps(own)
     assert ask("ann", lines=1) == ask("ann", id=own[1]["id"]) == own[1:]
 

@@ -134,7 +134,7 @@ def test_a_power_cut_is_not_blamed_on_a_restart_that_helped_just_before(cluster)
     cluster.cut_power("n2", "n3")
     first, second = cluster.incidents()
     assert first == restart
-    assert (second["headline"], second["groups"][0]["away_s"]) == ("db failed over to n3; n2 is lost", 4.0)
+    assert (second["headline"], second["groups"][0]["away_s"]) == ("db failed over to n3; n2 is down", 4.0)
 
 
 def test_an_incident_keeps_its_id_when_the_lost_owner_brings_earlier_entries(cluster):
@@ -263,7 +263,7 @@ def test_a_planned_reboot_is_no_incident_and_a_power_cut_after_it_is_one(cluster
     cluster.move("db", "n1", Cause(codes.FAILBACK, "n1"))
     assert cluster.incidents() == []
     cluster.cut_power("n1", "n2")
-    assert [one["headline"] for one in cluster.incidents()] == ["db failed over to n2; n1 is lost"]
+    assert [one["headline"] for one in cluster.incidents()] == ["db failed over to n2; n1 is down"]
 
 
 def test_a_planned_reboot_that_leaves_a_group_without_a_node_is_an_incident(cluster):
@@ -302,7 +302,7 @@ def test_a_shutdown_without_quorum_is_no_incident_when_the_cluster_boots_again(c
 def test_a_drained_node_that_dies_with_a_group_is_an_incident(cluster):
     cluster.commit(maintenance=DRAINED)
     cluster.cut_power("n1", "n2")
-    assert [one["headline"] for one in cluster.incidents(planned=True)] == ["db failed over to n2; n1 is lost"]
+    assert [one["headline"] for one in cluster.incidents(planned=True)] == ["db failed over to n2; n1 is down"]
 
 
 def test_a_switchover_beside_an_open_incident_stays_planned(cluster, monkeypatch):

@@ -30,7 +30,7 @@ def test_a_failure_a_planned_move_and_a_lost_node(start):
     agent.until(lambda: not cluster.constraints())
     cluster.settle("--node-down=n3")
     _, _, lost = list_incidents(agent)
-    assert lost["headline"] == "web failed over to n2; n3 is lost" and lost["groups"][0]["at_least"]
+    assert lost["headline"] == "web failed over to n2; n3 is down" and lost["groups"][0]["at_least"]
     assert [one["id"] for one in agent.ask("incidents")["incidents"]] == [failed["id"], lost["id"]]
     (row,) = agent.ask("availability")["groups"]
     assert (row["failovers"], row["standbys"]["ready"]) == (2, [])

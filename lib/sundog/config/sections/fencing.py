@@ -246,6 +246,20 @@ def describe_protection(cluster: Cluster) -> list[str]:
     return lines
 
 
+def summarise_protection(cluster: Cluster) -> list[str]:
+    """Like `describe_protection`, with one line for all nodes without a device.
+
+    That line omits the danger to pools, which `check_unfenced_storage` reports where it exists.
+    """
+    lines = [line for node, line in zip(cluster.nodes, describe_protection(cluster)) if cluster.fence.get(node)]
+    unfenced = ", ".join(node for node in cluster.nodes if not cluster.fence.get(node))
+    if unfenced:
+        lines.append(
+            msg("no fence device for {nodes}: such a node resets itself when its lease expires", nodes=unfenced)
+        )
+    return lines
+
+
 def _describe_guarantee(cluster: Cluster, levels: tuple[FenceLevel, ...]) -> str:
     if cluster.recovery.fencing != "required":
         return msg("its groups fail over when its lease expires, even if fencing fails (recovery.fencing: tried)")

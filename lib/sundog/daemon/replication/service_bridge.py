@@ -116,6 +116,8 @@ class ReplicationBridge:
         rounds = [(report.group, report.copy.created) for report in self.report.replicas if report.copy.created]
         self._round_seen_at = {key: self._round_seen_at.get(key, self.reported_at) for key in rounds}
         self._daemon.submit(events.ReplicasReported(tuple(map(translation.report_for_core, self.report.replicas))))
+        if self._orders is None and self._may_read_unasked():
+            self._order_reading()
         results = {result.id: result for result in self.report.results}
         for task in [task for task in self._tasks if task.id in results]:
             self._tasks.pop(task).set_result(results[task.id])
@@ -141,17 +143,35 @@ class ReplicationBridge:
         then gets orders without a role, under which it neither sends nor receives.
         """
         daemon = self._daemon
-        names = [name for name, group in daemon.cluster.groups.items() if group.replica and daemon.name in group.nodes]
+        names = self._list_replicated_groups()
         deadline = daemon.loop.time() + within_s
         while True:
             copies = {report.group: report.copy for report in self.report.replicas if self.is_reporting}
             elsewhere = {order.group for order in self._orders or () if order.lacks_pool}
             if copies.keys() >= set(names) - elsewhere or daemon.loop.time() >= deadline:
                 return copies
-            if self._orders is None and self.is_reporting and not copies and not self._reading_orders:
-                self._reading_orders = tuple(ReplicaOrder(name, NO_ROLE, "", 0) for name in names)
-                self._notify_service()
+            self._order_reading()
             await asyncio.sleep(_POLL_S)
+
+    def _list_replicated_groups(self) -> list[str]:
+        daemon = self._daemon
+        return [name for name, group in daemon.cluster.groups.items() if group.replica and daemon.name in group.nodes]
+
+    def _order_reading(self) -> None:
+        if self._orders is None and self.is_reporting and not self.report.replicas and not self._reading_orders:
+            self._reading_orders = tuple(ReplicaOrder(name, NO_ROLE, "", 0) for name in self._list_replicated_groups())
+            self._notify_service()
+
+    def _may_read_unasked(self) -> bool:
+        """Return whether health may need the age of the copies for a lost site, and none of them can be in use."""
+        daemon = self._daemon
+        has_waited = daemon.loop.time() >= self.started_at + daemon.cluster.timing.timeout_s
+        if len(daemon.cluster.sites) < 2 or daemon.node.leader is not None or not has_waited or self._list_shared():
+            return False
+        entries = [daemon.node.ledger.groups.get(name, NEW_ENTRY) for name in self._list_replicated_groups()]
+        return bool(entries) and all(
+            one.replica and one.epoch and one.boot_id != daemon.boot.boot_id for one in entries
+        )
 
     # ---- tasks
 

@@ -1,0 +1,20 @@
+"""Arranges the problems of a status by `caused_by`, for the commands and the alerts."""
+
+from typing import Any, Mapping, Sequence, TypeVar
+
+Row = TypeVar("Row", bound=Mapping[str, Any])
+
+
+def fold_problems(problems: Sequence[Row]) -> list[list[Row]]:
+    """Return a list for each root cause: the cause, then its consequences. Each list ranks as its worst problem.
+
+    A problem stands alone if its cause was filtered out, or if an earlier release has reported it.
+    """
+    positions = {problem["id"]: position for position, problem in enumerate(problems) if "id" in problem}
+    folds: dict[int, list[Row]] = {}
+    for position, problem in enumerate(problems):
+        root = positions.get(problem.get("caused_by"), position)
+        fold = folds.setdefault(root, [problems[root]])
+        if root != position:
+            fold.append(problem)
+    return list(folds.values())

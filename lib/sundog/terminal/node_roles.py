@@ -1,0 +1,58 @@
+"""Formats the lines of `sundog status` about votes, sites and standbys."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from sundog.health.problem import join_names
+from sundog.messages import join, msg
+from sundog.terminal.replicas import format_lag
+
+if TYPE_CHECKING:
+    from sundog.control.replies.status import ClusterStatus, StandbyGroup
+
+_MAX_STANDBY_LINES = 4
+
+
+def vote_lines(status: ClusterStatus) -> list[str]:
+    if "votes" not in status or status["mode"] == "single":
+        return []
+    votes = status["votes"]
+    line = msg(
+        "votes: {present} of {total} present, {needed} needed",
+        present=votes["present"],
+        total=votes["total"],
+        needed=votes["needed"],
+    )
+    return [line + "; " + msg("missing: {voters}", voters=join_names(votes["missing"])) if votes["missing"] else line]
+
+
+def site_lines(status: ClusterStatus) -> list[str]:
+    sites: dict[str, list[str]] = {}
+    for name, node in status["nodes"].items():
+        if "site" in node:
+            sites.setdefault(node["site"], []).append(
+                name if node.get("votes", 1) else msg("{node} (no vote)", node=name)
+            )
+    return [msg("site {site}: {nodes}", site=site, nodes=join(", ", nodes)) for site, nodes in sites.items()]
+
+
+def standby_lines(status: ClusterStatus, every: bool) -> list[str]:
+    """Return a line for each standby that is up. In a large cluster, only `every` shows them."""
+    lines = []
+    for name, node in status["nodes"].items():
+        if node["state"] != "up" or "standby_for" not in node or not node["standby_for"]["count"]:
+            continue
+        role = node["standby_for"]
+        groups = join(", ", map(_describe_group, role["groups"]))
+        if role["count"] > len(role["groups"]):
+            groups = msg("{names} and {count} more", names=groups, count=role["count"] - len(role["groups"]))
+        lines.append(msg("standby {node}: for {groups}", node=name, groups=groups))
+    return lines if every or len(lines) <= _MAX_STANDBY_LINES else []
+
+
+def _describe_group(row: StandbyGroup) -> str:
+    notes: list[str] = [msg("on request")] if row["manual"] else []
+    if "lag_s" in row:
+        notes.append(msg("lag unknown") if row["lag_s"] is None else msg("{lag} behind", lag=format_lag(row["lag_s"])))
+    return row["group"] + " (" + join(", ", notes) + ")" if notes else row["group"]
