@@ -35,7 +35,10 @@ def find_node_problems(node: str, replicas: Iterable[Replica], ledger: Ledger) -
 
 
 def list_last_rounds(node: str, replicas: Iterable[Replica], ledger: Ledger) -> dict[str, str]:
-    """Return the time of each complete copy on `node` whose source is lost. Other times change with every round."""
+    """Return the time of each complete copy on `node` whose source is lost. Other times change with every round.
+
+    The time is "" if the service has no duty for the copy, as after a boot without quorum.
+    """
     rounds = {}
     for replica in replicas:
         copy = replica["copies"].get(node, {})
@@ -43,6 +46,8 @@ def list_last_rounds(node: str, replicas: Iterable[Replica], ledger: Ledger) -> 
         has_source = replica.get("has_quorum", True) and source is not None and source.joined
         if not has_source and "last_round" in copy and copy["state"] == "complete":
             rounds[replica["group"]] = copy["last_round"]
+        elif not has_source and copy and copy["age_s"] is None:
+            rounds[replica["group"]] = ""
     return rounds
 
 

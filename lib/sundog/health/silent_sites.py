@@ -48,7 +48,7 @@ def _find_newest_copy(evidence: Evidence, group: str) -> Optional[dict[str, str]
     rounds = [
         (report.last_rounds[group], node)
         for node, report in evidence.reports.items()
-        if group in report.last_rounds and node in evidence.cluster.nodes and evidence.is_up(node)
+        if report.last_rounds.get(group) and node in evidence.cluster.nodes and evidence.is_up(node)
     ]
     if not rounds:
         return None

@@ -261,7 +261,7 @@ def test_diagram_follows_a_failover_to_the_forecast_node(window, lab):
     lab.kill(dead)
     expect(window.chip(heir, "web")).to_contain_text("online")
     expect(window.page.locator(f"[data-host={dead}] .host-head .state")).to_have_text("down")
-    window.main.get_by_role("link", name=f"{dead} is lost").first.click()
+    window.main.get_by_role("link", name=f"{dead} is down").first.click()
     window.row(re.compile("^web$")).get_by_role("link").click()
     expect(window.main.locator(".bars").first).to_contain_text(re.compile(f"starts on {heir}.*zpool.*zone.*ip"))
     assert window.findings() == []

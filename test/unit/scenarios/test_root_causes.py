@@ -70,6 +70,8 @@ def test_a_node_that_boots_after_the_loss_of_the_main_site_reports_it(tmp_path):
         cluster["n3"].power_off()
         cluster.lose_east()
         cluster["n3"].boot()
+        await asyncio.sleep(3)
+        assert [(one["code"], one["next_step"]) for one in await list_roots(cluster["n3"])] == [("no-quorum", None)]
         await expect_takeover_advice(cluster)
 
     run_on_sites(tmp_path, scene)
