@@ -203,6 +203,9 @@ class ServiceVerdicts:
         )
         reason = self._execution.variables.return_cause(group) if track.is_stopping else ""
         found = assignment.units.list_stoppages(self._daemon.loop.time(), track, suspended, reason, has_begun)
+        start = track.activation
+        if start is not None and not start.ok and start.epoch == assignment.epoch and not assignment.units.has_run:
+            failure = stoppages.describe_failure(start.resource, start.detail or start.reason)
         return found if failure is None else [Stoppage(failure, failure.resource in suspended), *found]
 
     def _publish(self, group: str, assignment: _Assignment, assessment: ServiceAssessment) -> None:

@@ -25,6 +25,7 @@ SEEDS = {
     "server hangs while a long fault fails its check on both nodes": 583100492,
     "coordinator restarts while the owner is silent": 26990149,
     "stop of a group that has failed while monitord was away": 26990469,
+    "ordered start fails while the ledger is slow to record that": 26990244,
 }
 
 

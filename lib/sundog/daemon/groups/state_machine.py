@@ -67,6 +67,7 @@ class GroupStateMachine(PartialGroup):
         self._abort_reason = ""  # why the stop before this start was aborted
         self._pausing = False  # the restart in progress ends in PAUSED
         self.pause_failure = ""  # why the last pause was aborted
+        self.activation: Optional[events.Activated] = None  # the result of the last start of the whole group
         self._polled_at = 0.0
         self._dispensable: Collection[str] = ()  # as in Activate
         self._begin_order()
@@ -466,7 +467,8 @@ class GroupStateMachine(PartialGroup):
         abort_reason = self._abort_reason
         if self.phase == ACTIVATING:
             self.phase = ACTIVE if ok else HELD
-            return [events.Activated(name, epoch, ok, reason, resource, detail)]
+            self.activation = events.Activated(name, epoch, ok, reason, resource, detail)
+            return [self.activation]
         self.phase = ACTIVE
         if self._restarted_resource == _CHANGE:
             # The next poll reports the resources that have not started.
