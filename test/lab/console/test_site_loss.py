@@ -65,7 +65,7 @@ def take_over(window, japanese):
     expect(banner.first).to_contain_text("Site east does not answer")
     expect(japanese.main.locator(".banner .primary")).to_be_visible()
     save_screenshots("banner", en=window, ja=japanese)
-    assert banner.count() == 1
+    banners = banner.all_inner_texts()
 
     window.button("Take over at west", banner).click()
     japanese.main.locator(".banner .primary").click()
@@ -83,7 +83,24 @@ def take_over(window, japanese):
     expect(window.dialog).to_contain_text("site west runs 1 of 1 groups", timeout=TASK_MS)
     expect(japanese.dialog.locator(".banner strong")).to_be_visible()
     save_screenshots("steps", en=window, ja=japanese)
+    assert len(banners) == 1, banners
     return window.page.evaluate("window.clicks")
+
+
+def fail_back(site, window, client):
+    lost = site.find_missing(client, "n3")
+    site.lab.heal()
+    for host in ("w1", "n1", "n2"):
+        site.lab.boot(host)
+    site.until_copied("n3", "n1", "n2")
+    window.confirm("Close")
+    window.go("cluster/shop/operations")
+    window.button("Switch over to east").last.click()
+    window.button("Switch over to east", window.dialog).click()
+    expect(window.dialog).to_contain_text("site east runs 1 of 1 groups", timeout=TASK_MS)
+    save_screenshots("failback", en=window)
+    site.until_served(client, "n1")
+    assert site.find_missing(client, "n1") == lost
 
 
 def test_one_banner_one_mail_and_four_clicks_after_the_loss_of_the_main_site(browser, tmp_path):
@@ -117,3 +134,5 @@ def test_one_banner_one_mail_and_four_clicks_after_the_loss_of_the_main_site(bro
         assert not site.find_missing(client, "n3") & replicated
         assert "ann from 172.16.1.25 (console)" in site.sh("n3", "sundog log --grep 'quorum force'")
         assert len(mails) == 1 and mail_s <= MAIL_WITHIN_S
+        japanese.page.close()
+        fail_back(site, window, client)
