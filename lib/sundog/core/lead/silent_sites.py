@@ -90,7 +90,7 @@ def _end_waits(cluster: Cluster, ledger: Ledger, beats: Mapping[str, LastHeartbe
         elif cluster.digest != ledger.config_digest:
             continue  # the active configuration may give the group other nodes
         elif name in cluster.groups:
-            sites = _list_silent_sites(cluster, cluster.groups[name], entry, unheard)
+            sites = _list_silent_sites(cluster, cluster.groups[name], ledger, unheard)
         else:
             sites = ()
         if sites != entry.awaited_sites:
@@ -119,11 +119,11 @@ def _find_unheard_nodes(cluster: Cluster, ledger: Ledger, beats: Mapping[str, La
 
 
 def _list_silent_sites(
-    cluster: Cluster, group: Group, entry: GroupEntry, unheard: Mapping[str, bool]
+    cluster: Cluster, group: Group, ledger: Ledger, unheard: Mapping[str, bool]
 ) -> tuple[str, ...]:
     silent = {_site_of(cluster, node) for node in group.nodes if node in unheard}
-    home = _site_of(cluster, manual_standbys.home_node(group, entry))
-    if any(cluster.nodes[node].votes and node not in unheard for node in cluster.sites.get(home, ())):
+    home = _site_of(cluster, manual_standbys.home_node(group, ledger.groups[group.name]))
+    if any(ledger.voters.get(node) and node not in unheard for node in cluster.sites.get(home, ())):
         silent.discard(home)
     return tuple(site for site in cluster.list_sites_to_await(group.name) if site in silent)
 
