@@ -156,6 +156,13 @@ def test_the_site_that_took_over_does_not_wait_for_the_lost_one():
     assert power_cycle(world, "n3").online("db") == "n3"
 
 
+def test_a_takeover_with_quorum_is_found_at_the_witness():
+    world = power_off(start_without_wan("third place")[0], *EAST)
+    power_off(await_online(request(world, "n3", at="n3"), "n3"), "n3", "n4")
+    entry = power_cycle(world, *EAST).entry("db")
+    assert (entry.state, entry.owner, entry.awaited_sites) == ("offline", "n3", ("west",))
+
+
 def test_a_group_without_a_node_at_the_silent_site_does_not_wait():
     world = describe("three sites").group("near", nodes=(*EAST, "n3"), pool=False).settle().run(5)
     power_cycle(world.power_off("n4"), *EAST)

@@ -15,8 +15,8 @@ from sundog.config.model import (
     DiskHolder,
 )
 from sundog.core.cause.codes import RESOURCE_FAILED, Cause
-from sundog.core.lead import failure_clearing, ledger_size
-from sundog.core.ledger import failure_causes
+from sundog.core.lead import failure_clearing, ledger_size, silent_sites
+from sundog.core.ledger import failure_causes, formats
 from sundog.core.ledger.fence_records import MAX_STALE_HOSTS, FenceRecord
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
@@ -94,6 +94,16 @@ def with_locations(ledger):
         for name, wwn in (("disk1", random.randbytes(16).hex()), ("disk2", random.randbytes(16).hex()))
     ]
     return replace(ledger, locations=build_locations(disks, None))
+
+
+def test_room_is_reserved_for_every_group_to_wait_for_silent_sites(after_loss):
+    cluster, ledger = after_loss
+    nodes = {name: replace(node, site=f"site{index % 3}") for index, (name, node) in enumerate(cluster.nodes.items())}
+    spread = replace(cluster, nodes=nodes)
+    ledger = ledger_size.project_ledger(replace(ledger, format=formats.FIFTH), cluster)
+    size = measure_ledger(silent_sites.record_break(spread, ledger))
+    reserved = measure_ledger(ledger_size.project_ledger(ledger, spread))
+    assert measure_ledger(ledger) < size <= reserved <= ledger_size.MAX_CONFIGURED_BYTES
 
 
 @pytest.mark.parametrize("is_replicated", [False, True])

@@ -13,6 +13,7 @@ from typing import Callable
 from sundog.config.model import Cluster
 from sundog.core.cause.codes import Cause
 from sundog.core.group.exclusive_resources import start_records
+from sundog.core.lead import silent_sites
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, GroupEntry, Ledger
 from sundog.core.ledger.voter_locations import build_locations
@@ -71,7 +72,8 @@ def project_ledger(ledger: Ledger, cluster: Cluster) -> Ledger:
         entry = groups.get(name, NEW_ENTRY)
         groups[name] = replace(entry, exclusive_resources=group.holds, identities={**guids, **entry.identities})
     devices = {**ledger.locations.devices, **cluster.holders}
-    return replace(ledger, groups=groups, locations=build_locations(devices.values(), cluster.arbiter))
+    projected = replace(ledger, groups=groups, locations=build_locations(devices.values(), cluster.arbiter))
+    return silent_sites.record_break(cluster, projected)  # these records cannot be dropped for lack of room
 
 
 def _make_up_guid(pool: str) -> str:
