@@ -365,6 +365,8 @@ class Node:
     def on_disk_replied(self, now: float, event: events.DiskReplied) -> None:
         self._state.look_for_eviction(event.blocks or ())
         event = self._generation.screen_blocks(now, event)
+        if self._state.has_sites_to_await:
+            self._state.continuity.record_device_read(now, event.blocks or (), self._state.timing.timeout_s)
         for node in self.voting.handle_device_reply(now, event):
             if node in self._peers.peers:
                 self._peers.record_disk_heartbeat(now, DISK_LINK_PREFIX + event.device, node)

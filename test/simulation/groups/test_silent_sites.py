@@ -157,10 +157,17 @@ def test_the_site_that_took_over_does_not_wait_for_the_lost_one():
 
 
 def test_a_takeover_with_quorum_is_found_at_the_witness():
-    world = power_off(start_without_wan("third place")[0], *EAST)
+    world = power_off(start("third place"), *EAST)
     power_off(await_online(request(world, "n3", at="n3"), "n3"), "n3", "n4")
     entry = power_cycle(world, *EAST).entry("db")
     assert (entry.state, entry.owner, entry.awaited_sites) == ("offline", "n3", ("west",))
+
+
+@pytest.mark.parametrize("cut_for_s", [3.0, 10.0])
+def test_a_failover_between_sites_stays_automatic_if_the_wan_fails_first(cut_for_s):
+    world = start("automatic")
+    cut_wan(world, "east")
+    power_off(world.run(cut_for_s), *EAST).run(until=lambda: world.online("db") == "n3", within_s=90)  # a long lease
 
 
 def test_a_group_without_a_node_at_the_silent_site_does_not_wait():

@@ -8,9 +8,10 @@ Contact with a leader counts only once that leader's first plan is chosen, becau
 """
 
 from math import inf
-from typing import Optional
+from typing import Iterable, Optional
 
 from sundog.core.ledger.forced_quorum_generations import LISTEN_TIMEOUTS
+from sundog.core.messages.frames import Ballot, Block
 
 
 class QuorumContinuity:
@@ -20,6 +21,9 @@ class QuorumContinuity:
         self.saw_succession = False  # the present leader has followed the previous one without a break
         self._unbroken_until = -inf
         self._leader_known_at = inf
+        self._last_probe: Optional[tuple[Ballot, int]] = None  # the newest that a quorum device has shown
+        self._probed_at = -inf
+        self._probed_since = inf
 
     def is_unbroken(self, now: float) -> bool:
         return now < self._unbroken_until
@@ -33,6 +37,23 @@ class QuorumContinuity:
         if sent_at >= self._leader_known_at:
             self.record_quorum(sent_at, timeout_s, lease_until)
 
+    def record_device_read(self, now: float, blocks: Iterable[Block], timeout_s: float) -> None:
+        """Follow a leader that no link reaches, by its probes on a quorum device.
+
+        A single probe may be old, or lack a majority. A leader that goes on for a timeout has outlasted its first
+        authority, so a majority has acknowledged its first plan.
+        """
+        probe = max(((one.bal, one.led) for one in blocks if one.leads and one.bal == one.mbal), default=None)
+        last = self._last_probe
+        if probe is None or (last is not None and probe <= last):
+            return
+        if last is None or probe[0] != last[0] or now > self._probed_at + timeout_s:
+            self._probed_since = now
+        self._last_probe = probe
+        self._probed_at = now
+        if now > self._probed_since + timeout_s:
+            self.record_quorum(now, timeout_s, None)
+
     def record_quorum(self, at: float, timeout_s: float, lease_until: Optional[float]) -> None:
         self.extend(at + LISTEN_TIMEOUTS * timeout_s)
         self.extend(lease_until)
@@ -44,3 +65,4 @@ class QuorumContinuity:
     def record_clock_jump(self, by_s: float) -> None:
         """Count a forward jump of the wall clock as a pause that the monotonic clock has missed."""
         self._unbroken_until -= max(0.0, by_s)
+        self._probed_at = -inf
