@@ -54,7 +54,7 @@ def test_a_hung_database_offers_a_restart_and_clear_announces_the_failover(brows
         expect(window.main.locator(".actions > button")).to_have_text("Restart")
         expect(window.row("server")).to_have_count(1)
         assert window.main.bounding_box()["height"] < 1.5 * DESKTOP["height"]
-        window.choose("Clear failures")
+        window.button("Clear", window.row("n1")).click()
         expect(window.dialog).to_contain_text("may fail over at once")
         window.confirm("Cancel")
         window.button("Show log").click()

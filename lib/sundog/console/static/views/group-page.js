@@ -1,5 +1,6 @@
 // The page of one group: its present state, or its history.
 import { groupActions, moveGroup } from "../actions/groups.js";
+import { nextStepButton } from "../actions/next-step.js";
 import { hasRight } from "../base/api.js";
 import { isSupported } from "../base/capabilities.js";
 import { causesOf, concernsGroup } from "../base/causes.js";
@@ -19,12 +20,14 @@ import { maintenanceBanners } from "./overview.js";
 import { replicaCard } from "./replicas.js";
 import { timeline } from "./timeline.js";
 
-/** Returns {verdict, move} by node: whether it can run the group, and the button that moves the group there. */
+/** Returns {verdict, move} by node: whether it can run the group, and the button that lets the group go there. */
 function placementByNode(cluster, name, explain) {
   if (!explain) return new Map();
   const mayMove = hasRight(cluster, "manage", name) && isSupported(cluster, "request:move", name);
   const movable = mayMove && cluster.status.leader && explain.state === "online";
   const objections = new Map(Object.entries(explain.standbys?.not_ready ?? {}));
+  const clear = (node) => cluster.status.groups[name].failures.some((failure) => failure.node === node)
+    && nextStepButton(cluster, { action: "clear", group: name });
   const describe = (node, verdict, fits) => {
     if (cluster.status.nodes[node] && nodeState(cluster.status, node) === "down") return state("down");
     if (!cluster.status.leader) return state("unknown");
@@ -35,7 +38,7 @@ function placementByNode(cluster, name, explain) {
   };
   return new Map(explain.candidates.map(({ node, verdict, fits }) => [node, {
     verdict: describe(node, verdict, fits),
-    move: movable && fits && button(t("Move here"), () => moveGroup(cluster, name, node)),
+    move: fits ? movable && button(t("Move here"), () => moveGroup(cluster, name, node)) : clear(node),
   }]));
 }
 

@@ -52,7 +52,7 @@ export function resourceCard(cluster, name, failed) {
   const resources = listResources(cluster, name, failed);
   const instances = query(cluster, "instances", { group: name })?.instances ?? {};
   const heads = [t("Resource"), t("State"), t("Type"), t("Settings"), t("Starts after"), t("Actions")];
-  const restartButton = ({ resource, label }) => group.state === "online" && label !== "unknown"
+  const restartButton = ({ resource, label }) => group.state === "online" && toneOf(label) === "bad"
     && nextStepButton(cluster, { action: "restart", group: name, resource });
   const line = (item) => row(item.resource, item.resource, stateCell(item, ownerOf(group), instances),
     item.type ? h("code", item.type) : "–", settings(item), item.needs.join(", ") || "–",
