@@ -160,7 +160,7 @@ def test_a_takeover_with_quorum_is_found_at_the_witness():
     world = power_off(start("third place"), *EAST)
     power_off(await_online(request(world, "n3", at="n3"), "n3"), "n3", "n4")
     entry = power_cycle(world, *EAST).entry("db")
-    assert (entry.state, entry.owner, entry.awaited_sites) == ("offline", "n3", ("west",))
+    assert (world.online("db"), entry.owner, entry.awaited_sites) == (None, "n3", ("west",))
 
 
 @pytest.mark.parametrize("cut_for_s", [3.0, 10.0])
