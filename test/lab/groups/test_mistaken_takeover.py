@@ -5,7 +5,7 @@ import json
 import pytest
 
 from lab.example_hosts import install_postgresql
-from lab.replica_site import replica_lab
+from lab.replica_site import other_node, replica_lab
 from unit.resource.application.servers import POSTGRES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1200)]
@@ -38,6 +38,10 @@ def query(site, node, statement, options=""):
     return set(site.lab.exec(node, argv, input=statement, timeout=120).stdout.split())
 
 
+def start_writer(site):
+    site.sh("n1", "cd /; su postgres -c '/bin/sh /opt/writer.sh' >>/var/tmp/acknowledged 2>/dev/null &")
+
+
 def read_acknowledged(site):
     return set(site.sh("n1", "cat /var/tmp/acknowledged").split())
 
@@ -47,8 +51,13 @@ def await_writes(site):
     site.until("production writes", lambda: len(read_acknowledged(site)) > count + 2)
 
 
+def await_standby(site, owner):
+    standby = other_node(owner)
+    site.until(f"{standby} is in step", lambda: site.owner(standby) == owner and site.copy(standby, standby)["in_step"])
+
+
 def take_over_by_mistake(site, row):
-    site.until_in_step("n1")
+    await_standby(site, "n1")
     site.lab.cut("n1", peer="n2")
     site.until("n2 has no quorum", lambda: not site.status("n2").get("leader", True))
     site.run("n2", "site takeover west --yes")
@@ -88,10 +97,10 @@ def test_production_ends_with_every_row_that_it_acknowledged(tmp_path):
         install_postgresql(site)
         site.lab.exec("n1", ["/bin/sh", "-c", SETUP], timeout=300)
         site.start()
-        site.until_in_step("n1")
+        await_standby(site, "n1")
         query(site, "n1", "CREATE TABLE orders (item text)")
         site.sync("n1")
-        site.sh("n1", "cd /; su postgres -c '/bin/sh /opt/writer.sh' >>/var/tmp/acknowledged 2>/dev/null &")
+        start_writer(site)
 
         take_over_by_mistake(site, "abandoned")
         site.run("n2", "site abandon west --yes")
@@ -103,16 +112,20 @@ def test_production_ends_with_every_row_that_it_acknowledged(tmp_path):
         take_over_by_mistake(site, "displaced")
         site.lab.heal()
         kept = await_kept(site, "n1", 1)
-        site.until_in_step("n2")
+        await_standby(site, "n2")
         for _ in range(3):  # enough to prune the common snapshot, unless it is retained
             site.sync("n2")
         acknowledged = read_acknowledged(site)
         assert not acknowledged <= query(site, "n2", "SELECT item FROM orders")
         assert acknowledged <= read_kept_rows(site, "n1", kept)
         assert json.loads(site.run("n2", f"replica restore shop {kept} --node n1 --yes --json"))["restored"]
+        start_writer(site)  # the first one did not outlast the reconnection
         check_production(site, "displaced")
 
         displaced = await_kept(site, "n2", 2)
-        site.until_in_step("n1")
+        await_standby(site, "n1")
         assert "@" in site.sh("n2", f"zfs get -H -o value origin {displaced}"), "n2 has received a full copy"
-        assert "displaced" in read_kept_rows(site, "n2", displaced)
+
+        # The restore can itself be undone, here by the source.
+        site.run("n1", "replica restore shop kept-2 --node n1 --yes")
+        assert "displaced" in query(site, "n1", "SELECT item FROM orders")

@@ -2,12 +2,15 @@
 
 from copy import deepcopy
 from itertools import count, islice
+from threading import Lock
+from types import SimpleNamespace
 
 import pytest
 
 from simulation.replication.replica_hosts import ROOT, STORE, finish
 from simulation.replication.replica_storm import ReplicaStorm
 from simulation.replication.test_replica_troubles import DB, KEPT, LOG, Shop, own_snapshots, refusal_of
+from sundog.replicad.source_rounds import SourceRounds
 from sundog.replication.model import PlanRefused, RefusalCode
 from sundog.replication.planning import keeping
 from sundog.replication.planning.inventory import PoolInventory
@@ -144,6 +147,18 @@ def test_the_common_snapshot_is_retained_only_until_the_discard():
     for _ in range(3):
         shop.sync()
     assert not any(base in own_snapshots(host) for host in shop.hosts)
+
+
+@pytest.mark.parametrize(("available", "is_retained"), [(500, True), (50, False)])
+def test_a_source_that_fills_up_retains_nothing_for_a_standbys_kept_data(available, is_retained):
+    shop = take_over_by_mistake()
+    base = shop.first.pool.dataset(KEPT).origin.guid
+    zfs = SimpleNamespace(read_space=lambda name: SimpleNamespace(used=1000, available=available))
+    rounds = SourceRounds(SimpleNamespace(zfs=zfs), SimpleNamespace(dataset=ROOT, lock=Lock()), None, None)
+    rounds._needs = shop.needs
+    rounds.drop_kept_bases_if_short()
+    rounds.note_acknowledgement("n1", shop.manifest, [base])
+    assert (base in shop.needs.keep) == is_retained
 
 
 class RestoreStorm(ReplicaStorm):
