@@ -42,13 +42,13 @@ class TwoSites(ReplicaSite):
         self.until_owner(owner, owner)
         self.until(f"{standbys} are in step with {owner}", lambda: all(map(is_copied, standbys)))
 
-    def until_all_vote(self, ask: str) -> None:
+    def until_all_vote(self, ask: str, voters: tuple = ("n1", "n2", "w1")) -> None:
         def all_vote() -> bool:
             quorum = self.ask(ask, op="quorum")["quorum"]
             answers = {name: voter["answers"] for name, voter in quorum["holders"].items() if voter["votes"]}
-            return not quorum["changing"] and answers == {"n1": True, "n2": True, "w1": True}
+            return not quorum["changing"] and answers == dict.fromkeys(voters, True)
 
-        self.until("both nodes in the east and the witness vote", all_vote)
+        self.until(f"the voters are {voters}", all_vote)
 
     def until_served(self, client: OrderClient, owner: str) -> None:
         """Wait until the group runs on `owner`, and the client has written new rows at the address of its site."""

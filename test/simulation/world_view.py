@@ -6,7 +6,7 @@ from simulation.hardware.machine import Machine
 from simulation.hardware.smf import SimulatedSmf
 from simulation.world_builder import WorldBuilder
 from sundog.core.ledger.ledger import OFFLINE, GroupEntry
-from sundog.core.vote import voters
+from sundog.core.vote import site_votes, voters
 
 if TYPE_CHECKING:
     from simulation.checks.invariants import Invariants
@@ -69,10 +69,10 @@ class WorldView(WorldBuilder):
         return self.invariants.latest.voters
 
     def has_all_voters(self) -> bool:
-        """Return whether the ledger names every configured voter with its current store ID."""
+        """Return whether the ledger names every wanted voter with its current store ID."""
         latest = self.invariants.latest
         return not latest.next_voters and latest.voters == {
-            name: self._store_id(name) for name in voters.configured_names(self.cluster)
+            name: self._store_id(name) for name in site_votes.wanted_names(self.cluster, latest)
         }
 
     def _store_id(self, voter: str) -> str:

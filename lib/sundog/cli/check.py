@@ -11,7 +11,7 @@ from sundog.config.fault_tolerance import describe_fault_tolerance, voters
 from sundog.config.load import ValidationResult
 from sundog.config.model import Cluster, ZooKeeperHolder
 from sundog.config.sections.fencing import describe_protection, summarise_protection
-from sundog.config.site_loss import forecast_site_losses
+from sundog.config.site_loss import forecast_site_losses, with_voters
 from sundog.config.validation_errors import ERROR, RISK, WARNING, ConfigError, Problem
 from sundog.control.client import PACEMAKER_FILE, NoDaemon
 from sundog.errors import SundogError
@@ -71,11 +71,26 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
     )
     voting = reading.cluster if reading.cluster and not reading.cluster.single else None
     fencing = describe_protection(voting) if voting else []
+    vote_site, voter_names = (
+        _find_moved_votes(session) if voting and voting.sites and file == ACTIVE_CONFIG else ("", [])
+    )
+    if voting and vote_site:
+        voting = with_voters(voting, voter_names)
     votes = describe_fault_tolerance(voting) if voting else None
     sites = forecast_site_losses(voting) if voting else None
     lines = [
         *map(str, reading.problems),
         *(summarise_protection(voting) if voting else ()),
+        *(
+            [
+                msg(
+                    "site {site} has the votes until its groups fail back; the configured votes apply again then",
+                    site=vote_site,
+                )
+            ]
+            if vote_site
+            else ()
+        ),
         *(votes.lines() if votes else ()),
         *(sites.lines() if sites else ()),
         *(votes.assumptions() if votes and explain else ()),
@@ -105,12 +120,22 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
             "assumptions": host.assumptions,
             "votes": votes.plain() if votes else None,
             **({"sites": sites.plain()} if sites else {}),
+            **({"vote_site": vote_site} if vote_site else {}),
             "refusals": refusals,
             "unchecked": unchecked,
             "unsupported": limits,
         },
     )
     return 0 if ok else BAD
+
+
+def _find_moved_votes(session: Session) -> tuple[str, list[str]]:
+    """Return the site that has the votes in place of the configured voters, or "", and the present voters."""
+    try:
+        quorum = session.control.ask(op="quorum")["quorum"]
+    except SundogError:
+        return "", []
+    return quorum.get("vote_site") or "", [name for name, voter in quorum["holders"].items() if voter["votes"]]
 
 
 def check_on_nodes(session: Session, cluster: Cluster) -> tuple[list[str], list[str]]:

@@ -102,6 +102,12 @@ def format_quorum(answer: QuorumStatus) -> str:
         lines.append(
             msg("if the missing votes are lost, 'sundog quorum force --dry-run' shows how to continue without them")
         )
+    if site := answer.get("vote_site"):
+        lines.append(
+            msg(
+                "site {site} has the votes until its groups fail back; the configured votes apply again then", site=site
+            )
+        )
     forced = answer.get("forced")
     if forced and forced["absent"]:
         lines.append(
@@ -221,7 +227,8 @@ def change_quorum_devices(
     for _ in polling.attempts(_CHANGE_TIMEOUT_S, _POLL_S):
         answer = session.control.quorum()
         names = {name for name, voter in answer["holders"].items() if voter["votes"]}
-        if set(added) <= names and not set(removed) & names and not answer["changing"]:
+        awaited = set() if answer.get("vote_site") else set(added)  # an added vote may have to wait for the failback
+        if awaited <= names and not set(removed) & names and not answer["changing"]:
             break
         session.step(answer["waits"] or msg("the voters are changing"))
     else:
@@ -252,7 +259,7 @@ def force_quorum(session: Session, yes: bool, dry_run: bool) -> None:
 
     Run this once, on any surviving node. The reachable nodes continue with the newest copy of the cluster state that
     they can find. They start the groups of the lost nodes without fencing, and import their pools by force. A lost node
-    or quorum disk that returns rejoins automatically, and gets its vote back.
+    or quorum disk that returns rejoins automatically, and gets its vote back, at the latest with the failback.
 
     Power the lost nodes off first. If they are only cut off and still running, the result is a split brain: groups run
     twice, and their pools can be destroyed. The command is refused while the cluster has quorum, or while a lost node

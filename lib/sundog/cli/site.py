@@ -97,8 +97,9 @@ def _describe_groups(site: dict[str, Any]) -> str:
 
 
 @command.command(epilog=EXITS)
+@click.option("--move-votes", is_flag=True, help="Give SITE a quorum of its own, until its groups fail back.")
 @site_options
-def switchover(session: Session, site: str, dry_run: bool, yes: bool, timeout: float) -> None:
+def switchover(session: Session, site: str, dry_run: bool, yes: bool, timeout: float, move_votes: bool = False) -> None:
     """Move all groups to SITE, without any loss of data.
 
     Nothing stops unless every group can move. The groups stop and start in their order, and the cluster finishes the
@@ -110,7 +111,7 @@ def switchover(session: Session, site: str, dry_run: bool, yes: bool, timeout: f
       sundog site switchover east --yes
     """
     session.record_change(False)
-    plan = site_switchover.prepare(session, site)
+    plan = site_switchover.prepare(session, site, move_votes)
     site_plans.announce(session, plan, site_switchover.describe_switchover_risks(plan))
     site_groups.require_no_blocked_group(plan)
     warn_of_unverified_monitors(session, site_switchover.find_targets(plan))

@@ -3,6 +3,7 @@
 Everything else is assumed to work. A vote whose site is unknown counts as lost in every case.
 """
 
+from dataclasses import replace
 from typing import Any, Collection, NamedTuple, Optional
 
 from sundog.config.model import Cluster, DiskHolder, ZooKeeperHolder
@@ -46,6 +47,21 @@ def forecast_site_losses(cluster: Cluster) -> Optional[SiteForecast]:
     places = [place for place in dict.fromkeys((*cluster.sites, *_vote_places(cluster).values())) if place]
     losses = {site: _forecast_loss(cluster, site, set(places) - {site}) for site in places if site != _PING_TARGETS}
     return SiteForecast(losses, _forecast_wan_loss(cluster, set(places) - set(cluster.sites)))
+
+
+def depends_on_other_site(cluster: Cluster, site: str) -> bool:
+    """Return whether the quorum is lost with one of the other sites that have nodes."""
+    places = {*cluster.sites, *_vote_places(cluster).values()} - {""}
+    return any(not _has_quorum(cluster, places - {other}) for other in cluster.sites if other != site)
+
+
+def with_voters(cluster: Cluster, names: Collection[str]) -> Cluster:
+    """Return the configuration in which only these voters have a vote, for a forecast."""
+    return replace(
+        cluster,
+        nodes={name: replace(node, votes=int(name in names)) for name, node in cluster.nodes.items()},
+        holders={name: device for name, device in cluster.holders.items() if name in names},
+    )
 
 
 def _vote_places(cluster: Cluster) -> dict[str, str]:

@@ -474,15 +474,15 @@ OPERATIONS: dict[str, Operation] = {
     "site-plan": Operation(
         COMMAND,
         READ,
-        {"site": TEXT, "request": _SITE_REQUEST},
+        {"site": TEXT, "request": _SITE_REQUEST, "move_votes": RequestField("flag", False)},
         "Shows what a switchover to a site, or a takeover by it, would do to each group",
     ),
     "site-switchover": Operation(
         COMMAND,
         MANAGE,
-        {"site": TEXT, "nodes": TEXT_MAPPING, "by": OPTIONAL_TEXT},
+        {"site": TEXT, "nodes": TEXT_MAPPING, "by": OPTIONAL_TEXT, "move_votes": RequestField("flag", False)},
         "Begins to move all groups to a site. `nodes` has the target of each group that `site-plan` moves "
-        "or starts; the request is refused if that plan has changed",
+        "or starts; the request is refused if that plan has changed. `move_votes` needs the right `configure`",
     ),
     "site-abandon": Operation(
         COMMAND,
@@ -963,6 +963,8 @@ def parse_request(request: Any) -> tuple[str, dict[str, Any]]:
 
 def required_right(name: str, fields: Mapping[str, Any]) -> str:
     """Return the right that operation `name` requires with these request fields."""
+    if name == "site-switchover" and fields.get("move_votes"):
+        return CONFIGURE
     if name != "request":
         return OPERATIONS[name].right
     if fields["request"] == EXPLAIN_REQUEST:

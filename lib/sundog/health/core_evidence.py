@@ -10,7 +10,7 @@ from sundog.core.member.membership import NEVER
 from sundog.core.node import Node
 from sundog.core.placement import cut_off_nodes, standby_forecast
 from sundog.core.placement.constraints import NodeConditions
-from sundog.core.vote import device_polling, voters
+from sundog.core.vote import device_polling, site_votes, voters
 from sundog.health.evidence import DISTRUSTED, NOT_ADMITTED, REINITIALISED, SILENT, ClusterView, NodeReport
 
 # Multiples of timing.timeout, the time after which the leader counts a vote as lost. At that moment no report lists a
@@ -106,7 +106,7 @@ def _lost_votes(node: Node, now: float) -> dict[str, str]:
     if node.voting.leads_itself_only:
         ages = {node.name: 0.0}  # however late its coordinator is
     lost = {}
-    for name in sorted({*ledger.voters, *voters.configured_names(node.cluster)}):
+    for name in sorted({*ledger.voters, *site_votes.wanted_names(node.cluster, ledger)}):
         named = ledger.voters.get(name)
         seen = node.voting.store_id if name == node.name else node.voting.store_ids.by_voter.get(name, "")
         if name == voters.ARBITER and named is not None:

@@ -103,6 +103,8 @@ def _choose_group_step(root: Problem, consequences: Sequence[Problem], evidence:
         failure = service_state.find_failure(group, evidence)
         if failure.resource and failure.code != codes.CLIENTS_BLOCKED:
             return {"action": "restart", "group": group, "resource": failure.resource}
+    if root.code == "wan-dependent":
+        return {"action": "move-votes", "site": root.name}
     if root.code == "replica-kept-data":
         dataset = evidence.reports.get(root.node or "", NodeReport()).kept_datasets.get(group)
         if dataset:

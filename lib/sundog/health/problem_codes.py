@@ -85,6 +85,7 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     ),
     "link-lost": ProblemType(WARNING, "link", 15, "a heartbeat link does not work between nodes that are up"),
     "fence-device-failed": ProblemType(WARNING, "fence-device", 15, "a fence device failed its last test"),
+    "wan-dependent": ProblemType(WARNING, "site", 60, "groups run at a site that has no quorum without another site"),
     "no-standby": ProblemType(WARNING, "group", 60, "none of the group's other nodes could take it over"),
     "standby-not-ready": ProblemType(WARNING, "group", 60, "one of the group's standbys fails its preflight"),
     "standby-pool-degraded": ProblemType(WARNING, "pool", 60, "the pool of a standby's replica has lost a disk"),

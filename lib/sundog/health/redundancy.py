@@ -6,7 +6,7 @@ from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.placement.group_placement import expected_standbys
 from sundog.core.placement.survivor_forecast import ClusterCondition, find_failover_obstacles
-from sundog.core.vote import voters
+from sundog.core.vote import site_votes, voters
 from sundog.health import replica_problems, service_state
 from sundog.health.evidence import (
     DISTRUSTED,
@@ -19,6 +19,7 @@ from sundog.health.evidence import (
     NodeReport,
 )
 from sundog.health.problem import Notice, Problem, join_names
+from sundog.health.wan_dependence import find_wan_problems
 from sundog.messages import msg
 
 Reports = Mapping[str, NodeReport]
@@ -39,6 +40,7 @@ def find_redundancy_problems(evidence: Evidence) -> Iterator[Problem]:
     yield from _vote_problems(evidence, view, reports)
     if not evidence.has_quorum:
         return
+    yield from find_wan_problems(evidence)
     yield from _network_problems(evidence, view)
     yield from _link_problems(evidence, reports)
     yield from _fence_device_problems(reports)
@@ -94,7 +96,7 @@ def _vote_problems(evidence: Evidence, view: ClusterView, reports: Reports) -> I
     nodes and not to the device.
     """
     cluster = evidence.cluster
-    for name in sorted({*voters.configured_names(cluster), *view.lost_votes}):
+    for name in sorted({*site_votes.wanted_names(cluster, evidence.ledger), *view.lost_votes}):
         reason = view.lost_votes.get(name)
         if name in cluster.nodes:
             if name in reports and reports[name].is_distrusted:

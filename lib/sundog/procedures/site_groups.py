@@ -45,8 +45,10 @@ def ask_with_progress(session: ProcedureSession, step: str, **request: Any) -> A
     return session.ask_as_step(PLAN_TIMEOUT_S, step, **request)
 
 
-def fetch_plan(session: ProcedureSession, site: str, request: str) -> SitePlan:
-    reply = ask_with_progress(session, msg("checking the nodes and groups"), op="site-plan", site=site, request=request)
+def fetch_plan(session: ProcedureSession, site: str, request: str, **options: Any) -> SitePlan:
+    reply = ask_with_progress(
+        session, msg("checking the nodes and groups"), op="site-plan", site=site, request=request, **options
+    )
     return reply["plan"]
 
 

@@ -55,9 +55,9 @@ class Exercise:
             self.boots[host] = self.site.lab.pid(host)
 
     def until_protected(self, owner: str) -> None:
-        """Wait until every voter votes, and every copy is in step."""
+        """Wait until the owner's site has the votes, and every copy is in step."""
         site = self.site
-        site.until_all_vote(owner)
+        site.until_all_vote(owner, ("n3",) if owner == "n3" else ("n1", "n2", "w1"))
         copies = {"n3", self.find_owner_in_the_east("storage", owner)} if self.is_shared else set(site.nodes)
         site.until_copied(owner, *sorted(copies - {owner}))
 

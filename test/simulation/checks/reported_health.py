@@ -23,7 +23,7 @@ from sundog.core.ledger.ledger import ONLINE, Ledger
 from sundog.core.ledger.maintenance import find_drain
 from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.messages.service_assessment import ServiceAssessment
-from sundog.core.vote import voters
+from sundog.core.vote import site_votes, voters
 from sundog.health import assessment, core_evidence
 from sundog.health.evidence import Evidence, FenceTest, NodeReport
 from sundog.health.problem import Problem, overall_health
@@ -220,7 +220,7 @@ def _is_serving(world: "World", group: str) -> bool:
 
 
 def _intact_hardware(world: "World") -> Hardware:
-    electorate = frozenset(voters.configured_names(world.cluster))
+    electorate = frozenset(site_votes.wanted_names(world.cluster, world.invariants.latest))
     return Hardware(frozenset(world.cluster.nodes), electorate, electorate)
 
 

@@ -64,6 +64,7 @@ WIRE = [
     (requests.StopCluster(), b'j["Ask",["n1:1","stop-cluster","","","",[],"old"]]'),
     (requests.StopCluster(force=True), b'j["Ask",["n1:1","stop-cluster-anyway","","","",[],"old"]]'),
     (requests.StartCluster(), b'j["Ask",["n1:1","start-cluster","","","",[],"old"]]'),
+    (requests.MoveVotes("west"), b'j["Ask",["n1:1","move-votes","","","west",[],"old"]]'),
     (requests.AbandonTakeover(7), b'j["Ask",["n1:1","abandon-takeover","","","7",[],"old"]]'),
     (requests.OpenFailbackWindow(("db", "web")), b'j["Ask",["n1:1","failback-window","db,web","","",[],"old"]]'),
     (

@@ -131,3 +131,15 @@ def test_a_survivor_that_is_down_is_waited_for(tmp_path):
         await reconnect_unnoticed(cluster)
 
     run_on_sites(tmp_path, scene, WITH_PAIR.replace(", votes: 0", "", 1).replace("quorum:", "#"))
+
+
+def test_the_copy_with_the_abandoned_writes_is_not_in_step_before_its_next_round(tmp_path):
+    async def scene(cluster):
+        await take_over_by_mistake(cluster)
+        await cluster.site("abandon", "west", "--yes")
+        cluster.stalled.add("n3")
+        cluster.heal()
+        await asyncio.sleep(15)
+        assert cluster["n3"].run.node.leader and cluster.entry("n1", "db").replica.in_step == ("n2",)
+
+    run_on_sites(tmp_path, scene, SOURCE.replace("30s", "10m"))

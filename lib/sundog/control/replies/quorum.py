@@ -14,7 +14,7 @@ class VoterStatus(TypedDict):
     life: Annotated[str, "The store ID in the ledger."]
     seen_life: Annotated[str, "The store ID that the voter last reported; empty if unknown."]
     votes: Annotated[bool, "True if the ledger lists it as a voter."]
-    wanted: Annotated[bool, "True if the configuration lists it as a voter."]
+    wanted: Annotated[bool, "True if it should vote, by the configuration or by `vote_site`."]
     answered_s: Annotated[Optional[float], "Seconds since it last replied to the leader; null if unknown."]
     answers: Annotated[bool, "True if its vote counts now."]
     state: Annotated[str, "Its state, for people."]
@@ -52,6 +52,9 @@ class QuorumStatus(TypedDict):
     waits: Annotated[str, "The reason why an election or a change of voters waits; empty otherwise."]
     holders: Annotated[dict[str, VoterStatus], "The voters by name."]
     forced: Annotated[Optional[ForcedQuorumStatus], "The last forced quorum, or null."]
+    vote_site: Annotated[
+        Optional[str], "The site that has the votes until the failback; null if they are as configured."
+    ]
     this_node: Annotated[OwnVote, "The vote of the replying node."]
 
 

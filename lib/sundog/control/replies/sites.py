@@ -33,7 +33,8 @@ class SitePlan(TypedDict):
     site: Annotated[str, "The site to which the groups go."]
     lost_nodes: Annotated[list[str], "In a takeover: the nodes that do not answer."]
     needs_force: Annotated[bool, "True if quorum must be forced first."]
-    needs_wan: Annotated[bool, "True if the configured votes give the site no quorum without the WAN."]
+    needs_wan: Annotated[bool, "True if the site will have no quorum without the WAN."]
+    moves_votes: Annotated[bool, "True if `move_votes` was given, and the site has no quorum of its own yet."]
     groups: Annotated[list[SiteGroupPlan], "All groups, in the order of their starts."]
 
 

@@ -3,7 +3,7 @@
 Each survivor reports its state as a `Survivor`. From these reports, one node builds the first ledger of a new
 generation (core/ledger/forced_quorum_generations.py), in which only survivors vote. The ordinary rules do the rest. The
 survivors elect a leader, which frees the groups of the lost nodes once their leases must have expired, and restores the
-vote of every voter that responds again.
+vote of every voter that responds again, unless the votes stay at their site (core/vote/site_votes.py).
 """
 
 from dataclasses import field, replace
@@ -18,7 +18,7 @@ from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.core.ledger.timeouts import Timeouts
 from sundog.core.messages.effects import FormerVote
 from sundog.core.messages.frames import Block
-from sundog.core.vote import paxos, voters
+from sundog.core.vote import paxos, site_votes, voters
 from sundog.records import dataclass
 
 #: Number of timeouts for which every survivor must have run without a leader.
@@ -120,6 +120,8 @@ def build_first_ledger(cluster: Cluster, survivors: Sequence[Survivor], now_us: 
     old, _ = newest_ledger(survivors)
     by_name = {survivor.node: survivor for survivor in survivors}
     ledger = _with_forced_imports(cluster, _with_known_configuration(old, survivors), by_name)
+    sites = {cluster.nodes[node].site for node in by_name if node in cluster.nodes}
+    ledger = site_votes.with_votes_at(cluster, ledger, min(sites) if len(sites) == 1 else "")
     ended = {
         node: _evict_member(member, node in by_name)
         for node, member in old.members.items()

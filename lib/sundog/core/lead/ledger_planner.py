@@ -64,7 +64,7 @@ from sundog.core.placement import (
 )
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
-from sundog.core.vote import ping_tie_breaker, voter_changes, voters
+from sundog.core.vote import ping_tie_breaker, site_votes, voter_changes, voters
 from sundog.messages import msg
 
 #: A node that has been silent for this fraction of the timeout gets no group. A new leader waits _SETTLE_BEATS
@@ -386,6 +386,7 @@ def _change_voters(
         devices=frozenset(view.cluster.holders),
         nodes=frozenset(view.cluster.nodes),
     )
+    draft.ledger = site_votes.follow_groups(view.cluster, draft.ledger)
     step = voter_changes.next_step(draft.ledger, node_removal.wanted_voters(view, draft.ledger), present)
     draft.effects += vote_handover.journal_entries(draft.ledger, step.ledger, present.handing_over)
     draft.ledger = step.ledger

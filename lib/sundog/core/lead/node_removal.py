@@ -20,7 +20,7 @@ from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOP_FAILED, Ledger, trun
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.messages.requests import ApplyConfiguration, PrepareRemoval
 from sundog.core.placement import group_placement
-from sundog.core.vote import voter_changes, voters
+from sundog.core.vote import site_votes, voter_changes
 from sundog.messages import msg
 
 #: Stands for the configuration without the nodes, whose digest is not known before it is applied.
@@ -44,9 +44,9 @@ def unavailable_nodes(view: LeaderView, ledger: Ledger) -> dict[str, str]:
 
 
 def wanted_voters(view: LeaderView, ledger: Ledger) -> tuple[str, ...]:
-    """Return the voters of the configuration, without the departing nodes that are empty."""
+    """Return the wanted voters, without the departing nodes that are empty."""
     empty = [node for node, departure in current_departures(view, ledger).items() if departure.empty]
-    return tuple(name for name in voters.configured_names(view.cluster) if name not in empty)
+    return site_votes.wanted_names(view.cluster, ledger, empty)
 
 
 def cancel(nodes: tuple[str, ...], view: LeaderView) -> None:
@@ -164,7 +164,7 @@ def _check_votes(
     present: voter_changes.VoterPresence,
 ) -> Optional[RequestOutcome]:
     """Check the remaining voters, and the final request as it will be judged when the nodes are empty."""
-    left = tuple(name for name in voters.configured_names(view.cluster) if name not in going)
+    left = site_votes.wanted_names(view.cluster, ledger, going)
     reason = voter_changes.check_configuration(ledger, left, present.answering)
     if reason is not None:
         return RequestOutcome(

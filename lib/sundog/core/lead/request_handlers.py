@@ -49,6 +49,7 @@ from sundog.core.messages.requests import (
     GroupRequest,
     HandOverGroup,
     MoveGroup,
+    MoveVotes,
     OfflineGroup,
     OfflineGroups,
     OnlineGroup,
@@ -75,7 +76,7 @@ from sundog.core.messages.requests import (
     VacateNodes,
 )
 from sundog.core.placement import group_placement, pool_ties
-from sundog.core.vote import voter_changes
+from sundog.core.vote import site_votes, voter_changes
 from sundog.messages import msg
 from sundog.records import dataclass
 
@@ -151,6 +152,10 @@ def _pause_replica(request: PauseReplica, context: RequestContext) -> RequestOut
 
 def _stop_or_start_cluster(request: Union[StopCluster, StartCluster], context: RequestContext) -> RequestOutcome:
     return cluster_stop.stop_or_start(request, context.view.cluster, context.ledger)
+
+
+def _move_votes(request: MoveVotes, context: RequestContext) -> RequestOutcome:
+    return RequestOutcome(site_votes.with_votes_at(context.view.cluster, context.ledger, request.site), True, "")
 
 
 def _abandon_takeover(request: AbandonTakeover, context: RequestContext) -> RequestOutcome:
@@ -343,6 +348,7 @@ _HANDLERS: Mapping[type, Callable[[Any, RequestContext], RequestOutcome]] = {
     ClearGroups: _clear_groups,
     StopCluster: _stop_or_start_cluster,
     StartCluster: _stop_or_start_cluster,
+    MoveVotes: _move_votes,
     AbandonTakeover: _abandon_takeover,
     OpenFailbackWindow: _open_failback_window,
     ApplyConfiguration: _apply_configuration,

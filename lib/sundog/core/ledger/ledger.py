@@ -281,6 +281,8 @@ class Ledger:
     unheard_nodes: Mapping[str, bool] = field(default_factory=dict, metadata=formats.IN_FIFTH)
     # The generations that were given up. A generation ends with the ledger that lists it.
     abandoned: tuple[int, ...] = field(default=(), metadata=formats.IN_FIFTH)
+    # The site that has the votes in place of the configured voters (core/vote/site_votes.py).
+    vote_site: str = field(default="", metadata=formats.IN_FIFTH)
 
     @property
     def voter_names(self) -> set[str]:

@@ -220,6 +220,7 @@ _ENCODERS: Mapping[type, Callable[[Any], Ask]] = {
     requests.ClearGroups: lambda request: _encode_batch("clear-each", request.nodes, request.restarter),
     requests.StopCluster: lambda request: Ask("", "stop-cluster-anyway" if request.force else "stop-cluster"),
     requests.StartCluster: lambda request: Ask("", "start-cluster"),
+    requests.MoveVotes: lambda request: Ask("", "move-votes", digest=request.site),
     requests.AbandonTakeover: lambda request: Ask("", "abandon-takeover", digest=str(request.generation)),
     requests.OpenFailbackWindow: lambda request: Ask("", "failback-window", _join(request.groups)),
     requests.ApplyConfiguration: lambda request: Ask(
@@ -317,6 +318,7 @@ _DECODERS: Mapping[str, Callable[[Ask], LeaderRequest]] = {
     "stop-cluster": lambda ask: requests.StopCluster(),
     "stop-cluster-anyway": lambda ask: requests.StopCluster(force=True),
     "start-cluster": lambda ask: requests.StartCluster(),
+    "move-votes": lambda ask: requests.MoveVotes(ask.digest),
     "abandon-takeover": lambda ask: requests.AbandonTakeover(_decode_number(ask.digest)),
     "failback-window": lambda ask: requests.OpenFailbackWindow(_split(ask.group)),
     "apply": lambda ask: _decode_apply(ask, changes_members=False),

@@ -154,6 +154,13 @@ class StartCluster:
 
 
 @dataclass(frozen=True)
+class MoveVotes:
+    """Give this site a quorum of its own (core/vote/site_votes.py)."""
+
+    site: str
+
+
+@dataclass(frozen=True)
 class AbandonTakeover:
     """End this generation of the ledger in favour of the one before it (core/lead/abandoned_takeover.py)."""
 
@@ -386,6 +393,7 @@ LeaderRequest = Union[
     RestoreKeptData,
     StopCluster,
     StartCluster,
+    MoveVotes,
     AbandonTakeover,
     OpenFailbackWindow,
     ApplyConfiguration,

@@ -14,7 +14,7 @@ from typing import Collection
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, Ledger
 from sundog.core.messages.frames import LostNetwork
-from sundog.core.vote import voters
+from sundog.core.vote import site_votes, voters
 
 _REST_TIMEOUTS = 5  # timeouts for which the cluster must be at rest before a remote leader steps aside
 
@@ -24,9 +24,9 @@ def remote_nodes(cluster: Cluster, ledger: Ledger) -> frozenset[str]:
     if len(cluster.sites) < 2:
         return frozenset()
     site_of = {**cluster.device_sites, **{name: node.site for name, node in cluster.nodes.items()}}
-    configured = voters.configured_set(cluster)
-    electorate = ledger.voters or configured
-    votes = Counter(site_of.get(voter) for voter in configured)
+    wanted = dict.fromkeys(site_votes.wanted_names(cluster, ledger), voters.ANY_STORE)
+    electorate = ledger.voters or wanted
+    votes = Counter(site_of.get(voter) for voter in wanted)
     groups = Counter(
         site_of.get(entry.origin or entry.owner or "")
         for name, entry in ledger.groups.items()
@@ -35,8 +35,8 @@ def remote_nodes(cluster: Cluster, ledger: Ledger) -> frozenset[str]:
     ranks = {
         site: (
             any(node in electorate for node in nodes),
-            all(cluster.is_attached(nodes[0], device) for device in cluster.holders),
-            votes[site] >= voters.majority(configured),
+            all(cluster.is_attached(nodes[0], device) for device in cluster.holders if device in wanted),
+            votes[site] >= voters.majority(wanted),
             groups[site],
         )
         for site, nodes in cluster.sites.items()

@@ -8,7 +8,7 @@ from sundog.core.member.membership import Membership
 from sundog.core.messages.effects import Effect, JournalMessage, VoteState
 from sundog.core.messages.events import Boot, DiskReplied
 from sundog.core.messages.frames import Block
-from sundog.core.vote import device_polling, election_staggering, leader_sites, ping_tie_breaker, voters
+from sundog.core.vote import device_polling, election_staggering, leader_sites, ping_tie_breaker, site_votes, voters
 from sundog.core.vote.paxos import PaxosWriter
 from sundog.core.vote.quorum_devices import DeviceViews
 from sundog.core.vote.voter_locator import VoterLocator
@@ -58,7 +58,8 @@ class VoterView:
             for name, device in sorted(devices.items())
             if not isinstance(device, DiskHolder) or device.is_attached_to(self.name)
         )
-        # The nodes that have a vote in the ledger or in the configuration.
+        named.update(site_votes.wanted_names(cluster, self.ledger))
+        # The nodes that have a vote in the ledger or in the configuration, or are to get one.
         self._voting_nodes = named.union(voters.configured_names(cluster)).intersection(nodes)
         self.remote = leader_sites.remote_nodes(cluster, self.ledger)
         self.candidate_place = election_staggering.candidate_order(nodes, self._voting_nodes, self.remote).index(

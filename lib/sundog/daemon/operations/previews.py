@@ -8,7 +8,7 @@ from sundog.control.operation_table import BadRequest
 from sundog.core.group import readiness
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.ledger.maintenance import find_drain, find_failover_block
-from sundog.core.vote import voters
+from sundog.core.vote import site_votes
 from sundog.daemon.components import Daemon
 from sundog.daemon.config_changes import (
     group_request_preview,
@@ -88,7 +88,7 @@ async def _add_forecast(daemon: Daemon, rows: list[preflight.ResultRow]) -> list
     }
     placed = await query_placement(daemon, sorted({row["group"] for row in passed}))
     standbys = apply_obstacles(daemon, placed, replace(present, fence_errors=errors))
-    has_two_votes = len(voters.configured_names(daemon.cluster)) == 2
+    has_two_votes = len(site_votes.wanted_names(daemon.cluster, ledger)) == 2
     for row in passed:
         reason = standbys[row["group"]]["not_ready"].get(row["node"]) if row["group"] in standbys else None
         if not reason:

@@ -8,13 +8,15 @@ from typing import Collection, Mapping, Optional, Sequence
 
 from sundog import polling, runtime
 from sundog.config.fields import quoted
-from sundog.config.site_loss import forecast_site_losses
+from sundog.config.site_loss import depends_on_other_site, forecast_site_losses, with_voters
 from sundog.control.replies.sites import SiteGroupPlan, SiteLoss, SitePlan
 from sundog.core.lead import maintenance, site_plan
 from sundog.core.lead.site_plan import BLOCKED, LEFT_OFFLINE, MOVE, RUNS, START, STAYS, SiteStep
+from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW_ENTRY
-from sundog.core.messages.requests import OnlineGroups
+from sundog.core.messages.requests import MoveVotes, OnlineGroups
 from sundog.core.placement.constraints import NodeConditions
+from sundog.core.vote import site_votes
 from sundog.daemon.components import Daemon
 from sundog.daemon.config_changes import group_request_preview, node_checks
 from sundog.daemon.operations import Answer, ClientCall
@@ -34,19 +36,21 @@ _POLL_S = 0.1
 _MAX_SKEW_S = 2.0
 
 
-async def plan_for_site(call: ClientCall, site: str, request: str) -> Answer:
+async def plan_for_site(call: ClientCall, site: str, request: str, move_votes: bool = False) -> Answer:
     daemon = call.daemon
     require_site(daemon, site)
-    planning = _plan_takeover if request == "takeover" else _plan_switchover
-    return {"ok": True, "plan": await planning(daemon, site)}
+    planning = _plan_takeover(daemon, site) if request == "takeover" else _plan_switchover(daemon, site, move_votes)
+    return {"ok": True, "plan": await planning}
 
 
-async def switch_site_over(call: ClientCall, site: str, nodes: Mapping[str, str], by: str) -> Answer:
+async def switch_site_over(
+    call: ClientCall, site: str, nodes: Mapping[str, str], by: str, move_votes: bool = False
+) -> Answer:
     """All moves are one change of the ledger. The leader therefore orders them, and needs no client to finish them."""
     daemon = call.daemon
     require_site(daemon, site)
-    call.log_request(by, describe_request("site switchover", site))
-    rows = (await call.await_while_connected(_plan_switchover(daemon, site)))["groups"]
+    call.log_request(by, describe_request("site switchover", site, "--move-votes" if move_votes else ""))
+    rows = (await call.await_while_connected(_plan_switchover(daemon, site, move_votes)))["groups"]
     targets = {row["group"]: row["target"] for row in rows if row["action"] in (MOVE, START)}
     if targets != nodes or any(row["action"] == BLOCKED for row in rows):
         raise NotPermitted(
@@ -54,7 +58,10 @@ async def switch_site_over(call: ClientCall, site: str, nodes: Mapping[str, str]
             msg("repeat the command"),
             code="site-blocked",
         )
-    return {"ok": True, "refused": sorted((await daemon.request(OnlineGroups(targets)))["verdicts"])}
+    refused = sorted((await daemon.request(OnlineGroups(targets)))["verdicts"]) if targets else []
+    if move_votes and not refused:
+        await daemon.request(MoveVotes(site))
+    return {"ok": True, "refused": refused}
 
 
 async def report_for_site(call: ClientCall, request: str) -> Answer:
@@ -121,7 +128,7 @@ async def _gather_conditions(daemon: Daemon, replies: Mapping[str, Answer], asks
 # ---- switchover
 
 
-async def _plan_switchover(daemon: Daemon, site: str) -> SitePlan:
+async def _plan_switchover(daemon: Daemon, site: str, move_votes: bool) -> SitePlan:
     if daemon.node.leader is None:
         raise NotPermitted(
             msg("a switchover needs quorum"),
@@ -130,6 +137,9 @@ async def _plan_switchover(daemon: Daemon, site: str) -> SitePlan:
         )
     members = daemon.cluster.sites[site]
     ledger = daemon.node.ledger
+    moves_votes = move_votes and depends_on_other_site(with_voters(daemon.cluster, ledger.voters), site)
+    if moves_votes:
+        _require_movable_votes(daemon, site)
     leaving = [
         name
         for name, group in daemon.cluster.groups.items()
@@ -145,7 +155,25 @@ async def _plan_switchover(daemon: Daemon, site: str) -> SitePlan:
         else step
         for step in await asyncio.to_thread(site_plan.plan_switchover, daemon.cluster, site, nodes, daemon.node.ledger)
     ]
-    return _describe_plan(daemon, site, _describe_steps(daemon, steps, replies), [], needs_force=False)
+    return _describe_plan(
+        daemon, site, _describe_steps(daemon, steps, replies), [], needs_force=False, moves_votes=moves_votes
+    )
+
+
+def _require_movable_votes(daemon: Daemon, site: str) -> None:
+    if daemon.node.ledger.format < formats.FIFTH:
+        raise NotPermitted(
+            msg("the votes cannot move while a node may run an earlier version of Sundog"),
+            msg("upgrade all nodes, or change the votes in cluster.yaml"),
+            code="site-blocked",
+        )
+    absent = [node for node in site_votes.voting_nodes(daemon.cluster, site) if node not in daemon.members()]
+    if absent:
+        raise NotPermitted(
+            msg("the votes cannot move to site {site} without {nodes}", site=site, nodes=", ".join(absent)),
+            msg("start these nodes, or leave out --move-votes"),
+            code="site-blocked",
+        )
 
 
 # ---- takeover
@@ -203,14 +231,18 @@ async def _find_answering_nodes(daemon: Daemon) -> set[str]:
 
 
 def _describe_plan(
-    daemon: Daemon, site: str, rows: list[SiteGroupPlan], lost: list[str], needs_force: bool
+    daemon: Daemon, site: str, rows: list[SiteGroupPlan], lost: list[str], needs_force: bool, moves_votes: bool = False
 ) -> SitePlan:
     forecast = forecast_site_losses(daemon.cluster)
+    ledger = daemon.node.ledger
+    if moves_votes or needs_force:
+        ledger = site_votes.with_votes_at(daemon.cluster, ledger, site)
     return {
         "site": site,
         "lost_nodes": lost,
         "needs_force": needs_force,
-        "needs_wan": forecast is not None and site not in forecast.wan.continues,
+        "needs_wan": forecast is not None and site not in (*forecast.wan.continues, ledger.vote_site),
+        "moves_votes": moves_votes,
         "groups": rows,
     }
 

@@ -9,7 +9,7 @@ from sundog.config.witness_config import DIRECTORY
 from sundog.control.replies.quorum import ForcedQuorumStatus, QuorumStatus, VoterStatus
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.requests import QueryQuorum
-from sundog.core.vote import voters
+from sundog.core.vote import site_votes, voters
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.quorum.pinger import Pinger
@@ -49,7 +49,7 @@ async def build_quorum_status(daemon: QuorumContext) -> QuorumStatus:
             leader = None
     else:
         waits = explain_no_leader(daemon)
-    names = sorted({*ledger.voters, *ledger.next_voters, *voters.configured_names(daemon.cluster)})
+    names = sorted({*ledger.voters, *ledger.next_voters, *site_votes.wanted_names(daemon.cluster, ledger)})
     voter_sets = [voter_set for voter_set in (ledger.voters, ledger.next_voters) if voter_set]
     return {
         "leader": leader,
@@ -64,6 +64,7 @@ async def build_quorum_status(daemon: QuorumContext) -> QuorumStatus:
         "waits": waits,
         "holders": {name: _voter_status(daemon, name, heard.get(name), leader) for name in names},
         "forced": _forced_quorum_status(ledger),
+        "vote_site": ledger.vote_site or None,
         "this_node": {
             "life": node.voting.store_id,
             "votes": node.voting.roll.has_vote,
@@ -205,7 +206,7 @@ def _voter_status(
         "life": ledger_store_id,
         "seen_life": seen_store_id,
         "votes": name in ledger.voters,
-        "wanted": name in voters.configured_names(daemon.cluster),
+        "wanted": name in site_votes.wanted_names(daemon.cluster, ledger),
         "answered_s": None if heard is None else round(heard[0], 3),
         "answers": is_responding,
         "state": state,
@@ -310,6 +311,6 @@ def _voter_state(
         return False, msg("has not answered yet")
     is_responding = heard[0] <= daemon.cluster.timing.timeout_s
     state = msg("answers") if is_responding else msg("silent")
-    return is_responding, state if name in voters.configured_names(daemon.cluster) else msg(
+    return is_responding, state if name in site_votes.wanted_names(daemon.cluster, ledger) else msg(
         "{state}; is to be removed", state=state
     )
