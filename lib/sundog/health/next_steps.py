@@ -105,6 +105,8 @@ def _choose_group_step(root: Problem, consequences: Sequence[Problem], evidence:
             return {"action": "restart", "group": group, "resource": failure.resource}
     if root.code == "wan-dependent":
         return {"action": "move-votes", "site": root.name}
+    if root.code == "group-awaits-site":
+        return {"action": "start-despite-silent-site", "group": group}
     if root.code == "replica-kept-data":
         dataset = evidence.reports.get(root.node or "", NodeReport()).kept_datasets.get(group)
         if dataset:

@@ -19,6 +19,10 @@ RECORD = MaintenanceRecord("patch", "ann", 10, 70, True)
 #: Recorded from the code before requests had classes. Nodes of different versions exchange these: never change one.
 WIRE = [
     (requests.OnlineGroup("web"), b'j["Ask",["n1:1","online","web","","",[],"old"]]'),
+    (
+        requests.StartDespiteSilentSite("web", "n2"),
+        b'j["Ask",["n1:1","start-despite-silent-site","web","n2","",[],"old"]]',
+    ),
     (requests.OnlineGroup("web", "n2", restarter="n3"), b'j["Ask",["n1:1","online","web","n2","n3",[],"old"]]'),
     (
         requests.OnlineGroup("web", "n2", avoids_manual_standby=True),
