@@ -55,6 +55,7 @@ class LostSite:
         if request["op"] == "site-plan":
             is_takeover = request["request"] == "takeover"
             plan = {"site": "west", "lost_nodes": ["n1"] * is_takeover, "needs_force": not status["leader"]}
+            plan["moves_votes"] = request.get("move_votes", False)
             return {"ok": True, "plan": {**plan, "needs_wan": True, "groups": [self.row]}}
         if request["op"] == "quorum-force":
             if not request["dry_run"]:

@@ -103,6 +103,11 @@ def test_an_old_plan_and_a_blocked_switchover_cannot_be_confirmed(west, ann, mon
     assert west.changes() == []
 
 
+def test_the_plan_to_move_the_votes_states_its_risk(west, ann):
+    task = plan(ann, {**TAKEOVER, "procedure": "move-votes"})
+    assert "The votes move to site west" in task["plan"]["risks"][0]
+
+
 def test_a_confirmation_needs_the_right_of_the_user_and_of_the_token(west, console, ann):
     west.show_group(state="offline")
     secret = ann.post("/api/v1/tokens", {"name": "watch", "access": "read", "lifetime_s": 3600}).json["secret"]

@@ -1,5 +1,6 @@
 """The procedures that the console offers: their fields, and the presentation of their plans."""
 
+from functools import partial
 from typing import Callable, Collection, Iterable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog import runtime
@@ -31,8 +32,8 @@ class ProcedureOffer(NamedTuple):
     right: str
 
 
-def _propose_switchover(session: ProcedureSession, site: str) -> Proposal:
-    plan = site_switchover.prepare(session, site)
+def _propose_switchover(session: ProcedureSession, site: str, move_votes: bool = False) -> Proposal:
+    plan = site_switchover.prepare(session, site, move_votes)
     risks = site_switchover.describe_switchover_risks(plan)
     risks += _list_monitor_warnings(session, site_switchover.find_targets(plan))
     proposal = Proposal(_present_site(plan, risks), lambda run: site_switchover.carry_out(run, plan, _STEP_TIMEOUT_S))
@@ -108,6 +109,7 @@ def _present(
 #: The names are those of the actions in a problem's `next_step`.
 OFFERS = {
     "site-switchover": ProcedureOffer(_propose_switchover, {"site": TEXT}, MANAGE),
+    "move-votes": ProcedureOffer(partial(_propose_switchover, move_votes=True), {"site": TEXT}, CONFIGURE),
     "site-takeover": ProcedureOffer(_propose_takeover, {"site": TEXT}, MANAGE),
     "force-quorum": ProcedureOffer(_propose_forced_quorum, {}, CONFIGURE),
     "restart": ProcedureOffer(_propose_restart, {"group": TEXT, "resource": OPTIONAL_TEXT}, MANAGE),

@@ -10,7 +10,7 @@ import { bringOnline, clearButton, moveGroup, restart } from "./groups.js";
 import { confirmOff, testFence } from "./hosts.js";
 import { resumeButton } from "./maintenance.js";
 import { discardButton, resumeReplicationButton } from "./replicas.js";
-import { forceQuorumButton, startDespiteSilentSite, switchoverButton, takeoverButton } from "./sites.js";
+import { forceQuorumButton, moveVotesButton, startDespiteSilentSite, switchoverButton, takeoverButton } from "./sites.js";
 
 const may = (cluster, right, key, group) => hasRight(cluster, right, group) && isSupported(cluster, key, group);
 
@@ -29,6 +29,7 @@ function endMaintenance(cluster, step) {
 const BUTTONS = {
   "site-takeover": takeoverButton,
   "site-switchover": switchoverButton,
+  "move-votes": moveVotesButton,
   "force-quorum": forceQuorumButton,
   "start-cluster": startCluster,
   "end-maintenance": endMaintenance,

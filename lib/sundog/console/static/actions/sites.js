@@ -16,6 +16,9 @@ function taskButton(cluster, right, key, procedure, fields, more) {
 export const switchoverButton = (cluster, { site }) =>
   taskButton(cluster, "manage", "site-switchover", "site-switchover", { site });
 
+export const moveVotesButton = (cluster, { site }) =>
+  taskButton(cluster, "configure", "site-switchover", "move-votes", { site });
+
 export const takeoverButton = (cluster, { site }) =>
   taskButton(cluster, cluster.status.leader ? "manage" : "configure", "site-plan", "site-takeover", { site });
 

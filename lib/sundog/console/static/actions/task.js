@@ -14,6 +14,7 @@ const FINAL_STATES = ["done", "failed", "expired"];
 /** The label and the equivalent command of each procedure, from its fields. */
 const PROCEDURES = {
   "site-switchover": ({ site }) => [t("Switch over to {site}", { site }), ["site", "switchover", site]],
+  "move-votes": ({ site }) => [t("Move the votes to {site}", { site }), ["site", "switchover", site, "--move-votes"]],
   "site-takeover": ({ site }) => [t("Take over at {site}", { site }), ["site", "takeover", site]],
   "force-quorum": () => [tIn("action", "Force quorum"), ["quorum", "force"]],
   "restart": ({ group, resource }) =>

@@ -7,6 +7,7 @@ const MAX_GROUPS = 3;
 const ALARMS = {
   "manager-down": () => t("Pacemaker does not answer, so the state of the cluster is unknown."),
   "manager-unreadable": () => t("Pacemaker's status cannot be read."),
+  "wan-dependent": (p) => t("The groups at site {name} stop if the WAN fails.", p),
   "site-unreachable": (p) => t("Site {name} does not answer.", p),
   "no-quorum": () => t("The cluster has no quorum."),
   "group-owner-down": (p) => t("Group {name} waits to fail over, because its node is down.", p),
