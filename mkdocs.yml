@@ -54,6 +54,7 @@ nav:
       - failover-tests.md
       - drills.md
       - self-test.md
+      - emergency.md
       - disaster-recovery.md
       - troubleshooting.md
       - upgrade.md
