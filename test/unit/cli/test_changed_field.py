@@ -129,6 +129,7 @@ NOT_IN_STEPS = {
     "restore",
     "secret remove",
     "secret set",
+    "site abandon",
     "site switchover",
     "site takeover",
     "trial",
@@ -149,9 +150,9 @@ def commands(command=top, words=()):
 
 
 def records_a_change(function, seen):
-    """Return whether `function` calls Session.record_change, directly or through other functions in cli/."""
+    """Return whether `function` calls Session.record_change, directly or through cli/ and procedures/."""
     function = inspect.unwrap(function)
-    if function in seen or not function.__module__.startswith("sundog.cli"):
+    if function in seen or not function.__module__.startswith(("sundog.cli", "sundog.procedures")):
         return False
     seen.add(function)
     source = inspect.getsource(function)

@@ -12,7 +12,7 @@ from sundog.health.problem import sort_worst_first
 from sundog.language import PSEUDO
 from sundog.language.matching import translate_line
 from sundog.replication.duties import CopyReport, CopyState, FaultCode, FullCopyProgress, ReplicationFault
-from unit.replica_statuses import FULL_POOL, KEPT, WITH_KEPT_DATA, replica
+from unit.replica_statuses import FULL_POOL, WITH_KEPT_DATA, replica
 
 BEHIND = {"in_step": False, "lag_s": 47.0}
 UNREACHABLE = ReplicationFault(FaultCode.UNREACHABLE, "no connection")
@@ -67,7 +67,8 @@ def test_problems_give_the_cause_and_the_next_step():
     (failing,) = problems(fault=FULL_POOL)
     assert FULL_POOL.detail in failing.message and failing.remedy == FULL_POOL.remedy
     (kept,) = problems(copy=WITH_KEPT_DATA)
-    assert f"'sundog replica discard web {KEPT} --node n2'" in kept.remedy
+    for choice in ("drill web --kept", "replica restore web", "replica discard web"):
+        assert f"'sundog {choice} kept-1 --node n2'" in kept.remedy
 
 
 def test_a_standby_that_is_down_is_only_behind():
