@@ -151,7 +151,7 @@ def test_maintenance_begins_and_ends_by_clicks(window, ask, lab):
         if name == "Drain":
             expect(window.main.get_by_role("log")).to_contain_text("db")
         window.go("cluster/shop/overview")
-        expect(window.main.locator(".banner")).to_contain_text("it's <b>patch</b> day")
+        expect(window.main.locator(".banner:not(.alarm)")).to_contain_text("it's <b>patch</b> day")
         wait_for(f"{host} is empty", lambda: host not in (wait_for_owner(lab, "db"), wait_for_owner(lab, "web")), 60)
         perform_action(window, "Resume")
         expect(window.main.locator(".banner")).to_have_count(0)
@@ -261,9 +261,9 @@ def test_diagram_follows_a_failover_to_the_forecast_node(window, lab):
     lab.kill(dead)
     expect(window.chip(heir, "web")).to_contain_text("online")
     expect(window.page.locator(f"[data-host={dead}] .host-head .state")).to_have_text("down")
-    window.main.get_by_role("link", name=f"{dead} is down").first.click()
+    window.field("Incidents").get_by_role("link", name=f"{dead} is down").first.click()
     window.row(re.compile("^web$")).get_by_role("link").click()
     expect(window.main.locator(".bars").first).to_contain_text(re.compile(f"starts on {heir}.*zpool.*zone.*ip"))
     assert window.findings() == []
     window.prefer("ja")
-    expect(window.main).to_contain_text(f"{dead} が応答なし")
+    expect(window.main).to_contain_text(f"{dead} がダウン")

@@ -12,6 +12,7 @@ from lab.console.window import open_window
 from sundog import runtime
 from sundog.control.connection import ask_for_ids
 from sundog.message_codec import restore
+from sundog.messages import msg
 from sundog.monitord.health_state import BAD, ProbeResult
 from sundog.replication.duties import KeptDataset
 from unit.console.console_server import serve
@@ -46,7 +47,7 @@ REQUESTS = {
     "incidents": {"lines": 3},
     "journal": {"lines": 8, "advice": True},
 }
-DIAGNOSIS = "no answer to a query within 10 s"
+DIAGNOSIS = msg("no answer within {limit_s:g} s", limit_s=5)
 
 
 class TroubledCluster(SiteCluster):
