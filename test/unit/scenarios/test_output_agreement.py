@@ -44,7 +44,9 @@ async def expect(machines, label, health, cause="", code=""):
         for command in ["status", "--local"], ["group", "list"]:
             lines = (await machine.sundog(*command)).out.splitlines()
             row = next(line for line in lines if line.startswith("web "))
-            assert row.split()[1] == label and cause in row
+            is_diagnosed_above = command[0] == "status" and (state == "failed" or not status["leader"])
+            diagnosis = lines[lines.index("PROBLEMS") + 1] if is_diagnosed_above else row
+            assert row.split()[1] == label and cause in diagnosis
         first = (await machine.sundog("explain", "web")).out.splitlines()[0]
         assert first.startswith(headline) and cause in first
         summary = (await machine.sundog("health")).out
