@@ -107,7 +107,7 @@ def test_a_manual_standby_is_healthy_but_does_not_replace_an_automatic_one():
     world = start("remote standby")
     assert not problems(world)
     assert "no-standby" in problems(world.power_off("n2").run(5))
-    assert not problems(await_online(request(world.boot("n2").run(25), "n3"), "n3").run(5))
+    assert list(problems(await_online(request(world.boot("n2").run(25), "n3"), "n3").run(5))) == ["wan-dependent"]
 
 
 def test_a_new_cluster_starts_without_its_remote_node():
