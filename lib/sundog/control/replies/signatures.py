@@ -24,7 +24,8 @@ from sundog.control.replies import (
 class RequestFunction(Protocol):
     """A function that takes the fields of a request as keywords, and returns the reply."""
 
-    @overload
+    # mypy compares at most 50 overloads for overlap. These cannot overlap, because each has its own operations.
+    @overload  # type: ignore[performance-limit]
     def __call__(self, *args: Any, op: Literal["rights"], **fields: Any) -> access.RightsReply: ...
     @overload
     def __call__(self, *args: Any, op: Literal["allow"], **fields: Any) -> access.AllowReply: ...
