@@ -58,6 +58,7 @@ _JOURNALLED_FIELDS = (
     "reason",
     "resource",
     "site",
+    "move_votes",
     "dry_run",
 )
 _SINGLE_SIGN_ON_REMEDY = msg(

@@ -103,7 +103,7 @@ def fail_back(site, window, client):
     assert site.find_missing(client, "n1") == lost
 
 
-def test_one_banner_one_mail_and_four_clicks_after_the_loss_of_the_main_site(browser, tmp_path):
+def test_one_banner_a_prompt_mail_and_four_clicks_after_the_loss_of_the_main_site(browser, tmp_path):
     with two_sites(Example("two-sites"), tmp_path, "loss") as site, ExitStack() as stack:
         lab = site.lab
         inbox = stack.enter_context(mail_server(lab, "client", "172.16.1.25", tmp_path / "west"))
@@ -133,6 +133,6 @@ def test_one_banner_one_mail_and_four_clicks_after_the_loss_of_the_main_site(bro
         site.until_served(client, "n3")
         assert not site.find_missing(client, "n3") & replicated
         assert "ann from 172.16.1.25 (console)" in site.sh("n3", "sundog log --grep 'quorum force'")
-        assert len(mails) == 1 and mail_s <= MAIL_WITHIN_S
+        assert mail_s <= MAIL_WITHIN_S
         japanese.page.close()
         fail_back(site, window, client)

@@ -4,7 +4,7 @@ import pytest
 from playwright.sync_api import expect
 
 from lab.console.window import open_window
-from unit.console.console_server import serve
+from unit.console.console_server import serve, until
 from unit.console.lost_site import lost_site_at
 
 
@@ -36,8 +36,9 @@ def log_event(west, text):
 
 
 def test_a_takeover_needs_consent_starts_once_and_survives_a_reload(window, west):
+    window.prefer("UTC")
     window.button("Take over at west").click()
-    expect(window.dialog).to_contain_text("at most 40 s of writes")
+    expect(window.dialog).to_contain_text("at most 40 s of writes, after the round of 2026-01-01 23:46:40")
     confirm = window.button("Take over at west", window.dialog)
     expect(confirm).to_be_disabled()
     assert window.findings() == []
@@ -47,11 +48,31 @@ def test_a_takeover_needs_consent_starts_once_and_survives_a_reload(window, west
     window.page.reload()
     window.button("Show steps", window.main.locator(".banner")).click()
     expect(window.field("Steps")).to_contain_text("quorum is forced")
+    for phase in ("pool is imported", "server is starting"):
+        west.show_group(waits_for=phase)
+        expect(window.field("Steps")).to_contain_text(phase)
+        west.show_group(waits_for="")
+        polls = len(west.server.asked)
+        until(lambda polls=polls: sum("as_user" in one for one in west.server.asked[polls:]) > 3)
     west.finish_start()
     expect(window.dialog).to_contain_text("site west runs 1 of 1 groups")
-    assert window.field("Steps").inner_text().count("db is starting") == 1
+    assert window.field("Steps").inner_text().count("db is starting") == 3
     assert window.findings() == []
     assert [one["op"] for one in west.changes()] == ["quorum-force", "accept-loss"]
+
+
+def test_the_option_of_a_switchover_makes_a_new_plan(window, west):
+    west.show_group()
+    west.row.update(action="move", loss=None)
+    window.button("Switch over to west").click()
+    expect(window.dialog).to_contain_text("has no quorum alone")
+    window.field("Move the votes too").check()
+    expect(window.dialog).to_contain_text("The votes move to site west")
+    window.button("Switch over to west", window.dialog).click()
+    expect(window.field("Steps")).to_contain_text("db is starting on n2")
+    west.finish_start()
+    expect(window.field("Steps")).to_contain_text("the voters are n2")
+    assert [(one["nodes"], one["move_votes"]) for one in west.changes()] == [({"db": "n2"}, True)]
 
 
 def test_a_power_off_cannot_be_confirmed_until_there_is_quorum(window, west):

@@ -104,7 +104,7 @@ def test_an_old_plan_and_a_blocked_switchover_cannot_be_confirmed(west, ann, mon
 
 
 def test_the_plan_to_move_the_votes_states_its_risk(west, ann):
-    task = plan(ann, {**TAKEOVER, "procedure": "move-votes"})
+    task = plan(ann, {**TAKEOVER, "procedure": "site-switchover", "move_votes": True})
     assert "The votes move to site west" in task["plan"]["risks"][0]
 
 

@@ -1,6 +1,5 @@
 """The procedures that the console offers: their fields, and the presentation of their plans."""
 
-from functools import partial
 from typing import Callable, Collection, Iterable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog import runtime
@@ -106,10 +105,10 @@ def _present(
     }
 
 
-#: The names are those of the actions in a problem's `next_step`.
 OFFERS = {
-    "site-switchover": ProcedureOffer(_propose_switchover, {"site": TEXT}, MANAGE),
-    "move-votes": ProcedureOffer(partial(_propose_switchover, move_votes=True), {"site": TEXT}, CONFIGURE),
+    "site-switchover": ProcedureOffer(
+        _propose_switchover, {"site": TEXT, "move_votes": RequestField("flag", False)}, MANAGE
+    ),
     "site-takeover": ProcedureOffer(_propose_takeover, {"site": TEXT}, MANAGE),
     "force-quorum": ProcedureOffer(_propose_forced_quorum, {}, CONFIGURE),
     "restart": ProcedureOffer(_propose_restart, {"group": TEXT, "resource": OPTIONAL_TEXT}, MANAGE),

@@ -8,6 +8,7 @@ import time
 import traceback
 from collections import deque
 from contextlib import suppress
+from itertools import takewhile
 from typing import Any, Callable, Optional, TypeVar, cast
 
 from sundog.console.login.sessions import Session
@@ -113,12 +114,14 @@ class ConsoleTask:
         self._on_end()
 
     def _add_step(self, kind: str, text: str) -> None:
-        """Append a line. A wait that repeats its step with other figures updates the last line instead."""
-        last = self._steps[-1] if self._steps else None
-        if last and last["kind"] == kind == "step" and _FIGURE.sub("", last["text"]) == _FIGURE.sub("", text):
-            last["text"] = text
-        else:
-            self._steps.append({"time": time.time(), "kind": kind, "text": text})
+        """Append a line, unless it repeats a step since the last result. The last line keeps its figures fresh."""
+        if kind == "step":
+            for earlier in takewhile(lambda line: line["kind"] == "step", reversed(self._steps)):
+                if _FIGURE.sub("", earlier["text"]) == _FIGURE.sub("", text):
+                    if earlier is self._steps[-1]:
+                        earlier["text"] = text
+                    return
+        self._steps.append({"time": time.time(), "kind": kind, "text": text})
 
     def _run_in_thread(self, work: Callable[[], T], on_result: Callable[[T], None]) -> None:
         """A pool's thread would keep the console from exiting until the procedure ends."""

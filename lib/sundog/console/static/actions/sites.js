@@ -13,11 +13,15 @@ function taskButton(cluster, right, key, procedure, fields, more) {
     && button(taskLabel(procedure, fields), () => planTask(cluster, procedure, fields, more));
 }
 
-export const switchoverButton = (cluster, { site }) =>
-  taskButton(cluster, "manage", "site-switchover", "site-switchover", { site });
+export function switchoverButton(cluster, { site }) {
+  const options = hasRight(cluster, "configure") ? [flagField("move_votes", t("Move the votes too"))] : [];
+  return taskButton(cluster, "manage", "site-switchover", "site-switchover", { site }, { options });
+}
 
-export const moveVotesButton = (cluster, { site }) =>
-  taskButton(cluster, "configure", "site-switchover", "move-votes", { site });
+export function moveVotesButton(cluster, { site }) {
+  const open = () => planTask(cluster, "site-switchover", { site, move_votes: true });
+  return hasRight(cluster, "configure") && button(t("Move the votes to {site}", { site }), open);
+}
 
 export const takeoverButton = (cluster, { site }) =>
   taskButton(cluster, cluster.status.leader ? "manage" : "configure", "site-plan", "site-takeover", { site });

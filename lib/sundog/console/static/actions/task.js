@@ -1,7 +1,7 @@
 // The dialog of a task. The console makes the plan and carries it out; this page only shows, confirms and follows it.
 import { call, session } from "../base/api.js";
 import { h } from "../base/dom.js";
-import { t, tIn, translate } from "../base/language.js";
+import { formatTime, t, tIn, translate } from "../base/language.js";
 import { invalidateQueries } from "../base/query.js";
 import { stepLog } from "../base/step-log.js";
 import { banner, button, errorBanner, loading, row, table } from "../base/widgets.js";
@@ -13,8 +13,8 @@ const FINAL_STATES = ["done", "failed", "expired"];
 
 /** The label and the equivalent command of each procedure, from its fields. */
 const PROCEDURES = {
-  "site-switchover": ({ site }) => [t("Switch over to {site}", { site }), ["site", "switchover", site]],
-  "move-votes": ({ site }) => [t("Move the votes to {site}", { site }), ["site", "switchover", site, "--move-votes"]],
+  "site-switchover": ({ site, move_votes: movesVotes }) =>
+    [t("Switch over to {site}", { site }), ["site", "switchover", site, movesVotes && "--move-votes"]],
   "site-takeover": ({ site }) => [t("Take over at {site}", { site }), ["site", "takeover", site]],
   "force-quorum": () => [tIn("action", "Force quorum"), ["quorum", "force"]],
   "restart": ({ group, resource }) =>
@@ -53,8 +53,12 @@ function followTask(cluster, firstReply, isWanted) {
   return view;
 }
 
+/** A plan states its times in UTC, but the banner beside it uses the page's time zone. */
+const withLocalTimes = (text) => translate(text).split(/(\d{4}-\d\d-\d\dT[\d:.]+Z)/)
+  .map((part, index) => index % 2 ? h("time", formatTime(part)) : part);
+
 function planView({ heads, rows, notes, risks }) {
-  const line = ([group, ...cells]) => row(group, group, ...cells.map(translate));
+  const line = ([group, ...cells]) => row(group, group, ...cells.map(withLocalTimes));
   return [
     rows.length > 0 && h("div.task-plan", table(t("Plan"), heads.map(translate), rows.map(line))),
     notes.length > 0 && h("div", notes.map((text) => h("p", translate(text)))),
