@@ -62,6 +62,7 @@ class _CauseRules:
             "link-lost": self._explain_lost_link,
             "ping-target-lost": lambda one: self._find_dead_network([one.name], one.node),
             "fence-device-failed": lambda one: self._find_silent_site(one.node or ""),
+            "alert-channel-failed": self._explain_failed_channel,
             "alertd-down": lambda one: self._find("monitord-down", node=one.node),  # they are one service
         }
         self._group_rules: dict[str, Callable[[Problem, Group, GroupEntry], Optional[Problem]]] = {
@@ -145,6 +146,15 @@ class _CauseRules:
             )
         losses = (self._find("network-lost", name=one, node=problem.node) for one in self._list_subnets(problem.name))
         return next(filter(None, losses), None)
+
+    def _explain_failed_channel(self, problem: Problem) -> Optional[Problem]:
+        """Return the silent site that has the channel's server, in a subnet that no other site shares."""
+        alert = self._cluster.alerts.get(problem.name)
+        server = getattr(alert.params, "server", "") if alert else ""
+        subnets = (one for link in self._cluster.links for one in self._list_subnets(link))
+        around = [one for one in subnets if _is_in_subnet(server, one)]
+        sites = {node.site for node in self._cluster.nodes.values() if _has_any(around, node.addresses)}
+        return self._find("site-unreachable", name=sites.pop()) if len(sites) == 1 else None
 
     def _explain_failed_address(self, group: Group, resource: str, node: Optional[str]) -> Optional[Problem]:
         held = (key for one in group.resources if one.name == resource for key in one.holds)

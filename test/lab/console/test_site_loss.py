@@ -126,6 +126,10 @@ def test_one_banner_a_prompt_mail_and_four_clicks_after_the_loss_of_the_main_sit
         mail_s = mails[0].get_date() - lost_at
         LOG.info(f"mail after {mail_s:.1f} s: {mails[0]}")
 
+        site.until(
+            "the east's mail server is missed too",
+            lambda: any(one["code"] == "alert-channel-failed" for one in site.status("n3")["problems"]),
+        )
         assert site.status("n3")["leader"] is None
         window = stack.enter_context(open_window(browser, remote, "ann"))
         japanese = stack.enter_context(open_window(browser, remote, "ann", locale="ja"))

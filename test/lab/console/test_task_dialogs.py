@@ -16,7 +16,8 @@ def west(tmp_path_factory):
 
 @pytest.fixture
 def window(browser, west, tmp_path):
-    with serve({"shop": [west.server.server_address]}, tmp_path) as console, open_window(browser, console) as opened:
+    clusters = {"shop": [west.server.server_address]}
+    with serve(clusters, tmp_path) as console, open_window(browser, console, timezone_id="Asia/Tokyo") as opened:
         opened.go("cluster/shop/operations")
         yield opened
 
@@ -36,9 +37,8 @@ def log_event(west, text):
 
 
 def test_a_takeover_needs_consent_starts_once_and_survives_a_reload(window, west):
-    window.prefer("UTC")
     window.button("Take over at west").click()
-    expect(window.dialog).to_contain_text("at most 40 s of writes, after the round of 2026-01-01 23:46:40")
+    expect(window.dialog).to_contain_text("at most 40 s of writes, after the round of 2026-01-02 08:46:40")
     confirm = window.button("Take over at west", window.dialog)
     expect(confirm).to_be_disabled()
     assert window.findings() == []

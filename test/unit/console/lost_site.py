@@ -64,6 +64,12 @@ class LostSite:
         if request["op"] in ("accept-loss", "site-switchover"):
             self.show_group(state="starting", owner="n2")
             return {"ok": True, "replica": self.row["loss"], "refused": []}
+        if request["op"] == "quorum":
+            voter = "n2" if any(one.get("move_votes") for one in self.changes()) else "n1"
+            quorum = self._answer_plainly(request, status)["quorum"]
+            for name, holder in quorum["holders"].items():
+                holder.update(votes=name == voter, wanted=name == voter)
+            return {"ok": True, "quorum": {**quorum, "changing": False}}
         return self._answer_plainly(request, status)
 
 

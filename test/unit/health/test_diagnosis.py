@@ -139,3 +139,17 @@ def test_a_group_waits_for_the_group_that_it_requires():
 def test_alertd_is_down_with_the_monitord_of_its_own_node(node, count):
     problems = Problem("monitord-down", "monitord", "n1", "", ""), Problem("alertd-down", "alertd", node, "", "")
     assert len(list_roots(build(reports={"n1": {"problems": problems}}))) == count
+
+
+@pytest.mark.parametrize(
+    ("is_routed", "server", "count"),
+    [(True, "192.0.2.25", 1), (True, "198.51.100.25", 2), (True, "mail.example.com", 2), (False, "192.0.2.25", 2)],
+)
+def test_only_a_mail_server_at_the_silent_site_fails_with_it(is_routed, server, count):
+    source = SOURCE + f"alerts: {{ops: {{type: mail, to: [ops@example.com], server: {server}}}}}"
+    if is_routed:
+        source = source.replace("192.0.2.100/24", "{east: 192.0.2.100/24, west: 198.51.100.100/24}")
+        source = source.replace("192.0.2.3", "198.51.100.3").replace("192.0.2.0/24", "[192.0.2.0/24, 198.51.100.0/24]")
+    cluster = parse(source, name="cluster.yaml", types=parameters(), files={})
+    evidence = build(EAST, reports={"n3": {"problems": (Problem("alert-channel-failed", "ops", "n3", "", ""),)}})
+    assert len(list_roots(evidence._replace(cluster=cluster))) == count

@@ -10,7 +10,9 @@ import { bringOnline, clearButton, moveGroup, restart } from "./groups.js";
 import { confirmOff, testFence } from "./hosts.js";
 import { resumeButton } from "./maintenance.js";
 import { discardButton, resumeReplicationButton } from "./replicas.js";
-import { forceQuorumButton, moveVotesButton, startDespiteSilentSite, switchoverButton, takeoverButton } from "./sites.js";
+import {
+  forceQuorumButton, moveVotesButton, startDespiteSilentSite, switchoverButton, takeoverButton,
+} from "./sites.js";
 
 const may = (cluster, right, key, group) => hasRight(cluster, right, group) && isSupported(cluster, key, group);
 

@@ -40,7 +40,7 @@ export function overview(cluster) {
   return [
     h("div.stack", maintenanceBanners(cluster)),
     firstGroupCard(cluster),
-    card(t("Nodes and groups"), commandLine("status"), picture(cluster)),
+    card(t("Nodes and groups"), [commandLine("health"), commandLine("status")], picture(cluster)),
     noticeCard(cluster),
     remoteCopyCard(cluster),
     asks && card(t("Latest incidents"), null,
