@@ -184,8 +184,7 @@ def probe(host: Host, params: Params) -> State:
 
 def lost(host: Host, params: Params) -> str:
     """Return why only a host reset can stop the dataset, or "" if it can be stopped. Raises SundogError."""
-    state = probe(host, params)
-    return state.detail if state.condition is Condition.FAILED and state.cure == RESET else ""
+    return zpool_type.lost(host, _pool_params(params))
 
 
 def holders(host: Host, params: Params) -> list[str]:

@@ -302,24 +302,33 @@ def probe(host: Host, params: Params) -> State:
 
     Four commands serve all pools of the host, and none of them touches a disk of a healthy pool.
     """
-    imported = zpool.list_imported(host.run).get(params.pool)
-    if imported is None:
-        return State(Condition.OFFLINE, msg("pool {pool} is not imported", pool=params.pool))
-    trouble = zpool.find_unhealthy(host.run)
-    suspended = read_suspension(host, params, trouble)
-    health = "SUSPENDED" if suspended else imported.health
-    if health not in WORKING:
-        # Even an export cannot succeed then: it waits for a write that never completes.
-        return State(
-            Condition.FAILED, msg("pool {pool} is {health} on this host", pool=params.pool, health=health), RESET
-        )
-    if suspended is None:
-        return State(Condition.UNKNOWN, msg("pool {pool} does not respond during its resilver", pool=params.pool))
+    pool_state, others_hang = _check_pool_itself(host, params)
+    if pool_state.condition is not Condition.ONLINE:
+        return pool_state
     mount_health = pool_mount_check.check_mounts(host.run, params.pool)
     if mount_health.failure:
         return State(Condition.FAILED, mount_health.failure)
-    state = check_working_pool(host, params, health, bool(trouble.suspended))
+    state = check_working_pool(host, params, pool_state.detail, others_hang)
     return state._replace(warning=join("; ", filter(None, (mount_health.warning, state.warning))))
+
+
+def _check_pool_itself(host: Host, params: Params) -> tuple[State, bool]:
+    """Return the pool's state, whose detail is its health if it works, and whether any pool is suspended."""
+    imported = zpool.list_imported(host.run).get(params.pool)
+    if imported is None:
+        return State(Condition.OFFLINE, msg("pool {pool} is not imported", pool=params.pool)), False
+    trouble = zpool.find_unhealthy(host.run)
+    suspended = read_suspension(host, params, trouble)
+    health = "SUSPENDED" if suspended else imported.health
+    state = State(Condition.ONLINE, health)
+    if health not in WORKING:
+        # Even an export cannot succeed then: it waits for a write that never completes.
+        state = State(
+            Condition.FAILED, msg("pool {pool} is {health} on this host", pool=params.pool, health=health), RESET
+        )
+    elif suspended is None:
+        state = State(Condition.UNKNOWN, msg("pool {pool} does not respond during its resilver", pool=params.pool))
+    return state, bool(trouble.suspended)
 
 
 def health_warning(host: Host, params: Params, health: str, others_hang: bool) -> str:
@@ -358,9 +367,13 @@ def check_working_pool(host: Host, params: Params, health: str, others_hang: boo
 def lost(host: Host, params: Params) -> str:
     """Return why only a host reset can stop the pool, or "" if it can be stopped. Raises SundogError."""
     try:
-        state = probe(host, params)
+        state, _ = _check_pool_itself(host, params)
     except SundogError:
         state = second_look(host, params)
+        if state.condition is Condition.UNKNOWN:
+            raise
+    if state.condition is Condition.UNKNOWN:
+        raise SundogError(state.detail, f"zpool status {params.pool}")
     return state.detail if state.condition is Condition.FAILED and state.cure == RESET else ""
 
 

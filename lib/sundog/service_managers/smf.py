@@ -3,7 +3,6 @@
 import contextlib
 import os
 import threading
-import time
 from functools import lru_cache, partial
 from typing import Mapping, Optional, Sequence
 
@@ -13,13 +12,13 @@ from sundog.config.model import Cluster, Group, Resource
 from sundog.errors import SundogError
 from sundog.platforms.service_manager import ServiceManager, StartRecord, UnitLog
 from sundog.resource.parts import host_dependencies, smf_sync
-from sundog.resource.parts.preflight import cache_commands
 from sundog.resource.service import STARTED_BY_OTHER_TYPES
 from sundog.solaris import smf, smf_log, smf_operator_rights
 from sundog.solaris.process_contracts import continue_stopped
 from sundog.solaris.smf_dependencies import DependencyGraph
 from sundog.solaris.smf_query_cache import SmfQueryCache
 from sundog.system.run import Run
+from sundog.system.shared_queries import SharedQueries
 from sundog.units import (
     DEGRADED,
     FAILED,
@@ -41,7 +40,6 @@ from sundog.units import (
 DOTTED_MARKER = "dotted-instances"
 #: Stopped processes are continued only after this delay, because most processes exit at once.
 _CONTINUE_DELAY_S = 1.0
-_COMMAND_CACHE_S = 1.0
 _STATES = {
     smf.DISABLED: STOPPED,
     smf.OFFLINE: WAITING,
@@ -63,8 +61,7 @@ class SmfServiceManager(ServiceManager):
         self._starts_cache: SmfQueryCache[str, StartRecord] = SmfQueryCache()
         self._explain_lock = threading.Lock()
         self._being_killed: set[str] = set()  # instances that SMF was told to kill, and has not started since
-        self._shared_run = run
-        self._shared_until = float("-inf")
+        self._shared_run = SharedQueries(run)
 
     def open(self, var: str) -> None:
         self._separator = choose_separator(smf.read_states(self._run, *smf_sync.INSTANCE_PATTERNS), var)
@@ -108,9 +105,6 @@ class SmfServiceManager(ServiceManager):
         still = self._being_killed.intersection(killed)
         if not still:
             return
-        if time.monotonic() >= self._shared_until:
-            self._shared_run = cache_commands(self._run)
-            self._shared_until = time.monotonic() + _COMMAND_CACHE_S
         with contextlib.suppress(SundogError):
             continue_stopped(self._shared_run, still)
 

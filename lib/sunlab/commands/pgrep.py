@@ -1,4 +1,4 @@
-"""pgrep(1) with -z ZONE, for use in the global zone, or with -c CONTRACTS. The machine's own pgrep does the rest."""
+"""pgrep(1) with -z ZONES, for use in the global zone, or with -c CONTRACTS. The machine's own pgrep does the rest."""
 
 from __future__ import annotations
 
@@ -27,15 +27,17 @@ def main(argv: list[str]) -> int:
     from sunlab.zones import registry
 
     index = argv.index("-z")
-    zone = argv[index + 1]
+    wanted = argv[index + 1].replace(",", " ").split()
     rest = argv[:index] + argv[index + 2 :]
     running = [name for name in registry.index() if name != "global" and registry.running(name)]
-    if zone not in ("global", *running):
-        sys.stderr.write(f"pgrep: invalid zone name -- {zone}\n")
-        return 2
+    for zone in wanted:
+        # A zone that is configured but not running is valid, and has no processes (libzonecfg.c, zone_get_id).
+        if zone not in ("global", *registry.index()):
+            sys.stderr.write(f"pgrep: invalid zone name -- {zone}\n")
+            return 2
     result = subprocess.run([PROCPS, *(rest or ["."])], stdout=subprocess.PIPE, text=True, check=False)
     zones = {pid: name for name in running for pid in pids_in_zone(name)}
     zones[os.getpid()] = ""
-    lines = [line for line in result.stdout.splitlines(True) if zones.get(int(line.split()[0]), "global") == zone]
+    lines = [line for line in result.stdout.splitlines(True) if zones.get(int(line.split()[0]), "global") in wanted]
     sys.stdout.write("".join(lines))
     return result.returncode or (0 if lines else 1)

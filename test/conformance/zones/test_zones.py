@@ -244,6 +244,18 @@ def test_zlogin_starts_a_contract_of_the_global_zone_with_the_callers_service(ho
 
 
 @illumos
+@row("PGREP-ZONES-01", "pgrep.c, parse_zones; psexp.c, psexp_compile; libzonecfg.c, zone_get_id")
+def test_pgrep_takes_a_list_of_zones_that_need_not_run(host: Target, zone: Zone) -> None:
+    assert host.do(f"pgrep -z {zone.name}; echo $?").split() == ["1"]
+    assert host.do("pgrep -z global,nosuchzone 2>/dev/null; echo $?").split() == ["2"]
+    zone.adm("boot")
+    daemons = set(host.do(f"pgrep -f 'zoneadmd -z (nosuchzone|{zone.name})$'").split())
+    inside = set(host.do(f"pgrep -z {zone.name}").split())
+    both = set(host.do(f"pgrep -z global,{zone.name}").split())
+    assert both & inside and both & (daemons - inside)
+
+
+@illumos
 @row("ZONES-MOUNTS-01", "vplat.c, mount_one")
 def test_only_mounts_that_are_made_inside_a_zone_have_its_name(host: Target, zone: Zone) -> None:
     zone.adm("boot")

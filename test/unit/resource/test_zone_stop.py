@@ -47,7 +47,7 @@ def test_only_what_is_outside_the_clusters_zones_blocks_their_storage(type_name,
     instance = "svc:/system/sundog/resource/zone:web,zone"
     script.answers["svcprop -f -p sundog/zone"] = (0, f"{instance}/:properties/sundog/zone astring web1\n", "")
     script.answers["pgrep -z web1"] = (0, "758\n", "")
-    script.answers["pgrep -f zoneadmd -z web1$"] = (0, "90\n", "")
+    script.answers["pgrep -f zoneadmd -z (web1)$"] = (0, "90\n", "")
     module = resource.module(type_name)
     assert module.holders(here, build_params(module.Params, values)) == [
         "process 312 (sh) of ann sits in /tank/z",

@@ -6,7 +6,7 @@ The methods report their own outcomes, and polling reveals everything else (daem
 
 import asyncio
 from concurrent.futures import Executor
-from typing import Any, Callable, Collection, Coroutine, Iterable, Mapping, Optional, Sequence
+from typing import Any, Callable, Collection, Coroutine, Iterable, Mapping, Optional, Sequence, TypeVar
 
 from sundog import platforms
 from sundog.config.model import Cluster, Group
@@ -64,6 +64,7 @@ from sundog.system.async_wait import wait_for
 from sundog.units import Unit, UnitStates
 
 LogFunction = Callable[..., None]
+Result = TypeVar("Result")
 
 _SHUTDOWN_QUERY_TIMEOUT_S = 10.0  # a method waits 15 s for a reply
 
@@ -272,20 +273,36 @@ class GroupExecutor:
     ) -> None:
         """Run the recovery script, then stop the group.
 
-        A graceful stop does not begin if it is known that it would fail.
+        A graceful stop begins only if its checks pass, or the host shuts down.
         """
-        objection = await self.check_target(track.group) if order.graceful and self.check_target else ""
+        objection = ""
+        if order.graceful and self.check_target:
+            objection = await self._run_unless_shutting_down(self.check_target(track.group), "")
         if objection:
             self._handle_findings(track, track.abort_stop(order.epoch, objection))
             return
         await recovery_script.run_script(self.loop, self.log, step, self.variables)
-        obstacles = await self._stop_checker.check_before_stop(track.group) if order.graceful else StopObstacles("", [])
+        obstacles = StopObstacles("", [])
+        if order.graceful:
+            checks = self._stop_checker.check_before_stop(track.group)
+            obstacles = await self._run_unless_shutting_down(checks, obstacles)
         if obstacles.lost:
             self._handle_findings(track, track.fail_stop_early(order.epoch, obstacles.lost))
         elif obstacles.holders:
             self._handle_findings(track, track.abort_stop(order.epoch, join(", ", obstacles.holders)))
         else:
             self._stop(track, order)
+
+    async def _run_unless_shutting_down(self, check: Coroutine[Any, Any, Result], default: Result) -> Result:
+        """Return the result of a check, or `default` as soon as the host shuts down."""
+        checking = self.loop.create_task(check)
+        shutdown = self.loop.create_task(self.shutting_down.wait())
+        try:
+            await asyncio.wait([checking, shutdown], return_when=asyncio.FIRST_COMPLETED)
+            return checking.result() if checking.done() else default
+        finally:
+            checking.cancel()
+            shutdown.cancel()
 
     def _begin_stop_checks(
         self, track: GroupStateMachine, before: "Optional[Coroutine[Any, Any, None]]" = None

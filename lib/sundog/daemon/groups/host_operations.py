@@ -29,9 +29,9 @@ from sundog.resource.parts.preflight import (
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs, zpool
 from sundog.system.run import CommandNotRun, CommandResult, Run, run
+from sundog.system.shared_queries import SharedQueries
 
 _CANCEL_TIMEOUT_S = 0.2
-_COMMAND_CACHE_S = 1.0
 _MAX_PARALLEL_CHECKS = 16
 
 
@@ -99,10 +99,10 @@ class LocalHostOperations(HostOperations):
         self.platform = platforms.current()
         self.manager = self.platform.make_service_manager(self.host.run)
         self._check_host = Host(self._run_cancellable)
+        self._shared_checks = SharedQueries(lambda argv, **options: self._check_host.run(argv, **options))
         self._check_lock = threading.Lock()
         self._cancelled = threading.Event()
-        self._shared = self.host
-        self._shared_until = float("-inf")
+        self._shared = Host(SharedQueries(lambda argv, **options: self.host.run(argv, **options)))
         self._command_variables: CommandVariables = lambda group, name, method: {}
         self._probe_variables: ProbeVariables = lambda one: {}
 
@@ -127,13 +127,6 @@ class LocalHostOperations(HostOperations):
             return zfs.creation_time(self.host.run, path)
         except SundogError:
             return ""
-
-    def _caching_host(self) -> Host:
-        """Return a host that caches command output, so that groups which stop together share one list of processes."""
-        if runtime.current().monotonic() >= self._shared_until:
-            self._shared = Host(cache_commands(self.host.run))
-            self._shared_until = runtime.current().monotonic() + _COMMAND_CACHE_S
-        return self._shared
 
     def came_up(self, cluster: Cluster) -> tuple[str, ...]:
         candidates = [
@@ -167,13 +160,13 @@ class LocalHostOperations(HostOperations):
             raise defect(target.type, error) from error
 
     def holders(self, group: Group, name: str) -> list[str]:
-        return stop_blockers.find_blocking_processes(self.host, group, name)
+        return stop_blockers.find_blocking_processes(self._shared, group, name)
 
     def lost(self, group: Group) -> str:
-        return stop_blockers.find_unstoppable(self.host, group)
+        return stop_blockers.find_unstoppable(self._shared, group)
 
     def lingering(self, group: Group) -> dict[str, str]:
-        return stop_blockers.find_lingering_processes(self._caching_host(), group, self.manager)
+        return stop_blockers.find_lingering_processes(Host(cache_commands(self._shared.run)), group, self.manager)
 
     def tidy_standby(self, groups: Sequence[Group], known: Identities) -> None:
         with self._check_lock:
@@ -209,7 +202,7 @@ class LocalHostOperations(HostOperations):
 
     def check_activity(self, questions: Sequence[activity_checks.ActivityQuery]) -> dict[int, Optional[Activity]]:
         return activity_checks.check_resources(
-            Host(cache_commands(self._check_host.run, self._cancelled.is_set)), questions
+            Host(cache_commands(self._shared_checks, self._cancelled.is_set)), questions
         )
 
     def run_probe(self, one: Resource) -> Optional[bool]:

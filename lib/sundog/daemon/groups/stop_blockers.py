@@ -28,7 +28,7 @@ def find_blocking_processes(host: Host, group: Group, name: str) -> list[str]:
 def _call_hook(host: Host, resource: Resource, hook_name: str) -> Any:
     """Call a hook of the resource's type, or return None if the type has no such hook.
 
-    Raises SundogError, also for a defect in the type, so that the stop can continue.
+    Raises SundogError, also for a defect in the type.
     """
     function = hook(resource.type, hook_name)
     try:

@@ -8,11 +8,13 @@ from functools import partial
 from typing import Any, Callable, NamedTuple
 
 from sundog.config.model import Group
-from sundog.daemon.tasks import in_thread
+from sundog.daemon.tasks import in_thread, sleep_aligned
 from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.system import host_speed
 
-CHECK_TIMEOUT_S = 5.0
+#: The group keeps running meanwhile. Together with the check of a target, this must fit into a client's timeout.
+CHECK_TIMEOUT_S = 15.0
 #: A stop that finishes within this time is not checked.
 FIRST_CHECK_DELAY_S = 1.0
 CHECK_INTERVAL_S = 3.0
@@ -35,7 +37,10 @@ class StopQueries:
 
 
 class StopObstacles(NamedTuple):
-    """The result of the checks before a stop: why the group cannot stop at all, and its blocking processes."""
+    """The result of the checks before a stop: why the group cannot stop at all, and its blocking processes.
+
+    A check without a result is listed among the blocking processes.
+    """
 
     lost: str
     holders: list[str]
@@ -52,15 +57,22 @@ class StopChecker:
         self.lingering: dict[str, dict[str, str]] = {}
 
     async def check_before_stop(self, group: Group) -> StopObstacles:
-        """Return the obstacles to a stop.
-
-        A check that times out blocks nothing: the stop itself will reveal any problem.
-        """
-        lost = self._begin_check(partial(self.queries.lost, group))
-        checks = [self._begin_check(partial(self.queries.holders, group, one.name)) for one in group.resources]
-        await asyncio.wait([lost, *checks], timeout=host_speed.scale(CHECK_TIMEOUT_S))
-        processes = [process for one in checks for process in _result_or_default(one, [])]
-        return StopObstacles(_result_or_default(lost, ""), list(dict.fromkeys(processes)))
+        """Return the obstacles to a stop. A check that fails or times out has not passed."""
+        timeout_s = host_speed.scale(CHECK_TIMEOUT_S)
+        deadline = self.loop.time() + timeout_s
+        lost = self._begin_check(partial(_try_twice, self.queries.lost, group))
+        checks = [
+            self._begin_check(partial(_try_twice, self.queries.holders, group, one.name)) for one in group.resources
+        ]
+        await asyncio.wait([lost], timeout=timeout_s)
+        reason = _result_or_default(lost, "")
+        if checks and not reason:  # a search for processes may hang on a lost pool
+            await asyncio.wait(checks, timeout=max(deadline - self.loop.time(), 0.0))
+        holders = [process for one in checks for process in _result_or_default(one, [])]
+        unchecked = next((one for one in (lost, *checks) if one.cancelled() or one.exception()), None)
+        if unchecked is not None and not reason:
+            holders.append(_describe_unchecked(group, unchecked, timeout_s))
+        return StopObstacles(reason, list(dict.fromkeys(holders)))
 
     async def watch_stop(
         self, group: Group, is_stopping: Callable[[], bool], on_hopeless: Callable[[str], None]
@@ -79,12 +91,26 @@ class StopChecker:
                 lost = _result_or_default(checks[0], "")
                 if lost and is_stopping():
                     on_hopeless(lost)
-                await asyncio.sleep(host_speed.scale(CHECK_INTERVAL_S))
+                await sleep_aligned(host_speed.scale(CHECK_INTERVAL_S))  # all groups then share their queries
         finally:
             self.lingering.pop(group.name, None)
 
     def _begin_check(self, check: Callable[[], Any]) -> "asyncio.Future[Any]":
         return in_thread(self.loop, check)
+
+
+def _try_twice(query: Callable[..., Any], *arguments: object) -> Any:
+    """Repeat a query that fails. A listing may fail because another group's pool or zone has just gone."""
+    try:
+        return query(*arguments)
+    except SundogError:
+        return query(*arguments)
+
+
+def _describe_unchecked(group: Group, check: "asyncio.Future[Any]", timeout_s: float) -> str:
+    error = None if check.cancelled() else check.exception()
+    what = error.what if isinstance(error, SundogError) else msg("no result within {seconds:g} s", seconds=timeout_s)
+    return msg("group {group} could not be checked for blocking processes: {what}", group=group.name, what=what)
 
 
 def _result_or_default(check: "asyncio.Future[Any]", default: Any) -> Any:

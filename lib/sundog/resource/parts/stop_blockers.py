@@ -15,7 +15,8 @@ from sundog.solaris.storage import comstar, fuser, mnttab
 from sundog.solaris.storage.dataset_trees import is_in_tree
 from sundog.solaris.storage.pool_disk_cache import is_below
 from sundog.solaris.zone import zones
-from sundog.system.run import CommandFailed
+from sundog.system.run import CommandFailed, Run
+from sundog.system.shared_queries import ask_together
 
 SUNDOG_PREFIX = "svc:/system/sundog/"
 SERVICE_INSTANCES = SUNDOG_PREFIX + "resource/service:*"
@@ -28,24 +29,14 @@ MAX_LISTED = 5
 
 def blocking_processes(host: Host, mountpoints: Sequence[str], everybody: bool = False) -> list[str]:
     """Describe each process that uses one of the mount points, with its ID, name and user. Raises SundogError."""
-    blockers = fuser.find_processes(host.run, mountpoints)
-    if blockers and not everybody:
-        owners = process_contracts.instances_by_pid(host.run)
-        managed_services = _list_host_services(host)
-        # A process in a zone stops with the zone. A process without any service was started by the kernel.
-        blockers = [
-            user
-            for user in blockers
-            if user.pid not in owners
-            or owners[user.pid]
-            and not owners[user.pid].startswith(SUNDOG_PREFIX)
-            and owners[user.pid] not in managed_services
-        ]
-        of_zones = _list_zone_processes(host) if blockers else ()
-        blockers = [user for user in blockers if user.pid not in of_zones]
-        # A process that has exited meanwhile, such as a health check's, is in none of these lists.
-        remaining = {user.pid for user in fuser.find_processes(host.run, mountpoints)} if blockers else set()
-        blockers = [user for user in blockers if user.pid in remaining]
+    if everybody or not mountpoints:
+        blockers = fuser.find_processes(host.run, mountpoints)
+    else:
+        suspects = ask_together(host.run, _find_unmanaged_users, mountpoints)
+        # A suspect may use the file systems of another group. It may also have exited, as a health check's process
+        # does, and be unmanaged only because the later lists do not have it.
+        users = fuser.find_processes(host.run, mountpoints) if suspects else []
+        blockers = [user for user in users if user.pid in suspects]
     names = fuser.command_names(host.run, [user.pid for user in blockers])
     descriptions = [_describe_process(user, names) for user in blockers]
     return (
@@ -55,13 +46,28 @@ def blocking_processes(host: Host, mountpoints: Sequence[str], everybody: bool =
     )
 
 
+def _find_unmanaged_users(run: Run, mountpoints: Sequence[str]) -> set[int]:
+    """Return the processes that use one of the mount points, and do not stop with a resource. Raises SundogError."""
+    host = Host(run)
+    pids = {user.pid for user in fuser.find_processes(run, mountpoints)}
+    if pids:
+        # A process in a zone stops with the zone. A process without any service was started by the kernel.
+        owners = process_contracts.instances_by_pid(run)
+        pids -= {pid for pid, owner in owners.items() if not owner or owner.startswith(SUNDOG_PREFIX)}
+        managed_services = _list_host_services(host) if pids else []
+        pids = {pid for pid in pids if owners.get(pid) not in managed_services}
+    return pids - _list_zone_processes(host) if pids else pids
+
+
 def _list_host_services(host: Host) -> list[str]:
     """Return the services of the global zone that are resources. Raises CommandFailed."""
     services = smf.read_property_of_instances(host.run, "sundog/fmri", SERVICE_INSTANCES)
     try:
         zone_names = smf.read_property_of_instances(host.run, "sundog/zone", SERVICE_INSTANCES) if services else {}
-    except CommandFailed:  # the instances of an earlier release do not have the property
-        zone_names = {}
+    except CommandFailed as failed:
+        if failed.done.timed_out:
+            raise
+        zone_names = {}  # the instances of an earlier release do not have the property
     return [fmri for instance, fmri in services.items() if not zone_names.get(instance)]
 
 
@@ -91,11 +97,15 @@ def _list_zone_processes(host: Host) -> set[int]:
 
     Their contracts do not show this: zlogin creates its contract in the global zone, before it enters the zone.
     """
+    names = sorted(_list_cluster_zones(host))
+    alternatives = "|".join(names).replace(".", "[.]")
     pids: set[int] = set()
-    for name in _list_cluster_zones(host):
-        for selection in (["-z", name], ["-f", f"zoneadmd -z {name}$"]):
-            result = host.run([PGREP, *selection], timeout_s=process_contracts.QUERY_TIMEOUT_S)
-            pids.update(map(int, result.out.split()))
+    # pgrep accepts the name of a zone that has halted meanwhile (libzonecfg.c, zone_get_id).
+    for selection in (["-z", ",".join(names)], ["-f", f"zoneadmd -z ({alternatives})$"]) if names else ():
+        result = host.run([PGREP, *selection], timeout_s=process_contracts.QUERY_TIMEOUT_S)
+        if result.timed_out or result.rc not in (0, 1):
+            raise CommandFailed(result)
+        pids.update(map(int, result.out.split()))
     return pids
 
 

@@ -5,7 +5,8 @@ from typing import NamedTuple, Sequence
 
 from sundog.errors import SundogError
 from sundog.messages import msg
-from sundog.system.run import Run
+from sundog.system import host_speed
+from sundog.system.run import CommandFailed, Run
 
 FUSER = "/usr/sbin/fuser"
 PS = "/usr/bin/ps"
@@ -29,10 +30,15 @@ class FileSystemUser(NamedTuple):
 
 
 def find_processes(run: Run, mountpoints: Sequence[str]) -> list[FileSystemUser]:
-    """Return the processes that use any of these mounted file systems, each with the first mount point that it uses."""
+    """Return the processes that use any of these mounted file systems, each with the first mount point that it uses.
+
+    Raises CommandFailed if fuser does not finish. Its exit status only says that a path is no longer mounted.
+    """
     if not mountpoints:
         return []
-    result = run([FUSER, "-cu", *mountpoints], timeout_s=QUERY_TIMEOUT_S)
+    result = run([FUSER, "-cu", *mountpoints], timeout_s=host_speed.scale(QUERY_TIMEOUT_S))
+    if result.timed_out or result.rc < 0:
+        raise CommandFailed(result)
     pids = [int(word) for word in result.out.split() if word.isdigit()]
     entries = [
         (mountpoint, letters, login)
@@ -57,10 +63,12 @@ def find_processes(run: Run, mountpoints: Sequence[str]) -> list[FileSystemUser]
 
 
 def select_interactive(run: Run, pids: Sequence[int]) -> list[int]:
-    """Return the processes that have a controlling terminal."""
+    """Return the processes that have a controlling terminal. Raises CommandFailed."""
     if not pids:
         return []
     result = run([PS, "-o", "pid=", "-o", "tty=", "-p", ",".join(map(str, pids))], timeout_s=QUERY_TIMEOUT_S)
+    if result.timed_out:
+        raise CommandFailed(result)
     return [int(row[0]) for row in map(str.split, result.out.splitlines()) if len(row) == 2 and row[1] != "?"]
 
 

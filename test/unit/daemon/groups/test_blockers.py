@@ -15,7 +15,7 @@ from sundog.resource import zpool
 from sundog.resource.parts import stop_blockers
 from sundog.solaris.host import Host
 from sundog.solaris.storage import fuser
-from sundog.system.run import CommandFailed, CommandNotRun, CommandResult
+from sundog.system.run import CommandNotRun, CommandResult
 from unit import scripted
 
 APP = Resource("app", "exec", (), exec_type.Params(start="/opt/app/start"))
@@ -24,27 +24,16 @@ GROUP = Group("web", ("n1",), (DATA, APP))
 
 
 @pytest.mark.parametrize(
-    ("state", "lost"),
-    [
-        (State(Condition.ONLINE, "DEGRADED"), False),
-        (State(Condition.OFFLINE, "pool tank is not imported"), False),
-        (State(Condition.FAILED, "pool tank is SUSPENDED on this host", "reset"), True),
-    ],
+    ("listing", "lost"), [("tank\tDEGRADED\t1\n", False), ("", False), ("tank\tSUSPENDED\t1\n", True)]
 )
-def test_stop_is_hopeless_only_for_a_pool_that_needs_a_host_reset(
-    state: State, lost: bool, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(zpool, "probe", lambda *_: state)
-    assert group_stop_blockers.find_unstoppable(Host(), GROUP) == (
+def test_stop_is_hopeless_only_for_a_pool_that_needs_a_host_reset(listing: str, lost: bool) -> None:
+    host, _ = scripted.host(zpool_list=(0, listing, ""), zpool_status=(0, "", ""))
+    assert group_stop_blockers.find_unstoppable(host, GROUP) == (
         "data: pool tank is SUSPENDED on this host" if lost else ""
     )
 
 
 def test_disks_are_checked_if_a_hung_pool_blocks_all_pool_commands(monkeypatch: pytest.MonkeyPatch) -> None:
-    def silent(host: Host, *_: Any) -> State:
-        raise CommandFailed(host.run(["/usr/sbin/zpool", "list"], timeout_s=60.0))
-
-    monkeypatch.setattr(zpool, "probe", silent)
     monkeypatch.setattr(zpool, "second_look", lambda *_: State(Condition.FAILED, "its disks cannot be read", "reset"))
     asked: list[float] = []
 

@@ -1,5 +1,6 @@
 """Restarts and graceful stops as orders to SMF, and the checks before and during a stop."""
 
+import asyncio
 from dataclasses import replace
 from typing import Any, Callable
 
@@ -137,7 +138,7 @@ def test_blocked_graceful_stop_stops_nothing_and_names_the_process() -> None:
 
 
 @pytest.mark.parametrize("how", ["fails", "hangs"])
-def test_failed_check_for_blocking_processes_does_not_block_the_stop(how: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_check_for_blocking_processes_stops_nothing(how: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(stop_checks, "CHECK_TIMEOUT_S", 0.2)
 
     async def scene(stage: Stage) -> None:
@@ -152,6 +153,25 @@ def test_failed_check_for_blocking_processes_does_not_block_the_stop(how: str, m
         await stage.up()
         holding(stage, answer)
         stage.execution.deactivate(GENTLE)
+        result = await stage.next()
+        assert result.aborted and "could not be checked" in result.reason
+        assert len(stage.ordered()) == 1
+        late.set()
+
+    run_scenario(scene)
+
+
+@pytest.mark.parametrize("check", ["target", "processes"])
+def test_host_shutdown_does_not_wait_for_a_check_in_progress(check: str) -> None:
+    async def scene(stage: Stage) -> None:
+        late = threads.Event()
+        await stage.up()
+        holding(stage, lambda name: late.wait(600) and [ANN])
+        if check == "target":
+            stage.execution.check_target = lambda group: asyncio.sleep(600, "not ready")
+        stage.execution.deactivate(GENTLE)
+        await asyncio.sleep(1)
+        stage.execution.shutting_down.set()
         assert await stage.next() == Deactivated("web", 4, True)
         late.set()
 

@@ -193,13 +193,3 @@ def test_missing_datalink_is_reported_without_reading_the_disks() -> None:
     assert not any(line.startswith("zpool") for line in script.asked)
     script.answers["ipadm show-if"] = (0, "net1:ok\n", "")
     assert host.find_groups_without_network(cluster, "n1", ()) == {}
-
-
-def test_groups_that_stop_at_the_same_time_share_one_ctstat(monkeypatch: pytest.MonkeyPatch) -> None:
-    for shared_s, times in ((3600, 1), (0, 3)):
-        monkeypatch.setattr(host_operations, "_COMMAND_CACHE_S", shared_s)
-        host, cluster = host_with(Resource("server", "exec", (), exec_type.Params(start="true")))
-        host.host, script = scripted.host(ctstat=(0, "", ""))
-        for _ in range(3):
-            host.lingering(cluster.groups["web"])
-        assert len(script.asked) == times
