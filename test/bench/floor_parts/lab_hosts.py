@@ -40,10 +40,14 @@ def boot_lab(group_count: int) -> Iterator[tuple[list[BenchHost], list[BenchGrou
             yield hosts, define_groups(disks, ipaddress.IPv4Interface("10.79.0.101/24"))
 
 
+def begin_trace(host: BenchHost) -> None:
+    host.run(f": > {TRACE}; echo /opt/trace.so >> /etc/ld.so.preload")
+
+
 def print_profile(contestant: Contestant) -> None:
     """Record one more turn, and print each process of its start and stop. Recording slows every later process."""
     for host in contestant.hosts:
-        host.run(f": > {TRACE}; echo /opt/trace.so >> /etc/ld.so.preload")
+        begin_trace(host)
     timings = contestant.take_turn()
     for phase, host in ("start", contestant.hosts[0]), ("stop", contestant.hosts[-1]):
         timing = timings[phase]

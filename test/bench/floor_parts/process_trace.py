@@ -61,15 +61,26 @@ def format_row(process: Process, began_at: float, indent: str = "") -> str:
     )
 
 
-def format_profile(trace: str, began_at: float, ended_at: float) -> Iterator[str]:
-    """Yield a line for each process that began in this period, except those that a host command has started."""
+def list_top_processes(trace: str, began_at: float, ended_at: float) -> Iterator[Process]:
+    """Yield the processes that began in this period, and whose parents began before it."""
     processes = read_processes(trace)
-    yield f"{'at ms':>8} {'took ms':>8} {'CPU ms':>8}  command"
     for process in processes.values():
         parent = processes.get(process.parent)
         is_top = parent is None or parent.began_at < began_at
-        if not is_top or not process.ended_at or not began_at <= process.began_at < ended_at:
-            continue
+        if is_top and process.ended_at and began_at <= process.began_at < ended_at:
+            yield process
+
+
+def list_commands(trace: str, began_at: float, ended_at: float) -> list[Process]:
+    """Return the commands that daemons and methods ran in this period."""
+    tops = list_top_processes(trace, began_at, ended_at)
+    return [one for top in tops for one in (top.children if top.is_method else [top]) if one.ended_at]
+
+
+def format_profile(trace: str, began_at: float, ended_at: float) -> Iterator[str]:
+    """Yield a line for each process that began in this period, except those that a host command has started."""
+    yield f"{'at ms':>8} {'took ms':>8} {'CPU ms':>8}  command"
+    for process in list_top_processes(trace, began_at, ended_at):
         yield format_row(process, began_at)
         if process.is_method:
             own_ms = (process.cpu_s - sum(child.cpu_s for child in process.children)) * 1000
