@@ -20,6 +20,7 @@ from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.control.client import CLUSTER_FILE, Refused, error_texts
 from sundog.control.connection import ask_for_ids
 from sundog.control.message_transport import encode_document, encode_with_ids, restore_ids
+from sundog.control.operation_table import OPERATIONS, READ
 from sundog.errors import SundogError
 from sundog.json_types import Answer
 from sundog.messages import msg, strerror
@@ -36,6 +37,11 @@ MAX_TIMEOUT_S = 25 * 3600.0
 _NEXT_LINK_S = 0.25
 #: Keeps a dead host from using up the whole timeout of a long operation.
 _CONNECT_TIMEOUT_S = 10.0
+#: The same for a query to a node without heartbeats. It is still tried, because only its heartbeats may be blocked.
+_DOWN_CONNECT_TIMEOUT_S = 1.0
+#: Changes, and the search for survivors before a forced quorum, must give even a silent node the full time.
+_QUERIES = {name for name, operation in OPERATIONS.items() if operation.right == READ}
+_QUERIES |= {"history-records", "replica-exchange", "secret-offer"}
 #: How long a client keeps an unused connection, and how many it keeps for each node. Health reports are sent every
 #: 10 s, and need no new TLS handshake.
 IDLE_S = 12.0
@@ -96,7 +102,7 @@ class IdleConnections:
 class PeerClient:
     """Sends requests to the nodes other than `name`. `members` returns the nodes that the ledger lists as joined.
 
-    `message_ids` is as for `Control`.
+    `message_ids` is as for `Control`. `is_down` returns whether the heartbeats show a node as down.
     """
 
     def __init__(
@@ -107,11 +113,13 @@ class PeerClient:
         members: Optional[Callable[[], Iterable[str]]] = None,
         *,
         message_ids: bool = False,
+        is_down: Callable[[str], bool] = lambda node: False,
     ) -> None:
         self.cluster = cluster
         self.name = name
         self._key = key
         self._members = members
+        self._is_down = is_down
         self._message_ids = message_ids
         self._idle: dict[tuple[object, ...], IdleConnections] = {}  # by event loop and addresses of the node
 
@@ -181,7 +189,9 @@ class PeerClient:
         own = heartbeat_links.lan_endpoints(cluster, self.name) if self.name in cluster.nodes else cluster.links
         addresses = [endpoint for link, endpoint in heartbeat_links.lan_endpoints(cluster, node).items() if link in own]
         idle = self._idle.setdefault((asyncio.get_running_loop(), *addresses), IdleConnections())
-        return await exchange(node, addresses, self._key, request, within_s, idle)
+        is_brief = request.get("op") in _QUERIES and self._is_down(node)
+        connect_timeout_s = _DOWN_CONNECT_TIMEOUT_S if is_brief else _CONNECT_TIMEOUT_S
+        return await exchange(node, addresses, self._key, request, within_s, idle, connect_timeout_s)
 
 
 def load_peer_client(path: str = CLUSTER_FILE, *, message_ids: bool = False) -> PeerClient:
@@ -209,6 +219,7 @@ async def exchange(
     request: Mapping[str, Any],
     within_s: float,
     idle: Optional[IdleConnections] = None,
+    connect_timeout_s: float = _CONNECT_TIMEOUT_S,
 ) -> Answer:
     """Send one request over a connection of `idle`, or else to the first of `addresses` that proves the key.
 
@@ -218,7 +229,7 @@ async def exchange(
     async def send_and_receive() -> Answer:
         connection = await idle.take() if idle else None
         if connection is None:
-            connection = await wait_for(_connect_first(peer_name, addresses, key), _CONNECT_TIMEOUT_S)
+            connection = await wait_for(_connect_first(peer_name, addresses, key), connect_timeout_s)
         stream, writer = connection
         try:
             await _write_encoded(stream, await encode_with_ids(request))

@@ -4,6 +4,7 @@ import asyncio
 from typing import Any, Callable, Coroutine, Mapping, Optional
 
 from sundog.config.model import Cluster
+from sundog.core.cause import codes
 from sundog.core.member import join
 from sundog.core.messages import events
 from sundog.core.messages.requests import ConfirmFence, FenceNode, LeaderRequest, QueryStandbys
@@ -12,6 +13,8 @@ from sundog.daemon.event_loop import EventLoop
 from sundog.daemon.groups.durations import MethodDurations
 from sundog.daemon.rpc.leader_requests import LeaderClient
 from sundog.daemon.tasks import TaskSet
+from sundog.errors import NotPermitted
+from sundog.health.core_evidence import has_quorum
 from sundog.incident.repeated_attempts import RepeatedAttempts
 from sundog.journal.audit_journal import AuditedJournal
 from sundog.journal.writer import Entry, make_entry
@@ -42,6 +45,7 @@ class LocalNode:
         self.event_loop = EventLoop(loop, node, cluster, self.log)
         self.requests = LeaderClient(loop, name, boot, self.submit)
         self.durations = MethodDurations(loop.time)
+        self._listening_since = loop.time()
         self._tasks = TaskSet(loop, "a task of the daemon")
 
     @property
@@ -91,14 +95,33 @@ class LocalNode:
         """Return the nodes that have joined the cluster, according to this node's ledger."""
         return [name for name, member in self.node.ledger.members.items() if member.joined]
 
+    def is_down(self, name: str) -> bool:
+        """Return whether another node has been silent for a timeout. This is no proof that it is off."""
+        if name == self.name:
+            return False
+        if self.node.leader not in (None, self.name, name) and name in self.members():
+            return False  # Only the leader hears every member.
+        heard_at = max([self._listening_since, *self.node.last_heard_by_link(name).values()])
+        return self.loop.time() > heard_at + self.cluster.timing.timeout_s
+
     async def request(self, request: LeaderRequest) -> Answer:
         """Send a request to the leader and return the reply. Raises NotPermitted if the leader refuses."""
         reply = await self.requests.request(request)
         return {"ok": True, "text": reply.text, **(vars(reply.findings) if reply.findings else {})}
 
+    async def query_verdicts(self, query: LeaderRequest) -> Answer:
+        """Ask the leader about placement. This waits for an election, but not for lost nodes. Raises NotPermitted."""
+        if not has_quorum(self.node, self.loop.time()) and any(map(self.is_down, self.cluster.nodes)):
+            raise NotPermitted(
+                msg("there is no leader, and only the leader knows which nodes can run a group"),
+                msg("run 'sundog status' to see whether the cluster has quorum"),
+                code=codes.NO_LEADER,
+            )
+        return dict((await self.request(query))["verdicts"])
+
     async def standbys(self) -> Answer:
         """Return the groups that no other node could take over, each with the reason."""
-        return dict((await self.request(QueryStandbys()))["verdicts"])
+        return await self.query_verdicts(QueryStandbys())
 
     async def fence(self, request: str, node: str) -> Answer:
         """Fence `node` for an operator, or confirm that it is off.

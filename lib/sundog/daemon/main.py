@@ -515,7 +515,9 @@ class DaemonRun:
             loop, self.host.pool_commands(), execution, lambda: self.node.ledger, daemon.submit, daemon.log
         )
         daemon.child_runner = ChildRunner(loop)
-        daemon.peers = PeerClient(lambda: rollout.cluster, self.name, self.key, daemon.members, message_ids=True)
+        daemon.peers = PeerClient(
+            lambda: rollout.cluster, self.name, self.key, daemon.members, message_ids=True, is_down=daemon.is_down
+        )
         run_replication = functools.partial(self.host.manager.set_daemon_running, "replication")
         daemon.replication = ReplicationComponent(daemon, daemon.peers, run_replication, paths.var)
         daemon.network_watch = NetworkWatch(daemon, self.host.list_next_hops, paths.var)

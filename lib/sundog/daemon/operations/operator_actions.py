@@ -32,7 +32,7 @@ async def write_note(call: SharedCall, text: str, severity: str, group: str, by:
 
 async def submit_request(call: ClientCall, request: str, group: str, node: str, by: str) -> Answer:
     if request == EXPLAIN_REQUEST:
-        verdicts = (await call.daemon.request(QueryPlacement(group)))["verdicts"]
+        verdicts = await call.daemon.query_verdicts(QueryPlacement(group))
         return {"ok": True, "text": encode_findings(request, Findings(verdicts))}
     call.log_request(by, describe_request(request, group, node), group)
     await target_checks.check_before_request(call.daemon, request, group, node)

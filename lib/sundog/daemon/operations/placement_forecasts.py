@@ -48,7 +48,8 @@ async def plan_balance(call: ClientCall) -> Answer:
 
 
 async def preview_drain(call: ClientCall, node: str) -> Answer:
-    await target_checks.check_before_drain(call.daemon, node)
+    if call.daemon.node.leader is not None:  # otherwise the preview is refused below
+        await target_checks.check_before_drain(call.daemon, node)
     return {
         "ok": True,
         "previews": await group_request_preview.preview_drain(call.daemon, node, await _query_node_readiness(call)),
