@@ -16,12 +16,11 @@ from uvicorn.protocols.http.h11_impl import H11Protocol
 from sundog.console import administration_routes as administration
 from sundog.console import api_routes as api
 from sundog.console import login_routes as login
-from sundog.console import metrics, other_consoles, pages
+from sundog.console import metrics, other_consoles, pages, task_routes
 from sundog.console.builder import routes as builder
 from sundog.console.middleware import SECURITY_HEADERS, SecurityMiddleware
 from sundog.console.request_context import ConsoleState, HttpRefusal
 from sundog.console.service_remedies import log_command
-from sundog.console.tasks import routes as tasks
 from sundog.messages import msg
 
 MAX_CONNECTIONS = 512
@@ -33,7 +32,7 @@ def create_application(console: ConsoleState) -> Starlette:
     app = Starlette(
         routes=[
             *login.routes(),
-            *tasks.routes(),
+            *task_routes.routes(),
             *api.routes(),
             *administration.routes(),
             *metrics.routes(),
