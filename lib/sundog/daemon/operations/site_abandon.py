@@ -6,6 +6,7 @@ from contextlib import suppress
 from typing import Collection, Optional
 
 from sundog import polling
+from sundog.config.model import Resource
 from sundog.control.replies.sites import AbandonedGroup, AbandonPlan
 from sundog.core.lead import abandoned_takeover, cluster_stop
 from sundog.core.lead.abandoned_takeover import AbandonRefusal
@@ -168,10 +169,16 @@ def _describe_groups(daemon: Daemon, survivors: Collection[str]) -> list[Abandon
                 "node": entry.owner,
                 "stops": entry.state != OFFLINE,
                 "dataset": group.replica.dataset if group.replica and is_taken else None,
-                "dns_resources": [one.name for one in group.resources if one.type == "hostname" and is_taken],
+                "dns_resources": [one.name for one in group.resources if is_taken and _has_dns_name(one)],
             }
         )
     return rows
+
+
+def _has_dns_name(resource: Resource) -> bool:
+    from sundog.resource.hostname import DnsName  # A coordinator loads only the types that it uses.
+
+    return any(isinstance(value, DnsName) for value in resource.param_values)
 
 
 def _refusal_error(refusal: AbandonRefusal, site: str) -> NotPermitted:
