@@ -10,7 +10,7 @@ from sundog.console.api_routes import forward_request
 from sundog.console.request_context import HttpRefusal, describe_origin, get_console, json_response, read_json_body
 from sundog.console.tasks.offers import OFFERS
 from sundog.console.tasks.task import PLANNED, RUNNING, ConsoleTask
-from sundog.control.operation_table import BadRequest, RequestField, parse_field
+from sundog.control.operation_table import MANAGE, BadRequest, RequestField, parse_field
 from sundog.control.rights import LEVELS, MAX_NAME_LENGTH, Rights
 from sundog.json_types import Plain
 from sundog.messages import msg
@@ -129,7 +129,7 @@ def _check_right(request: Request, task: ConsoleTask, rights: Rights) -> None:
     """The coordinator would refuse the steps anyway, but until then the task would hold back those of other users."""
     session = request.state.session
     right = OFFERS[task.procedure].right
-    has_right = getattr(rights, right) or task.group in rights.groups
+    has_right = getattr(rights, right) or (right == MANAGE and task.group in rights.groups)
     if not has_right or LEVELS.index(session.limit) < LEVELS.index(right):
         what = msg("'{operation}' requires the right '{right}'", operation=task.procedure, right=right)
         _record(request, task, msg("refused: {what}", what=what), is_refused=True)

@@ -10,6 +10,7 @@ from sundog.messages import join, msg
 from sundog.procedures.group_outcome import GroupGoal
 from sundog.procedures.group_wait import wait_for, wait_for_first_checks
 from sundog.procedures.session import Failed, ProcedureSession, continues_after_interrupt
+from sundog.terminal.replicas import restore_plan_lines
 
 if TYPE_CHECKING:
     from sundog.control.replies.replicas import ReplicaRestoreReply
@@ -23,6 +24,11 @@ def prepare(session: ProcedureSession, group: str, dataset: str, node: str) -> R
     session.record_change(False)
     session.facts.update({key: value for key, value in plan.items() if key != "ok"}, group=group)
     return plan
+
+
+def describe_plan(group: str, plan: ReplicaRestoreReply) -> list[str]:
+    """Describe the plan with its times in UTC, for a reader whose time zone may not be this host's."""
+    return restore_plan_lines(group, plan, format_time=str)
 
 
 def carry_out(session: ProcedureSession, group: str, plan: ReplicaRestoreReply, timeout_s: Optional[float]) -> str:

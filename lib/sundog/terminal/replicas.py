@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Iterable, Mapping, Optional
+from typing import TYPE_CHECKING, Callable, Iterable, Mapping, Optional
 
 from sundog.durations import format_seconds
 from sundog.messages import msg
@@ -160,10 +160,12 @@ def kept_lines(replicas: Iterable[ReplicaInfo]) -> list[str]:
     return [formatting.table(KEPT_COLUMNS, rows), advice] if rows else []
 
 
-def restore_plan_lines(group: str, plan: ReplicaRestoreReply) -> list[str]:
+def restore_plan_lines(
+    group: str, plan: ReplicaRestoreReply, format_time: Callable[[str], str] = formatting.format_clock_time
+) -> list[str]:
     """Compare the kept data with the present data, and say what a restore does."""
     kept, present, common = (
-        formatting.format_clock_time(time) or msg("unknown")
+        format_time(time or "") or msg("unknown")
         for time in (plan["kept_until"], plan["displaced_until"], plan["common_until"])
     )
     node = plan["node"]

@@ -84,6 +84,15 @@ def test_a_power_off_cannot_be_confirmed_until_there_is_quorum(window, west):
     expect(window.button("Confirm power-off", window.dialog)).to_be_enabled()
 
 
+@pytest.mark.parametrize("view, action", [("groups", "Move"), ("operations", "Suspend")])
+def test_a_request_to_the_leader_is_greyed_out_until_there_is_quorum(window, west, view, action):
+    window.go(f"cluster/shop/{view}")
+    expect(window.button(action)).to_be_disabled()
+    expect(window.button(action)).to_have_attribute("title", "This needs quorum, and the cluster has none.")
+    west.show_group()
+    expect(window.button(action)).to_be_enabled()
+
+
 def test_a_start_despite_a_silent_site_needs_consent(window, west):
     west.show_group(state="offline")
     west.server.answers["start-despite-silent-site"] = {"text": ""}

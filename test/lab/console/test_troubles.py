@@ -7,6 +7,7 @@ from playwright.sync_api import expect
 
 from lab.console.troubles import DIAGNOSIS, open_console
 from lab.console.window import DESKTOP, PHONE
+from unit.console.lost_site import RESTORE
 
 pytestmark = pytest.mark.slow
 
@@ -65,3 +66,16 @@ def test_kept_data_is_discarded_from_its_banner(browser, tmp_path):
     with open_console(browser, "kept-data", tmp_path) as window:
         window.button("Discard").click()
         expect(window.dialog).to_contain_text("sundog replica discard db tank/pgdata-kept-1 --node n1")
+
+
+def test_a_restore_of_kept_data_shows_its_plan_and_needs_consent(browser, tmp_path):
+    with open_console(browser, "kept-data", tmp_path, {"replica-restore": RESTORE}) as window:
+        window.go("cluster/shop/groups/db")
+        window.button("Restore").click()
+        expect(window.dialog).to_contain_text("sundog replica restore db tank/pgdata-kept-1 --node n1")
+        expect(window.dialog).to_contain_text("group db stops on n2")
+        expect(window.dialog.locator("time")).to_have_count(1)
+        expect(window.button("Restore", window.dialog)).to_be_disabled()
+        window.dialog.get_by_role("checkbox").check()
+        expect(window.button("Restore", window.dialog)).to_be_enabled()
+        assert window.findings() == []

@@ -119,13 +119,13 @@ def record(name, folder):
 
 
 @contextmanager
-def open_console(browser, name, folder):
+def open_console(browser, name, folder, more_replies=()):
     """Yield a window at the overview of a cluster in this trouble."""
     # Virtual time needs a process in which no other event loop runs, and Playwright has one.
     with ProcessPoolExecutor(1, get_context("spawn")) as pool:
         replies = {op: restore(reply) for op, reply in pool.submit(record, name, folder).result().items()}
     with fake_coordinator_at(folder / "control", replies["status"]["status"]) as coordinator:
-        coordinator.answers = replies
+        coordinator.answers = {**replies, **dict(more_replies)}
         with serve({"shop": [coordinator.server_address]}, folder) as console, open_window(browser, console) as window:
             window.go("cluster/shop/overview")
             yield window

@@ -20,6 +20,17 @@ FORCE = {
     "groups": {"db": {"owner": "n1", "outcome": "needs-request"}},
 }
 LAST_ROUND = "2026-01-01T23:46:40Z"
+RESTORE = {
+    "node": "n2",
+    "dataset": "tank/db.sundog/kept-1",
+    "kept_until": LAST_ROUND,
+    "common_until": None,
+    "displaced_until": None,
+    "stops_on": "n2",
+    "unreached": [],
+    "plan": "confirmed-plan",
+    "restore": "new-restore",
+}
 
 
 class LostSite:

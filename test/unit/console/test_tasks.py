@@ -8,7 +8,7 @@ import pytest
 from sundog.console.tasks.replies import TaskReply
 from sundog.control.replies.schema import build_components, build_schema
 from unit.console.console_server import serve, until
-from unit.console.lost_site import LAST_ROUND, lost_site_at
+from unit.console.lost_site import LAST_ROUND, RESTORE, lost_site_at
 
 pytestmark = pytest.mark.slow
 
@@ -114,6 +114,22 @@ def test_a_confirmation_needs_the_right_of_the_user_and_of_the_token(west, conso
     for client in (console.browser("reader"), console.browser("dba"), console.stranger(secret)):
         assert confirm(client, plan(client)).status == 403
     assert west.changes() == []
+
+
+@pytest.mark.parametrize("last_restore, state", [(RESTORE["restore"], "done"), (None, "failed")])
+def test_a_restore_needs_the_right_to_configure_and_follows_its_plan(west, console, ann, last_restore, state):
+    west.finish_start()
+    west.server.answers.update({"replica-restore": RESTORE, "replicas": {"replicas": [{"last_restore": last_restore}]}})
+    request = {"procedure": "replica-restore", "group": "db", "name": RESTORE["dataset"], "node": "n2"}
+    dba = console.browser("dba")
+    assert confirm(dba, plan(dba, request)).status == 403
+    task = plan(ann, request)
+    assert LAST_ROUND in task["plan"]["notes"][0]
+    confirm(ann, task)
+    (sent,) = until(lambda: [one for one in west.server.asked if one.get("plan")])
+    assert (sent["plan"], sent["as_user"]) == (RESTORE["plan"], "ann")
+    west.finish_start()
+    assert settled(ann, task)["state"] == state
 
 
 def test_forced_quorum_names_the_confirmed_nodes(west, ann):

@@ -7,7 +7,15 @@ from sundog.console.tasks.replies import TaskPlan
 from sundog.control.operation_table import CONFIGURE, MANAGE, OPTIONAL_TEXT, TEXT, RequestField
 from sundog.control.replies.sites import SitePlan
 from sundog.messages import msg
-from sundog.procedures import forced_quorum, group_wait, resource_restart, site_groups, site_switchover, site_takeover
+from sundog.procedures import (
+    forced_quorum,
+    group_wait,
+    kept_restore,
+    resource_restart,
+    site_groups,
+    site_switchover,
+    site_takeover,
+)
 from sundog.procedures.group_outcome import GroupGoal
 from sundog.procedures.monitor_warnings import find_unverified_monitors
 from sundog.procedures.session import Failed, ProcedureSession
@@ -61,6 +69,12 @@ def _propose_forced_quorum(session: ProcedureSession) -> Proposal:
     return Proposal(shown, lambda run: forced_quorum.describe_result(*forced_quorum.carry_out(run, plan["lost_nodes"])))
 
 
+def _propose_restore(session: ProcedureSession, group: str, name: str, node: str) -> Proposal:
+    plan = kept_restore.prepare(session, group, name, node)
+    shown = _present(notes=kept_restore.describe_plan(group, plan))
+    return Proposal(shown, lambda run: kept_restore.carry_out(run, group, plan, _STEP_TIMEOUT_S))
+
+
 def _propose_restart(session: ProcedureSession, group: str, resource: str) -> Proposal:
     group_wait.require_group(session.control.status(), group)
     if resource:
@@ -112,4 +126,5 @@ OFFERS = {
     "site-takeover": ProcedureOffer(_propose_takeover, {"site": TEXT}, MANAGE),
     "force-quorum": ProcedureOffer(_propose_forced_quorum, {}, CONFIGURE),
     "restart": ProcedureOffer(_propose_restart, {"group": TEXT, "resource": OPTIONAL_TEXT}, MANAGE),
+    "replica-restore": ProcedureOffer(_propose_restore, {"group": TEXT, "name": TEXT, "node": TEXT}, CONFIGURE),
 }

@@ -1,5 +1,6 @@
 // The dialog of every action. It shows the fields, a preview, the equivalent command and the result.
 import { isCurrent, live } from "../base/api.js";
+import { lacksQuorum } from "../base/capabilities.js";
 import { h, redraw } from "../base/dom.js";
 import "../base/double-click.js";
 import { translate, t } from "../base/language.js";
@@ -97,15 +98,14 @@ function failureTitle(action, answer) {
   return answer.lost ? t("No reply") : t("Failed: {text}", { text: action.confirm });
 }
 
-/** Another cluster manager decides for itself what it does without quorum. */
-const lacksQuorum = (action, cluster) => action.needsQuorum && !cluster.status.leader && !cluster.status.manager;
+const awaitsQuorum = (action, cluster) => action.needsQuorum && lacksQuorum(cluster);
 
 function dialogBody({ name, action, values, busy, answer, steps }, cluster) {
   const showsSteps = steps && (busy || answer?.isFinal);
   const isUnknown = name && !(isCurrent() && cluster?.reachable);
   return h("div.dialog-body",
     isUnknown && banner("warn", t("The current state of this cluster is unknown.")),
-    lacksQuorum(action, cluster) && banner("bad", t("This needs quorum, and the cluster has none.")),
+    awaitsQuorum(action, cluster) && banner("bad", t("This needs quorum, and the cluster has none.")),
     !(action.once && answer?.ok) && !showsSteps && [
       action.text && h("p", { id: "action-text" }, action.text),
       (action.fields ?? []).map((field) => control(values, field)),
@@ -128,7 +128,7 @@ export function actionDialog() {
   const cluster = live.clusters.get(current.name);
   const isSpent = (action.once && answer?.ok) || answer?.isFinal;
   const lacksConsent = action.consent && !values[action.consent.name];
-  const blocked = Boolean(busy || isSpent || lacksConsent || lacksQuorum(action, cluster))
+  const blocked = Boolean(busy || isSpent || lacksConsent || awaitsQuorum(action, cluster))
     || action.ready?.(values, cluster) === false;
   const props = {
     key: current.key,

@@ -8,7 +8,7 @@ import { actionMenu } from "../base/menu.js";
 import { query } from "../base/query.js";
 import { stateName } from "../base/states.js";
 import { recordSteps, stepLog } from "../base/step-log.js";
-import { renderReply, banner, button, marked, state } from "../base/widgets.js";
+import { renderReply, banner, marked, state } from "../base/widgets.js";
 import { openDialog, flagField } from "./dialog.js";
 import { resumeButton, suspend } from "./maintenance.js";
 import { planTask } from "./task.js";
@@ -239,7 +239,7 @@ export function manyGroupButtons(cluster, names) {
   const offer = (verb, label) => {
     const key = `request:${verb}`;
     const refused = names.find((name) => !isSupported(cluster, key, name));
-    if (!refused) return button(label, () => request(cluster, verb, names));
+    if (!refused) return actionButton(cluster, key, label, () => request(cluster, verb, names));
     const reason = whyUnsupported(cluster, key) || `${refused}: ${whyUnsupported(cluster, key, refused)}`;
     return greyedButton(cluster, label, reason);
   };

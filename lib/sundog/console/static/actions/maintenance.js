@@ -25,7 +25,7 @@ export function describeSuspension({ status }) {
 /** Suspends a group, or the whole cluster if no group is given. */
 export function suspend(cluster, group = "") {
   openDialog(cluster, {
-    title: `${t("Suspend")}: ${group || cluster.name}`, confirm: t("Suspend"),
+    title: `${t("Suspend")}: ${group || cluster.name}`, confirm: t("Suspend"), needsQuorum: true,
     text: describeSuspension(cluster),
     fields: [
       ...maintenancePeriod.fields(cluster, "maintain"),

@@ -7,6 +7,8 @@ import { stateName } from "../base/states.js";
 import { banner, button, renderReply, row, state, table } from "../base/widgets.js";
 import { flagField, openDialog } from "./dialog.js";
 import { progress } from "./groups.js";
+import { planTask } from "./task.js";
+import { actionButton } from "./unsupported.js";
 
 /** Less than the time for which the console waits for an action. */
 const WAIT_S = 600;
@@ -108,6 +110,12 @@ export function replicaButtons(cluster, name) {
           t("The standbys fall behind, and the group cannot fail over automatically.")),
     ],
   ];
+}
+
+export function restoreButton(cluster, group, { node, name }) {
+  const consent = t("Replace the data of group {group} with the kept data.", { group });
+  const open = () => planTask(cluster, "replica-restore", { group, name, node }, { consent });
+  return hasRight(cluster, "configure") && actionButton(cluster, "replica-restore", t("Restore"), open, group);
 }
 
 export function discardButton(cluster, group, { node, name, used_bytes: size }) {

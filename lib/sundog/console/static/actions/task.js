@@ -19,6 +19,7 @@ const PROCEDURES = {
   "force-quorum": () => [tIn("action", "Force quorum"), ["quorum", "force"]],
   "restart": ({ group, resource }) =>
     [t("Restart"), resource ? ["resource", "restart", `${group}.${resource}`] : ["group", "restart", group]],
+  "replica-restore": ({ group, name, node }) => [t("Restore"), ["replica", "restore", group, name, "--node", node]],
 };
 
 export const tasksPath = (cluster) => `clusters/${encodeURIComponent(cluster.name)}/tasks`;
@@ -61,7 +62,7 @@ function planView({ heads, rows, notes, risks }) {
   const line = ([group, ...cells]) => row(group, group, ...cells.map(withLocalTimes));
   return [
     rows.length > 0 && h("div.task-plan", table(t("Plan"), heads.map(translate), rows.map(line))),
-    notes.length > 0 && h("div", notes.map((text) => h("p", translate(text)))),
+    notes.length > 0 && h("div", notes.map((text) => h("p", withLocalTimes(text)))),
     risks.length > 0 && banner("warn", h("ul.risks", risks.map((text) => h("li", translate(text))))),
   ];
 }
@@ -101,9 +102,9 @@ export function showTask(cluster, task) {
 
 /**
  * Opens the plan of a procedure. `options` are `flagField`s for its further fields; a change makes a new plan.
- * `text` and `preview(cluster)` add to the plan.
+ * `text` and `preview(cluster)` add to the plan. `consent` is a statement that the user must tick.
  */
-export function planTask(cluster, procedure, fields, { options = [], text, preview } = {}) {
+export function planTask(cluster, procedure, fields, { options = [], text, preview, consent } = {}) {
   const fieldsOf = (values) => ({ ...fields, ...Object.fromEntries(options.map(({ name }) => [name, values[name]])) });
   let [view, plannedFor] = [{}, null];
   const currentView = (values) => {
@@ -118,8 +119,10 @@ export function planTask(cluster, procedure, fields, { options = [], text, previ
     title: taskTitle({ procedure, fields }), confirm: taskLabel(procedure, fields), text, fields: options,
     danger: procedure !== "site-switchover",
     get consent() {
-      const names = view.task?.state === "planned" && view.task.plan.lost_nodes.join(", ");
-      return names ? flagField("verified", t("I have made sure that {names} cannot run.", { names })) : null;
+      if (view.task?.state !== "planned") return null;
+      const names = view.task.plan.lost_nodes.join(", ");
+      const statement = names ? t("I have made sure that {names} cannot run.", { names }) : consent;
+      return statement ? flagField("verified", statement) : null;
     },
     preview(values, now) {
       const { task, error } = currentView(values);

@@ -1,5 +1,5 @@
 // Greys out the actions that a cluster does not offer. They keep the focus, and say why when they are pressed.
-import { whyUnsupported } from "../base/capabilities.js";
+import { whyUnavailable, whyUnsupported } from "../base/capabilities.js";
 import { t } from "../base/language.js";
 import { button } from "../base/widgets.js";
 import { openDialog } from "./dialog.js";
@@ -9,9 +9,9 @@ export function greyedButton(cluster, label, reason) {
   return button(label, explain, { class: "unsupported", "aria-disabled": true, title: reason });
 }
 
-/** Returns the button of an action, which is greyed out unless the cluster offers the operation `key`. */
+/** Returns the button of an action, which is greyed out unless the cluster offers the operation `key` now. */
 export function actionButton(cluster, key, label, onclick, group) {
-  const reason = whyUnsupported(cluster, key, group);
+  const reason = whyUnavailable(cluster, key, group);
   return reason ? greyedButton(cluster, label, reason) : button(label, onclick);
 }
 

@@ -2,6 +2,7 @@
 import { translate, t } from "./language.js";
 
 const NEEDS_SECOND_NODE = ["request:move", "maintain:node", "balance", "preflight", "simulate"];
+const NEEDS_QUORUM = ["request", "maintain", "freeze", "stretch", "balance", "replica-restore"];
 const MANAGER_NAMES = { pacemaker: "Pacemaker" };
 
 /** Returns the name of the cluster manager that takes the decisions, or "" if that is Sundog. */
@@ -30,6 +31,15 @@ export function whyUnsupported({ status }, key, group) {
   }
   const lacksNode = status?.mode === "single" && NEEDS_SECOND_NODE.includes(key);
   return lacksNode ? t("This needs a second node, and a single host has none.") : "";
+}
+
+/** Another cluster manager decides for itself what it does without quorum. */
+export const lacksQuorum = ({ status }) => Boolean(status) && !status.leader && !status.manager;
+
+/** Like `whyUnsupported`, but also for an operation that is impossible only at present. */
+export function whyUnavailable(cluster, key, group) {
+  const isBlocked = NEEDS_QUORUM.includes(key.split(":")[0]) && lacksQuorum(cluster);
+  return whyUnsupported(cluster, key, group) || (isBlocked ? t("This needs quorum, and the cluster has none.") : "");
 }
 
 export const isSupported = (cluster, key, group) => !whyUnsupported(cluster, key, group);

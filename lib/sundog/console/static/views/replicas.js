@@ -1,5 +1,5 @@
 // The replicated dataset of a group: the copy on each node, and the data that is kept after a failover.
-import { comparisonTable, discardButton, replicaButtons } from "../actions/replicas.js";
+import { comparisonTable, discardButton, replicaButtons, restoreButton } from "../actions/replicas.js";
 import { h } from "../base/dom.js";
 import { formatBytes, formatDuration, formatTime, translate, t, tIn } from "../base/language.js";
 import { query } from "../base/query.js";
@@ -81,7 +81,8 @@ function keptTable(cluster, replica) {
   const kept = Object.entries(replica.copies).flatMap(([node, copy]) => copy.kept.map((item) => ({ ...item, node })));
   const heads = [t("Kept data"), t("Node"), t("Size"), t("Since"), t("Actions")];
   const line = (item) => row(`${item.node} ${item.name}`, item.name, item.node,
-    formatBytes(item.used_bytes), formatTime(item.created), discardButton(cluster, replica.group, item));
+    formatBytes(item.used_bytes), formatTime(item.created),
+    h("div.tools", restoreButton(cluster, replica.group, item), discardButton(cluster, replica.group, item)));
   return kept.length > 0 && table(t("Kept data"), heads, kept.map(line));
 }
 
