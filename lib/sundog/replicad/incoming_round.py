@@ -11,7 +11,14 @@ from sundog.replicad.context import DatasetCopy, ServiceContext, start_thread
 from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, log_line, old_copy_fault, property_fault
 from sundog.replicad.peer_protocol import PeerOperation, ReplicaAddressing, ServiceRequest, WantedStream, check_reply
 from sundog.replication.duties import ReplicaPeer, encode_message
-from sundog.replication.execution import JobProgress, confirm_writes, describe_rejection, plan_around_clones, run_step
+from sundog.replication.execution import (
+    JobProgress,
+    StepRunner,
+    confirm_writes,
+    describe_rejection,
+    plan_around_clones,
+    run_step,
+)
 from sundog.replication.model import (
     Manifest,
     Plan,
@@ -99,14 +106,15 @@ class IncomingRound:
             if is_receive:
                 self._receive_all([step for step in run if isinstance(step, ReceiveSnapshot)])
                 continue
+            runner = StepRunner(self._context.zfs)
             for step in run:
                 if self._is_cancelled():
                     raise TransferCancelled
-                self._run_local_step(step)
+                self._run_local_step(runner, step)
 
-    def _run_local_step(self, step: PlanStep) -> None:
+    def _run_local_step(self, runner: StepRunner, step: PlanStep) -> None:
         try:
-            run_step(self._context.zfs, step)
+            runner.run(step)
         except ZfsError as error:
             if not isinstance(step, SetProperties) or step.dataset == store_name(self._copy.dataset):
                 raise

@@ -105,9 +105,10 @@ def run_job(zfs: Zfs, dataset: str, plan_stage: Callable[[PoolView], Plan], view
         if progress.evict_drill_for(plan, planned_view):
             continue
         progress.begin_stage(plan)
+        runner = StepRunner(zfs)
         for step in plan.steps:
             try:
-                run_step(zfs, step)
+                runner.run(step)
             except ZfsError as error:
                 if not (isinstance(step, model.SetProperties) and step.is_optional):
                     raise
@@ -165,6 +166,22 @@ def run_cleanup(zfs: Zfs, steps: Sequence[PlanStep], report: Callable[[str], Non
             run_step(zfs, step)
         except ZfsError as error:
             report(f"{error}; this is tried again later")
+
+
+class StepRunner:
+    """Runs steps that directly follow each other, so that consecutive renames can share a listing of the pool."""
+
+    def __init__(self, zfs: Zfs) -> None:
+        self._zfs = zfs
+        self._rename: Optional[Callable[[str, str], None]] = None
+
+    def run(self, step: PlanStep) -> None:
+        if isinstance(step, model.Rename):
+            self._rename = self._rename or self._zfs.begin_renames()
+            self._rename(step.name, step.new_name)
+        else:
+            self._rename = None
+            run_step(self._zfs, step)
 
 
 def run_step(zfs: Zfs, step: PlanStep) -> None:

@@ -3,7 +3,8 @@
 import base64
 import tempfile
 from collections import defaultdict
-from typing import Optional, Sequence
+from functools import partial
+from typing import Callable, Optional, Sequence
 
 from sundog.messages import msg
 from sundog.replication.model import Dataset, Tree
@@ -29,6 +30,7 @@ from sundog.replication.zfs.invocation import (
 from sundog.replication.zfs.tree_reader import NEUTRAL_VALUES, TreeReader
 from sundog.solaris.storage import zpool
 from sundog.solaris.storage.dataset_trees import is_in_tree
+from sundog.solaris.storage.path_sets import list_enclosing
 from sundog.system.run import CommandFailed, never_cancelled, run
 
 SNAPSHOTS_PER_COMMAND = 100
@@ -154,11 +156,19 @@ class CommandZfs:
         call_zfs("promote", dataset, "promote", check_name(dataset))
 
     def rename(self, dataset: str, new_name: str) -> None:
+        self._rename_in(mount_guard.RenameSeries(), dataset, new_name)
+
+    def begin_renames(self) -> Callable[[str, str], None]:
+        return partial(self._rename_in, mount_guard.RenameSeries())
+
+    def _rename_in(self, series: mount_guard.RenameSeries, dataset: str, new_name: str) -> None:
         separator = "@" if "@" in dataset else ""
         names = (check_name(dataset, separator), check_name(new_name, separator))
-        states = [] if separator else mount_guard.read_dependents(dataset)
+        states = [] if separator else series.find_dependents(dataset)
         with mount_guard.guard_mounts(dataset, states, new_name=new_name):
             call_zfs("rename", dataset, "rename", *names)
+        if not separator:
+            series.record_rename(dataset, new_name)
 
     def rollback(self, snapshot: str) -> None:
         call_zfs("roll back to", snapshot, "rollback", check_name(snapshot, "@"))
@@ -211,10 +221,10 @@ class CommandZfs:
             return
         locations = {name: row[3] for name, row in rows.items() if "://" in row[-1]}
         for root in dict.fromkeys(row[2] for row in locked):
-            holders = [name for name in locations if is_in_tree(root, name)]
+            holders = [name for name in list_enclosing(root) if name in locations]
             if not holders:
                 raise ZfsError(ZfsFailure.KEY, "load the key of", root, msg("its keylocation is prompt"))
-            location = locations[max(holders, key=len)]
+            location = locations[holders[0]]
             call_zfs("load the key of", root, "load-key", "-L", location, root, harmless=("already loaded",))
 
     def send_size(self, request: SendRequest) -> Optional[int]:

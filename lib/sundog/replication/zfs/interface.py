@@ -160,6 +160,9 @@ class Zfs(Protocol):
     def rename(self, dataset: str, new_name: str) -> None:
         """Rename a snapshot, or a dataset even if it has zoned=on. The new parent must exist."""
 
+    def begin_renames(self) -> Callable[[str, str], None]:
+        """Return a faster `rename` for many datasets of one pool. It is valid until anything else changes them."""
+
     def rollback(self, snapshot: str) -> None:
         """Discard the changes since a dataset's latest snapshot. No snapshot is ever destroyed."""
 

@@ -7,7 +7,7 @@ a recursive snapshot, for which a command would have to list the descendants any
 import contextlib
 import dataclasses
 import errno
-from typing import Iterator, Mapping, Optional, Protocol, Sequence
+from typing import Callable, Iterator, Mapping, Optional, Protocol, Sequence
 
 from sundog.messages import msg, strerror
 from sundog.replication.zfs import mount_guard
@@ -156,6 +156,9 @@ class LibraryZfs(CommandZfs):
             return
         with _translate_errors("rename", dataset):
             self._core.rename(*names)
+
+    def begin_renames(self) -> Callable[[str, str], None]:
+        return self.rename
 
     def rollback(self, snapshot: str) -> None:
         with _translate_errors("roll back to", snapshot, _DEPENDENT_FAILURES):

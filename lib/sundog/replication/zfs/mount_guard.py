@@ -10,6 +10,7 @@ that note and restores them.
 
 import contextlib
 import os
+from collections import defaultdict
 from typing import ContextManager, Iterable, Iterator, NamedTuple
 
 from sundog import directories
@@ -60,15 +61,56 @@ def read_mount_states(top: str) -> list[MountState]:
 
 def read_dependents(top: str) -> list[MountState]:
     """Return what a rename of `top` affects: the file systems from there down, and their clones anywhere."""
-    states = read_mount_states(top.partition("/")[0])
-    tops = {top}
-    while True:
-        found = [state for state in states if any(is_in_tree(state.name, name) for name in tops)]
-        names = {state.name for state in found}
-        clones = {state.name for state in states if state.origin.partition("@")[0] in names} - names
-        if not clones:
-            return found
-        tops |= clones
+    return RenameSeries().find_dependents(top)
+
+
+class RenameSeries:
+    """One listing of a pool, for renames that follow each other with no other change in between.
+
+    A clone can be anywhere in the pool. Keeping a tree aside renames each of its datasets, so a listing for each rename
+    would take quadratic time.
+    """
+
+    def __init__(self) -> None:
+        self._states: dict[str, MountState] = {}
+        self._dependents: dict[str, set[str]] = defaultdict(set)  # the children and clones of each dataset
+
+    def find_dependents(self, top: str) -> list[MountState]:
+        """Return the datasets that a rename of `top` affects, parents first."""
+        if not self._states:
+            self._add(read_mount_states(top.partition("/")[0]))
+        found = {}
+        waiting = [top]
+        while waiting:
+            name = waiting.pop()
+            if name in self._states and name not in found:
+                found[name] = self._states[name]
+                waiting += self._dependents[name]
+        return sorted(found.values())
+
+    def record_rename(self, top: str, new_top: str) -> None:
+        """Follow a rename. Mount points keep their old paths, because only `legacy` and `none` matter to the guard."""
+        renamed = []
+        for state in self.find_dependents(top):
+            del self._states[state.name]
+            for name in _parent_and_origin(state):
+                self._dependents[name].discard(state.name)
+            origin, separator, snapshot = state.origin.partition("@")
+            new_origin = _rename(origin, top, new_top) + separator + snapshot
+            renamed.append(state._replace(name=_rename(state.name, top, new_top), origin=new_origin))
+        self._add(renamed)
+        if top.rpartition("/")[0] != new_top.rpartition("/")[0]:
+            self._add(read_mount_states(new_top))  # they inherit from another parent
+
+    def _add(self, states: Iterable[MountState]) -> None:
+        for state in states:
+            self._states[state.name] = state
+            for name in _parent_and_origin(state):
+                self._dependents[name].add(state.name)
+
+
+def _parent_and_origin(state: MountState) -> tuple[str, str]:
+    return state.name.rpartition("/")[0], state.origin.partition("@")[0]
 
 
 @contextlib.contextmanager
@@ -123,10 +165,10 @@ def _names_with(setting: str, notes: dict[str, str]) -> Iterable[str]:
 
 def _find_zoned_roots(top: str, states: list[MountState]) -> dict[str, str]:
     """Return the datasets that need zoned=off so that none of `states` is zoned, each with its word for the note."""
-    zoned = [state.name for state in states if state.zoned == "on"]
+    zoned = dict.fromkeys(state.name for state in states if state.zoned == "on")
     if not zoned:
         return {}
-    local = call_zfs("read", top, "get", "-H", "-s", "local,received", "-o", "name", "zoned", *zoned).splitlines()
+    local = set(call_zfs("read", top, "get", "-H", "-s", "local,received", "-o", "name", "zoned", *zoned).splitlines())
     return {
         name: "zoned=on" if name in local else "zoned="
         for name in zoned

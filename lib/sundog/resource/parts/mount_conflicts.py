@@ -8,7 +8,7 @@ from sundog.replication.store import is_in_copy, store_name
 from sundog.resource.parts.pool_mounting import MAX_LISTED
 from sundog.solaris.storage import zfs, zpool
 from sundog.solaris.storage.dataset_trees import describe_tree
-from sundog.solaris.storage.pool_disk_cache import is_below
+from sundog.solaris.storage.path_sets import PathSet
 from sundog.system.run import CommandFailed, Run
 
 
@@ -20,13 +20,14 @@ def find_mount_conflicts(run: Run, pool: str, mountpoints: Sequence[str]) -> lis
     systems = _list_host_file_systems(run) if mountpoints else []
     names = {system.name for system in systems}
     copies = [name for name in names if store_name(name) in names]
+    places = set(mountpoints)
+    needed = PathSet(places)
     problems = []
     for other in systems:
         if other.mounted:
-            is_in_the_way = other.mountpoint in mountpoints
+            is_in_the_way = other.mountpoint in places
         else:
-            is_inside = any(is_below(other.mountpoint, mountpoint) for mountpoint in mountpoints)
-            is_in_the_way = is_inside and not is_in_copy(other.name, copies)
+            is_in_the_way = needed.covers(other.mountpoint) and not is_in_copy(other.name, copies)
         if other.wanted and is_in_the_way and not is_in_copy(other.name, [pool]):
             what = msg(
                 "dataset {other} on this host mounts at {mountpoint}, which {tree} needs",

@@ -3,7 +3,7 @@
 The parameter `pool` may also be the top of a replicated dataset tree.
 """
 
-from typing import Sequence
+from typing import Iterator, Sequence
 
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import msg
@@ -15,7 +15,7 @@ from sundog.solaris.storage.dataset_trees import describe_tree
 from sundog.solaris.storage.mountpoints import ZONE_BOOT_LOG as ZONE_BOOT_LOG
 from sundog.solaris.storage.mountpoints import clear_mountpoint as clear_mountpoint
 from sundog.solaris.storage.mountpoints import list_contents
-from sundog.solaris.storage.pool_disk_cache import is_below
+from sundog.solaris.storage.path_sets import PathSet, list_enclosing
 from sundog.system.log import log
 from sundog.system.run import Run
 
@@ -51,26 +51,16 @@ def mount_missing(run: Run, pool: str, replicas: Sequence[str] = ()) -> list[str
     if not missing:
         return sorted(mounted)
     mountpoints = [entry.mountpoint for entry in missing]
+    needed = PathSet(mountpoints)
     # If a parent could not be mounted, ZFS has created directories in its mount point and mounted the children there.
-    descendants = [
-        entry
-        for entry in file_systems
-        if entry.mounted and any(is_below(entry.mountpoint, mountpoint) for mountpoint in mountpoints)
-    ]
+    descendants = [entry for entry in file_systems if entry.mounted and needed.covers(entry.mountpoint)]
     mounts = mnttab.list_mounts(run)
     other_pool_mounts = [
-        entry
-        for entry in mounts
-        if any(is_below(entry.place, mountpoint) for mountpoint in mountpoints)
-        and _is_other_cluster_pool(run, pool, entry)
+        entry for entry in mounts if needed.covers(entry.place) and _is_other_cluster_pool(run, pool, entry)
     ]
-    for mountpoint in mountpoints:
-        _refuse_occupied_in(
-            mounts,
-            pool,
-            mountpoint,
-            [*(entry.mountpoint for entry in file_systems), *(entry.place for entry in other_pool_mounts)],
-        )
+    own = [*(entry.mountpoint for entry in file_systems), *(entry.place for entry in other_pool_mounts)]
+    for error in _find_occupied_in(mounts, pool, mountpoints, own):
+        raise error
     moved: list[str] = []
     try:
         for other_mount in sorted(other_pool_mounts, key=lambda entry: entry.place, reverse=True):
@@ -111,35 +101,51 @@ def _mountpoint_of(file_system: zfs.ZfsFileSystem) -> str:
 
 def refuse_occupied(run: Run, pool: str, mountpoint: str, own: Sequence[str] = ()) -> None:
     """Raise MountpointNotEmpty if the mount point contains anything but empty directories and the mounts in `own`."""
-    _refuse_occupied_in(mnttab.list_mounts(run), pool, mountpoint, own)
+    for error in find_occupied(run, pool, [mountpoint], own):
+        raise error
 
 
-def _refuse_occupied_in(mounted: Sequence[mnttab.Mount], pool: str, mountpoint: str, own: Sequence[str]) -> None:
+def find_occupied(run: Run, pool: str, mountpoints: Sequence[str], own: Sequence[str] = ()) -> list[MountpointNotEmpty]:
+    """Return the errors of `refuse_occupied` for many mount points, from one reading of the mount table."""
+    return list(_find_occupied_in(mnttab.list_mounts(run), pool, mountpoints, own)) if mountpoints else []
+
+
+def _find_occupied_in(
+    mounted: Sequence[mnttab.Mount], pool: str, mountpoints: Sequence[str], own: Sequence[str]
+) -> Iterator[MountpointNotEmpty]:
+    places = {mount.place for mount in mounted}
+    foreign = places.difference(own)
+    first_below: dict[str, mnttab.Mount] = {}
     for mount in mounted:
-        if mount.place in own or mount.place == mountpoint or not is_below(mount.place, mountpoint):
-            continue
-        is_zfs = mount.kind == "zfs"
-        other = mount.source.partition("/")[0] if is_zfs else mount.source
-        raise MountpointNotEmpty(
-            msg(
-                "{mountpoint}, a mount point of {tree}, contains the mount {place} of {other}",
-                mountpoint=mountpoint,
-                tree=describe_tree(pool),
-                place=mount.place,
-                other=msg("pool {pool}", pool=other) if is_zfs else other,
-            ),
-            msg("change one of the mount points: zfs set mountpoint=PLACE {source}", source=mount.source)
-            if is_zfs
-            else f"umount {mount.place}",
-        )
-    entries = list_contents(mountpoint, frozenset(mount.place for mount in mounted))
-    if entries:
-        raise MountpointNotEmpty(
-            msg(
-                "{mountpoint}, a mount point of {tree}, is not empty on this host: it contains {entries}",
-                mountpoint=mountpoint,
-                tree=describe_tree(pool),
-                entries=abbreviate_names(entries, MAX_LISTED),
-            ),
-            msg("inspect it and move it away: ls -la {mountpoint}", mountpoint=mountpoint),
-        )
+        if mount.place in foreign:
+            for directory in list_enclosing(mount.place)[1:]:
+                first_below.setdefault(directory, mount)
+    for mountpoint in mountpoints:
+        if nested := first_below.get(mountpoint.rstrip("/")):
+            yield _describe_nested_mount(pool, mountpoint, nested)
+        elif entries := list_contents(mountpoint, places):
+            yield MountpointNotEmpty(
+                msg(
+                    "{mountpoint}, a mount point of {tree}, is not empty on this host: it contains {entries}",
+                    mountpoint=mountpoint,
+                    tree=describe_tree(pool),
+                    entries=abbreviate_names(entries, MAX_LISTED),
+                ),
+                msg("inspect it and move it away: ls -la {mountpoint}", mountpoint=mountpoint),
+            )
+
+
+def _describe_nested_mount(pool: str, mountpoint: str, mount: mnttab.Mount) -> MountpointNotEmpty:
+    is_zfs = mount.kind == "zfs"
+    return MountpointNotEmpty(
+        msg(
+            "{mountpoint}, a mount point of {tree}, contains the mount {place} of {other}",
+            mountpoint=mountpoint,
+            tree=describe_tree(pool),
+            place=mount.place,
+            other=msg("pool {pool}", pool=mount.source.partition("/")[0]) if is_zfs else mount.source,
+        ),
+        msg("change one of the mount points: zfs set mountpoint=PLACE {source}", source=mount.source)
+        if is_zfs
+        else f"umount {mount.place}",
+    )

@@ -18,7 +18,7 @@ from sundog.resource.parts.name_lists import abbreviate_names
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs, zpool
 from sundog.solaris.storage.dataset_trees import is_in_tree
-from sundog.solaris.storage.pool_disk_cache import is_below
+from sundog.solaris.storage.path_sets import PathSet
 from sundog.system.log import log
 from sundog.system.run import CommandFailed, Run
 
@@ -153,13 +153,10 @@ def mountpoint_problems(host: Host, dataset: str) -> list[Problem]:
     problems: list[Problem] = [*rivals]
     if not all(one.is_latent for one in rivals):
         return problems
-    for system in systems:
-        is_nested = any(place != system.mountpoint and is_below(system.mountpoint, place) for place in places)
-        if not system.mounted and not is_nested:
-            try:
-                pool_mounting.refuse_occupied(host.run, dataset, system.mountpoint, places)
-            except pool_mounting.MountpointNotEmpty as error:
-                problems.append(CodedProblem("mountpoint-in-use", error.what, error.remedy))
+    parents = PathSet(places)
+    topmost = [one.mountpoint for one in systems if not one.mounted and not parents.has_ancestor_of(one.mountpoint)]
+    for error in pool_mounting.find_occupied(host.run, dataset, topmost, places):
+        problems.append(CodedProblem("mountpoint-in-use", error.what, error.remedy))
     return problems
 
 

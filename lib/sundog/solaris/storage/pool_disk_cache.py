@@ -10,6 +10,7 @@ import re
 import time
 from typing import Iterable, Sequence
 
+from sundog.solaris.storage.path_sets import PathSet
 from sundog.solaris.storage.zpool import ZPOOL, ImportablePool, parse_pools, parse_working_disks
 from sundog.system.run import Run
 
@@ -134,10 +135,9 @@ def is_mount_record_stale(guid: str) -> bool:
 
 def record_mounts(guid: str, mountpoints: Iterable[str]) -> None:
     """Record the topmost mount points of a pool."""
-    topmost: list[str] = []
-    for mountpoint in sorted(mountpoints):
-        if not any(is_below(mountpoint, parent) for parent in topmost):
-            topmost.append(mountpoint)
+    places = set(mountpoints)
+    parents = PathSet(places)
+    topmost = sorted(place for place in places if not parents.has_ancestor_of(place))
     if guid:
         with contextlib.suppress(OSError):
             _write_lines(f"{CACHE_DIRECTORY}/{guid}.mounts", topmost)

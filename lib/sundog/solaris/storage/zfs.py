@@ -5,7 +5,7 @@ from typing import NamedTuple, Sequence
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.solaris.storage import shares
-from sundog.solaris.storage.dataset_trees import is_in_tree
+from sundog.solaris.storage.path_sets import PathSet
 from sundog.system.run import CommandFailed, Run
 
 ZFS = "/usr/sbin/zfs"
@@ -72,8 +72,8 @@ def find_unmounted(run: Run, systems: Sequence[ZfsFileSystem]) -> list[ZfsFileSy
     An import skips a file system that has canmount=noauto, is locked, or is not completely received, together with all
     its descendants (libzfs_mount.c, zfs_iter_cb). Raises CommandFailed.
     """
-    skipped = [system.name for system in systems[1:] if system.noauto and not system.mounted]
-    return find_mountable(run, [system for system in systems if not _is_within(system.name, skipped)])
+    skipped = PathSet(system.name for system in systems[1:] if system.noauto and not system.mounted)
+    return find_mountable(run, [system for system in systems if not skipped.covers(system.name)])
 
 
 def find_mountable(run: Run, systems: Sequence[ZfsFileSystem]) -> list[ZfsFileSystem]:
@@ -84,15 +84,9 @@ def find_mountable(run: Run, systems: Sequence[ZfsFileSystem]) -> list[ZfsFileSy
     if not missing:
         return []
     top = systems[0].name
-    skipped = [
-        *_datasets_with_property(run, top, "keystatus", "unavailable"),
-        *_datasets_with_property(run, top, "inconsistent", "1"),
-    ]
-    return [system for system in missing if not _is_within(system.name, skipped)]
-
-
-def _is_within(name: str, trees: Sequence[str]) -> bool:
-    return any(is_in_tree(name, tree) for tree in trees)
+    locked = _datasets_with_property(run, top, "keystatus", "unavailable")
+    skipped = PathSet([*locked, *_datasets_with_property(run, top, "inconsistent", "1")])
+    return [system for system in missing if not skipped.covers(system.name)]
 
 
 def _datasets_with_property(run: Run, top: str, prop: str, value: str) -> list[str]:
