@@ -263,6 +263,7 @@ def read_text_file(path: Path) -> str:
 
 
 def _decode_text(path: Path, raw: bytes) -> str:
+    tar_archive.refuse_compressed(path.name, raw)
     try:
         return raw.decode("utf-8-sig")
     except UnicodeDecodeError as error:

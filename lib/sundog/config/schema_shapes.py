@@ -495,6 +495,22 @@ class OnOff:
 Shape = Union[Scalar, Integer, ListOf, Section, Named, Typed, Switch, OnOff]
 
 
+def _without_rests_of_secrets(node: MappingNode, report: ProblemCollector, path: str) -> Iterator[tuple[Node, Node]]:
+    """Yield the entries, except what YAML makes of a secret with commas, as in {password_file: ab,cd}."""
+    rests = values_split_at_comma(node)
+    follows_secret = False
+    previous_end = 0
+    for key, value in node.value:
+        name, colon, _ = key.value.partition(":") if isinstance(key, ScalarNode) else ("", "", "")
+        is_own_entry = colon and key.start_mark.index > previous_end + 1  # only the space after its colon is missing
+        previous_end = value.end_mark.index
+        if follows_secret and value in rests and not is_own_entry:
+            report.say(mark_of(key), msg("unknown key {key} in {path}", key=quoted("…"), path=path), QUOTE_COMMAS)
+            continue
+        follows_secret = bool(rests and re.search(_SECRET_KEY, join_key_path(path, name)))
+        yield key, value
+
+
 def read_mapping(
     node: Node, report: ProblemCollector, path: str, expected: str
 ) -> Optional[list[tuple[str, SourcePosition, Node]]]:
@@ -513,7 +529,7 @@ def read_mapping(
         return None
     first: dict[str, SourcePosition] = {}
     pairs: list[tuple[str, SourcePosition, Node]] = []
-    for key, value in node.value:
+    for key, value in _without_rests_of_secrets(node, report, path):
         mark = mark_of(key)
         if isinstance(key, ScalarNode) and ":" in key.value and is_plain(key, TEXT) and is_plain(value, NULL):
             # YAML reads {type:zone} as a key without a value. Report it, and continue with the intended key and value.

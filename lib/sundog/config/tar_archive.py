@@ -1,8 +1,9 @@
 """Reads a configuration from a tar archive, such as the builder's export. Nothing is unpacked to disk."""
 
 import io
+import re
 from pathlib import PurePosixPath
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Mapping, Optional
 
 from sundog.config.fields import BadValue, quoted
 from sundog.config.install import FILE
@@ -10,6 +11,14 @@ from sundog.messages import msg
 
 if TYPE_CHECKING:
     from tarfile import TarInfo
+
+#: The first bytes of the formats gzip, compress, xz, zstd, zip and bzip2.
+_COMPRESSED = rb"\x1f[\x8b\x9d]|\xfd7zXZ|\x28\xb5\x2f\xfd|PK\x03\x04|BZh[1-9]1AY&SY"
+
+
+def refuse_compressed(name: str, raw: bytes) -> None:
+    if re.match(_COMPRESSED, raw):
+        raise BadValue(msg("{file} is compressed", file=quoted(name)), msg("uncompress it first"))
 
 
 def is_archive(name: str) -> bool:
@@ -42,24 +51,49 @@ def list_members(raw: bytes) -> list["TarInfo"]:
     return members
 
 
+def find_main_file(name: str, members: Mapping[PurePosixPath, "TarInfo"], file: str) -> Optional[PurePosixPath]:
+    """Return the path of the topmost `file` in an archive. Raises BadValue if there are several, or if it is a link."""
+    paths = sorted((path for path in members if path.name == file), key=lambda path: (len(path.parts), path))
+    if not paths:
+        return None
+    first = quoted(str(paths[0]))
+    if paths[1:] and len(paths[0].parts) == len(paths[1].parts):
+        raise BadValue(
+            msg(
+                "{file} contains both {first} and {second}",
+                file=quoted(name),
+                first=first,
+                second=quoted(str(paths[1])),
+            ),
+            msg("pack only one configuration"),
+        )
+    if not _is_regular(members[paths[0]]):
+        raise BadValue(
+            msg("{member} in {file} is not a regular file", member=first, file=quoted(name)),
+            msg("pack the file itself instead of a link"),
+        )
+    return paths[0]
+
+
+def _is_regular(member: "TarInfo") -> bool:
+    return member.isfile() and not member.issparse()
+
+
 def read_members(name: str, raw: bytes) -> dict[str, bytes]:
     """Return the regular files of an archive, by their path from its topmost cluster.yaml. Raises BadValue."""
+    refuse_compressed(name, raw)
     try:
-        members = {
-            PurePosixPath(member.name): raw[member.offset_data : member.offset_data + member.size]
-            for member in list_members(raw)
-            if member.isfile() and not member.issparse()
-        }
+        members = {PurePosixPath(member.name): member for member in list_members(raw) if not member.isdir()}
     except ValueError as error:
         raise BadValue(
             msg("{file} is not a tar archive", file=quoted(name)), msg("create it with 'tar cf', uncompressed")
         ) from error
-    roots = sorted((path.parent for path in members if path.name == FILE), key=lambda path: len(path.parts))
-    if not roots:
+    main = find_main_file(name, members, FILE)
+    if main is None:
         raise BadValue(msg("{file} has no cluster.yaml", file=quoted(name)), msg("check that you chose the right file"))
     # macOS adds a ._NAME with the attributes of each file.
     return {
-        str(path.relative_to(roots[0])): content
-        for path, content in members.items()
-        if roots[0] in path.parents and not path.name.startswith("._")
+        str(path.relative_to(main.parent)): raw[member.offset_data : member.offset_data + member.size]
+        for path, member in members.items()
+        if _is_regular(member) and main.parent in path.parents and not path.name.startswith("._")
     }

@@ -24,6 +24,11 @@ def problems_of(text):
         "alerts: {a: {type: webhook, token_file: hunter2, proxy_password_file: hunter2}}",
         RESOURCE % "type: ocf, secrets: {pw: hunter2}",
         RESOURCE % "type: ocf, secrets: hunter2",
+        "fence: {n1: [{type: ipmi, password_file: ab,hunter2}]}",
+        "fence: {n1: [{password_file: ab, hunter2,hunter2, type: ipmi}]}",
+        "fence: {n1: [{type: ipmi, password_file:ab,hunter2:x}]}",
+        "fence: {n1: [{type: ipmi, password_file: ,hunter2}]}",
+        RESOURCE % "type: ocf, secrets: {pw: ab,hunter2}",
     ],
 )
 def test_secret_is_not_repeated(text):
@@ -37,3 +42,7 @@ def test_secret_is_not_repeated(text):
 )
 def test_place_of_a_key_that_all_types_have_names_no_type(key, place):
     assert f"it belongs in {place} or" in problems_of(RESOURCE % f"type: zpool, pool: tank, {key}: 1")
+
+
+def test_a_key_after_that_of_a_secret_is_still_explained():
+    assert "write user: ann" in problems_of("fence: {n1: [{type: ipmi, password_file: /etc/pw, user:ann}]}")

@@ -1,5 +1,8 @@
 """The commands and the builder read the archive that the builder exports."""
 
+import bz2
+import gzip
+import lzma
 import tarfile
 
 import pytest
@@ -8,7 +11,7 @@ from sundog.cli.main import run
 from sundog.config.fields import BadValue
 from sundog.config.load import validate_file
 from sundog.config.tar_archive import read_members
-from sundog.console.builder.archive import pack_draft
+from sundog.console.builder.archive import pack_draft, unpack_upload
 from sundog.console.builder.standalone import read_draft
 from sundog.console.builder.wizards.clusterpro_upload import convert_upload
 from sundog.errors import ConfigProblem
@@ -80,3 +83,32 @@ def test_a_damaged_header_is_refused(damage):
 @pytest.mark.parametrize("end", [b"", END[:512], END, END + b"rest of the record"], ids=len)
 def test_an_archive_may_lack_its_end_marker_or_have_data_after_it(end):
     assert read_members("a.tar", CONFIGURATION + end) == {"cluster.yaml": b"text"}
+
+
+@pytest.mark.parametrize(("read", "file"), [(read_members, "cluster.yaml"), (convert_upload, "clp.conf")])
+def test_the_main_file_is_never_guessed(read, file):
+    with pytest.raises(ConfigProblem, match=f"new/{file}.*old/{file}"):
+        read("a.tar", pack_header(name=f"old/{file}") + pack_header(name=f"new/{file}"))
+    for kind in (tarfile.SYMTYPE, tarfile.LNKTYPE):
+        link = pack_header(name=file, type=kind, linkname="elsewhere")
+        for other in (f"before/{file}", file):
+            with pytest.raises(ConfigProblem, match="is not a regular file"):
+                read("a.tar", pack_header(name=other) + link)
+
+
+def test_the_topmost_configuration_counts():
+    assert read_members("a.tar", pack_header(name="before/cluster.yaml") + CONFIGURATION)["cluster.yaml"] == b"text"
+
+
+@pytest.mark.parametrize(
+    ("name", "compress"),
+    [("a.tar.gz", gzip.compress), ("a.tar", gzip.compress), ("a.tbz", bz2.compress), ("a.yaml", lzma.compress)],
+)
+def test_a_compressed_file_is_to_be_uncompressed(tmp_path, name, compress):
+    raw = compress(pack_draft(DRAFT))
+    (tmp_path / name).write_bytes(raw)
+    (problem,) = validate_file(str(tmp_path / name), parameters()).problems
+    assert "is compressed" in problem.text
+    for read in (unpack_upload, convert_upload):
+        with pytest.raises(ConfigProblem, match="is compressed"):
+            read(name, raw)

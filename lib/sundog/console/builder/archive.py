@@ -10,7 +10,7 @@ from sundog.config.fields import quoted
 from sundog.config.install import FILE, file_mode, path_inside
 from sundog.config.script_files import decode_script, file_bytes, is_script
 from sundog.config.size_limits import MAX_FILE_BYTES, larger_than_limit
-from sundog.config.tar_archive import is_archive, read_members
+from sundog.config.tar_archive import is_archive, read_members, refuse_compressed
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
 
@@ -36,6 +36,7 @@ def unpack_upload(name: str, raw: bytes) -> dict[str, str]:
     Raise `ConfigProblem` if the upload cannot be used.
     """
     if not is_archive(name):
+        refuse_compressed(name, raw)
         return {FILE if name.lower().endswith((".yaml", ".yml")) else name: decode_file(name, raw)}
     return {path: decode_file(path, content) for path, content in read_members(name, raw).items()}
 

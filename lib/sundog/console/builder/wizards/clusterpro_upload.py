@@ -11,7 +11,7 @@ from sundog.config.fields import quoted
 from sundog.config.install import FILE
 from sundog.config.script_files import decode_script
 from sundog.config.size_limits import MAX_FILE_BYTES
-from sundog.config.tar_archive import is_archive, list_members
+from sundog.config.tar_archive import find_main_file, is_archive, list_members, refuse_compressed
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
 
@@ -20,6 +20,7 @@ _TAR_REMEDY = msg("create it with 'tar cf clp.tar clp.conf scripts', uncompresse
 
 def convert_upload(name: str, raw: bytes) -> dict[str, Any]:
     """Return the files and the report of the import. No password is among them. Raises ConfigProblem."""
+    refuse_compressed(name, raw)
     source = _read_archive(name, raw) if is_archive(name) else Source(name, raw)
     result = convert(source, ImportOptions(copies_passwords=False))
     report = result.report.plain()
@@ -39,10 +40,9 @@ def _read_archive(name: str, raw: bytes) -> Source:
     def read(member: tarfile.TarInfo) -> bytes:
         return raw[member.offset_data : member.offset_data + member.size]
 
-    configs = [path for path, member in members.items() if path.name == CONFIG_NAME and member.isfile()]
-    if not configs:
+    config = find_main_file(name, members, CONFIG_NAME)
+    if config is None:
         raise ConfigProblem(msg("{file} has no {config_name}", file=quoted(name), config_name=CONFIG_NAME), _TAR_REMEDY)
-    config = min(configs, key=lambda path: len(path.parts))
     folder = config.parent
     if folder.name == "etc" and not any(folder / SCRIPTS in path.parents for path in members):
         folder = folder.parent  # an installation has etc/clp.conf and scripts/
