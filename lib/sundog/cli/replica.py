@@ -18,6 +18,7 @@ from sundog.cli.parts.group_patterns import match_groups
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import REPLY_TIMEOUT_S, Control
 from sundog.control.operation_table import MAX_RESTART_WAIT_S
+from sundog.control.rights import Rights, check_permission
 from sundog.messages import join, msg
 from sundog.procedures import kept_restore
 from sundog.terminal import formatting, replicas
@@ -120,6 +121,14 @@ def list_replicas(session: Session, groups: Sequence[str]) -> None:
 
 def fetch_replicas(session: Session, group: str) -> ReplicasReply:
     return resource_table.send_request(session, "sundog status", op="replicas", group=group)
+
+
+def _fetch_replica_for(operation: str, session: Session, group: str) -> ReplicasReply:
+    """Fetch a replica before an operation on it. If it is hidden from this user, refuse that operation."""
+    answer = fetch_replicas(session, group)
+    if not answer["replicas"]:
+        check_permission(current_user_label().rpartition(" ")[2], Rights(), operation, {"group": group})
+    return answer
 
 
 def format_list(shown: Sequence[ReplicaInfo], unreached: Mapping[str, str]) -> str:
@@ -280,7 +289,7 @@ def discard(session: Session, group: str, dataset: str, node: str, yes: bool, dr
       sundog replica discard shop tank/shop.sundog/kept-1
       sundog replica discard shop tank/shop.sundog/kept-1 --node n1 --yes
     """
-    keeper, kept = find_kept(fetch_replicas(session, group), dataset, node)
+    keeper, kept = find_kept(_fetch_replica_for("replica-discard", session, group), dataset, node)
     dataset = kept["name"]
     size = "" if kept["used_bytes"] is None else f" ({replicas.format_size(kept['used_bytes'])})"
     subject = formatting.printable(msg("{datasets} on {node}", datasets=dataset, node=keeper) + size)
@@ -318,7 +327,7 @@ def restore(
       sundog replica restore shop kept-1 --dry-run
       sundog replica restore shop tank/shop.sundog/kept-1 --node n1 --yes
     """
-    keeper, kept = find_kept(fetch_replicas(session, group), dataset, node)
+    keeper, kept = find_kept(_fetch_replica_for("replica-restore", session, group), dataset, node)
     plan = kept_restore.prepare(session, group, kept["name"], keeper)
     if dry_run or not session.json:
         session.print_result(join("\n", replicas.restore_plan_lines(group, plan)), {"ok": True, **session.facts})
@@ -356,7 +365,7 @@ def rebuild(
       sundog replica rebuild shop --node n2
       sundog replica rebuild shop --node n2 --discard-kept --yes --no-wait
     """
-    (replica,) = fetch_replicas(session, group)["replicas"]
+    (replica,) = _fetch_replica_for("replica-rebuild", session, group)["replicas"]
     kept = [each["name"] for each in find_standby(replica, node)["kept"]]
     if kept and not discard_kept:
         raise Failed(

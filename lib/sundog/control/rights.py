@@ -148,6 +148,9 @@ def check_permission(user: str, rights: Rights, name: str, fields: Mapping[str, 
     if getattr(rights, right) or name == "rights" or group in rights.groups or rights.groups and name in _REPLY_FILTERS:
         return
     action = clean(" ".join(filter(None, (fields.get("request") or name, fields.get("group")))), 200)
+    if name == "site-plan":
+        # The plan is the first step of a switchover or takeover, for which the right to read would not be enough.
+        right = CONFIGURE if fields.get("request") == "takeover" else required_right("site-switchover", fields)
     if right == ROOT:
         raise Denied(msg("{user} may not ask for '{action}'", user=user, action=action), msg("run it as root"))
     name_right = platforms.current().accounts.name_right

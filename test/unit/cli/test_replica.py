@@ -245,3 +245,11 @@ def test_status_on_a_small_terminal_lists_only_standbys_that_are_not_in_step():
     rows = [line for line in render_overview(shown, {}, TerminalSize(100, 24)).splitlines() if "tank/web" in line]
     assert [row.split()[0] for row in rows] == ["web7"]
     assert render_overview(shown, {}, TerminalSize(100, 24), every=True).count("tank/web") == 40
+
+
+@pytest.mark.parametrize("words", ["rebuild db --node n2", "discard db kept-1", "restore db kept-1"])
+def test_the_operator_of_another_group_is_refused(coordinator, sundog, words):  # noqa: F811
+    coordinator.answers["replicas"] = {"replicas": [], "unreached": {}}
+    code, out, _ = sundog("replica", *words.split(), "--yes", "--json")
+    assert (code, json.loads(out)["code"]) == (1, "denied")
+    assert "sundog allow" in out and "--read" not in out

@@ -366,3 +366,12 @@ def test_a_user_who_floods_the_journal_is_refused_and_others_are_not(shop, reque
     assert burst <= taken <= burst + 1 + (time.monotonic() - began) / 5
     assert shop.journal.last(1)[0]["fields"] == {"user": "ann", "op": request_["op"], "error": "rate-limited"}
     assert "web" in ann.status()["groups"] and shop.called_by("operator").ask(**request_, group="web")["ok"]
+
+
+@pytest.mark.parametrize(
+    ("action", "move_votes", "right"),
+    [("switchover", False, "manage"), ("switchover", True, "configure"), ("takeover", False, "configure")],
+)
+def test_a_denied_plan_names_the_right_that_carries_it_out(action, move_votes, right):
+    with pytest.raises(Denied, match=f"sundog allow ann --{right}"):
+        check_permission("ann", ANN, "site-plan", {"site": "west", "request": action, "move_votes": move_votes})
