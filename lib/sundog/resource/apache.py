@@ -12,6 +12,7 @@ from sundog.resource.parts.application.server import ReplyKind, ServerReply, Ser
 from sundog.resource.parts.application.server_log import explain_from_output
 from sundog.resource.parts.application.shell import SH
 from sundog.resource.parts.application.web_server import WebServer, WebServerParams, parse_address
+from sundog.resource.parts.log_rotation import read_rotated_end
 
 TITLE = "Apache HTTP Server"
 DRILL_ROLE = "web-server"
@@ -117,7 +118,7 @@ class ApacheServer(WebServer):
 
     def explain_silence(self, setup: ServerSetup) -> ServerReply:
         """A full Apache is as silent as a hung one. It logs that it is full, but only once after each start."""
-        log = self.shell.read_end(setup.settings["log"] or self.log_file, _SEARCHED_LOG_BYTES)
+        log = read_rotated_end(self.shell, setup.settings["log"] or self.log_file, _SEARCHED_LOG_BYTES)
         if not _FULL.search(_STARTED.split(log)[-1]):
             return ServerReply(ReplyKind.SILENT, msg("no response"))
         warning = msg(

@@ -4,6 +4,7 @@ Many agents leave no process, so the SMF instance is transient and only the moni
 processes that an agent does leave are still in the instance's contract, through which a stop finds them.
 """
 
+import time
 from math import ceil
 from typing import Annotated, Any, Mapping, NamedTuple, Optional
 
@@ -89,7 +90,15 @@ def end(host: Host, params: Params, fmri: str) -> None:
 
 
 def probe(host: Host, params: Params) -> State:
-    return _monitor(host, params, host.check_timeout_s, Condition.UNKNOWN)
+    from sundog.resource.parts.log_rotation import ensure_rotation
+
+    uncached = host.uncached()  # this also dates the result, so it comes first
+    deadline = time.monotonic() + host.check_timeout_s
+    state = _monitor(host, params, host.check_timeout_s, Condition.UNKNOWN)
+    if state.condition is Condition.ONLINE and host.check_interval_s:
+        agent = OcfAgent(params)
+        ensure_rotation(uncached, agent.zone, agent.log_file, deadline)
+    return state
 
 
 def second_look(host: Host, params: Params) -> State:

@@ -18,6 +18,7 @@ import pytest
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition
 from sundog.monitor.parts import zone_shell
+from sundog.resource.parts import log_rotation
 from sundog.resource.parts.application import discovery, shell, start
 from sundog.resource.parts.application.server_log import ServerStartFailed
 from sundog.system.run import CommandFailed
@@ -628,3 +629,14 @@ def test_wrong_listen_key_fails_the_start(create):
     server = create("nginx")
     server.keys["listen"] = str(free_port())
     assert failed_start(server, ConfigProblem).remedy == "correct listen"
+
+
+def test_a_server_that_already_runs_gets_a_rule_for_its_log(create, top, tmp_path, monkeypatch):
+    server = create("nginx")
+    server.start()
+    monkeypatch.setattr(log_rotation, "LOG_PATTERN", f"{top}/sundog-*.log")
+    monkeypatch.setattr(log_rotation, "LOGROTATE_DIRECTORY", str(tmp_path))
+    monkeypatch.setattr(log_rotation, "_due_at", {})
+    monkeypatch.setattr(server.host, "check_interval_s", 10)
+    assert server.probe().condition is Condition.ONLINE
+    assert "copytruncate" in (tmp_path / "sundog").read_text()

@@ -15,6 +15,7 @@ from sundog.resource.parts.application import discovery
 from sundog.resource.parts.application.processes import ProcessTracker, ServerProcess
 from sundog.resource.parts.application.server import Application, ReplyKind
 from sundog.resource.parts.application.survey.schedule import update_survey
+from sundog.resource.parts.log_rotation import ensure_rotation
 from sundog.solaris.host import Host
 from sundog.solaris.process_contracts import STOPPED
 
@@ -56,6 +57,8 @@ def check_server(
         survey_s = max(SURVEY_FRACTION * (deadline - time.monotonic()), SHORTEST_QUERY_S)
         survey = update_survey(check_host, server, setup, main[0].pid, survey_s, reply.access)
         state = state._replace(warning=join("; ", filter(None, (reply.warning, survey.warning))))
+        if check_host.check_interval_s:
+            ensure_rotation(server.shell.host, server.shell.zone, server.log_file, deadline)
         if survey.unavailable is not None:
             return state.as_unavailable(*survey.unavailable)
     return state.as_unavailable(reply.unavailable, reply.warning or reply.text) if reply.unavailable else state

@@ -47,13 +47,21 @@ def read_sizes(server: Application, setup: ServerSetup) -> dict[str, int]:
 
 def read_since(server: Application, setup: ServerSetup, before: Mapping[str, int]) -> str:
     """Return the end of what was logged since `read_sizes`. The server's user reads it, because it will be quoted."""
+
+    def read_end(path: str, count: int) -> str:
+        return server.shell.read_end(path, count, setup.user) if count > 0 else ""
+
     texts = []
     for path, size in read_sizes(server, setup).items():
-        added = size - before.get(path, 0)
-        if added:
-            count = min(added if added > 0 else size, READ_BYTES)
-            texts.append(server.shell.read_end(path, count, setup.user))
-    return "\n".join(texts)
+        start = before.get(path, 0)
+        text = ""
+        # A start saves its setup in the run directory just before it launches the server.
+        if size < start or server.shell.script('[ "$1.0" -nt "$2" ]', path, server.run_directory).ok:
+            _, rotated_size = server.shell.read_owner_and_size(f"{path}.0") or (0, 0)
+            text = read_end(f"{path}.0", min(rotated_size - start, READ_BYTES - size))
+            start = 0
+        texts.append(text + read_end(path, min(size - start, READ_BYTES)))
+    return "\n".join(filter(None, texts))
 
 
 def explain_failure(server: Application, problem: str, output: str, log: str = "") -> ServerStartFailed:

@@ -55,9 +55,11 @@ def _choose_command(status_without_shell: int) -> str:
 _PREPARE = _choose_command(OcfCode.ERR_INSTALLED.value) + '[ -d "$HA_RSCTMP" ] || mkdir -p -m 1755 "$HA_RSCTMP"; '
 _RUN = 'exec "$@"'
 #: A server may inherit the agent's output, and a pipe would kill it later. A log that cannot be written is left out.
+#: The log may be rotated during the action.
 _RUN_LOGGED = (
     f'(umask 77; echo "{_LOG_HEADER} $action at `date`" >>"$log") 2>/dev/null || {_RUN}; '
-    '"$@" >>"$log" 2>&1; s=$?; tail -40 "$log" >&2; [ $s -lt 256 ] || s="$((s % 128 + 128))"; exit $s'
+    '"$@" >>"$log" 2>&1; s=$?; { tail -40 "$log.0"; tail -40 "$log"; } 2>/dev/null | tail -40 >&2; '
+    '[ $s -lt 256 ] || s="$((s % 128 + 128))"; exit $s'
 )
 _SCRIPTS = {
     "meta-data": _choose_command(SHELL_MISSING_STATUS) + '"$@" | sed 20000q',
