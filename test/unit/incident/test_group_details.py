@@ -9,9 +9,12 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger import replicas
 from sundog.daemon.failure_output import MAX_EXCERPT_LENGTH
+from sundog.incident import queries
 from sundog.incident.correlate import build_incidents
 from sundog.incident.history_files import read_history
 from sundog.language.matching import translate_line
+from sundog.language.translation import translate
+from sundog.messages import msg
 from sundog.platforms.service_manager import FailedRun, UnitLog
 from sundog.support import bundle
 from unit.incident.history_cluster import Cluster
@@ -143,3 +146,19 @@ def test_the_output_of_a_failed_partial_restart_is_in_the_result_of_apply_and_in
     threads.sleep(5)
     (incident,) = list_incidents(ann.site, "n3")
     assert result["output"]["tcp"] == incident["groups"][0]["output"] and "  | no licence" in incident["text"]
+
+
+@pytest.mark.slow
+@pytest.mark.translation
+@scenario
+def test_the_cause_of_a_failed_start_is_translated(tmp_path):
+    site = VirtualSite(tmp_path, ("n1", "n2", "n3")).boot()
+    resource = site["n2"].run.daemon.cluster.groups["tcp"].resources[-1].name
+    error = msg("{title} has failed to start", title="nginx")
+    site["n2"].resource("tcp", resource).start_error = error
+    site.sh("n1", "sundog group move tcp --node n2", check=False)
+    site.until("n3 has the cause", lambda: error in str(list_incidents(site, "n3")))
+    incidents = queries.incidents(str(tmp_path / "n3/var"), 9)["incidents"]
+    (cause,) = (one["cause"] for one in incidents if error in one["cause"])
+    japanese = translate(cause, "ja")
+    assert translate(error, "ja") in japanese and error not in japanese
