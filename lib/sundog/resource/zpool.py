@@ -662,9 +662,6 @@ def _find_occupied(host: Host, params: Params, mountpoints: Sequence[str]) -> li
     problems = [*rivals]
     if not all(one.is_latent for one in rivals):
         return problems
-    for mountpoint in mountpoints:
-        try:
-            pool_mounting.refuse_occupied(host.run, params.pool, mountpoint)
-        except pool_mounting.MountpointNotEmpty as error:
-            problems.append(CodedProblem("mountpoint-in-use", error.what, error.remedy))
+    for error in pool_mounting.find_occupied(host.run, params.pool, mountpoints):
+        problems.append(CodedProblem("mountpoint-in-use", error.what, error.remedy))
     return problems

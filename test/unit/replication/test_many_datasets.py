@@ -12,7 +12,8 @@ from sundog.replicad.verification import list_differences
 from sundog.replication import execution
 from sundog.replication.model import Plan, PoolView, PromoteClone, Rename, Tree
 from sundog.replication.zfs import command, dialect, mount_guard
-from sundog.resource.parts import pool_mounting, replica_pool
+from sundog.resource import zpool as zpool_type
+from sundog.resource.parts import pool_mounting, replica_pool, stop_blockers
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab, pool_disk_cache, zpool
 from sundog.system.run import CommandResult
@@ -169,9 +170,18 @@ def test_the_work_on_mount_points_is_linear(tmp_path, monkeypatch, job):
     assert large <= MAX_GROWTH * small
 
 
-def test_finding_the_topmost_mount_points_is_linear():
+@pytest.mark.parametrize(
+    "job",
+    [
+        lambda _, places: pool_disk_cache.record_mounts("", places),
+        lambda host, places: stop_blockers.blocking_mounts(host, places, ROOT),
+        lambda host, places: zpool_type._find_occupied(host, zpool_type.Params("tank"), places),
+    ],
+    ids=["topmost", "stop check", "standby check of a pool"],
+)
+def test_the_work_on_a_list_of_mount_points_is_linear(tmp_path, job):
     small, large = (
-        count_lines(pool_disk_cache.record_mounts, "", [f"/d{number}" for number in range(count)])
+        count_lines(job, Host(make_standby(tmp_path, count)), [f"{tmp_path}/d{number}" for number in range(count)])
         for count in (25, 25 * FACTOR)
     )
     assert large <= MAX_GROWTH * small

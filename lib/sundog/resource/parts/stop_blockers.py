@@ -13,6 +13,7 @@ from sundog.solaris import process_contracts, smf
 from sundog.solaris.host import Host
 from sundog.solaris.storage import comstar, fuser, mnttab
 from sundog.solaris.storage.dataset_trees import is_in_tree
+from sundog.solaris.storage.path_sets import PathSet
 from sundog.solaris.storage.pool_disk_cache import is_below
 from sundog.solaris.zone import zones
 from sundog.system.run import CommandFailed, Run
@@ -111,12 +112,14 @@ def _list_zone_processes(host: Host) -> set[int]:
 
 def blocking_mounts(host: Host, mountpoints: Sequence[str], pool: str, everybody: bool = False) -> list[str]:
     """Describe the other mounts below these mount points, and loopback mounts of them. Raises SundogError."""
+    places = set(mountpoints)
+    parents = PathSet(places)
     nested = [
         mount
         for mount in mnttab.list_mounts(host.run)
-        if mount.place not in mountpoints
+        if mount.place not in places
         and not mount.in_zone
-        and any(is_below(mount.source if mount.kind == "lofs" else mount.place, place) for place in mountpoints)
+        and parents.covers(mount.source if mount.kind == "lofs" else mount.place)
     ]
     if nested and not everybody:
         # A halt unmounts everything below a zone's root. zoneadmd mounts /dev and each `add fs` from the global zone,
