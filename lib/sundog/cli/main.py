@@ -43,6 +43,17 @@ HELP_SECTIONS: Mapping[str, str] = {
     "Setup and recovery": "init invite join import backup restore",
 }
 OTHER_SECTION = msg("Other commands")
+#: Commands that operators know from other programs, and the ones to suggest.
+_EQUIVALENTS = {
+    "help": "--help",
+    "version": "--version",
+    "group switch": "group move",
+    "group freeze": "suspend",
+    "node evacuate": "node drain",
+    "replica status": "replica list",
+    "site status": "site list",
+    "site failback": "site switchover",
+}
 
 
 def with_localised_help(command: click.Command) -> click.Command:
@@ -97,6 +108,10 @@ class LazyCommandGroup(click.Group):
         self, ctx: click.Context, args: list[str]
     ) -> tuple[Optional[str], Optional[click.Command], list[str]]:
         word = args[0]
+        typed = " ".join(args[:2]) if word in SUBCOMMANDS else word
+        if typed in _EQUIVALENTS and not ctx.resilient_parsing:
+            equivalent = f"'sundog {_EQUIVALENTS[typed]}'"
+            ctx.fail(msg("No such command {word!r}. Did you mean {hint}?", word=typed, hint=equivalent))
         if word not in SUBCOMMANDS and not word.startswith("-") and not ctx.resilient_parsing:
             from difflib import get_close_matches
 
