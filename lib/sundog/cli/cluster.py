@@ -114,7 +114,9 @@ def start(session: Session, wait: bool, timeout: float) -> None:
         start = platforms.current().commands.enable_sundog()
         print_progress(
             session,
-            msg("not in the cluster: {nodes}; if the host is up: {command}", nodes=", ".join(away), command=start),
+            msg(
+                "nodes that are down: {nodes}; if the host is running: {command}", nodes=", ".join(away), command=start
+            ),
         )
     run_request(session, "start-cluster", stopped, timeout if wait else None, bool(stopped))
 

@@ -72,7 +72,9 @@ def assess_group(resource: TopResource, report: ClusterReport, is_changing: bool
     lost = [node for node in (*active_on, *resource.nodes) if not report.nodes[node].is_up]
     instances = [one for one in instances if not any(node in lost for primitive in one for node in primitive.nodes)]
     if not instances or owner in lost and active_on[owner] == PROMOTED:
-        return result("online", OWNER_LOST, msg("{node} is lost, and may still run it", node=lost[0]), lost[0])
+        return result(
+            "online", OWNER_LOST, msg("{node} is down but not fenced, and may still run it", node=lost[0]), lost[0]
+        )
     owner = owner if owner not in lost else next((node for node in active_on if node not in lost), None)
     for primitive in resource.primitives:
         if primitive.is_blocked:

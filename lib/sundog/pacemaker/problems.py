@@ -105,7 +105,7 @@ def _node_problems(node: ClusterNode, view: ClusterView) -> Iterator[Problem]:
             "node-down",
             name,
             name,
-            msg("{node} is down or not in the cluster", node=name),
+            msg("{node} is down", node=name),
             msg("boot {node} if it is off, else check the network and Pacemaker there", node=name),
             planned=maintenance_key(node=name) in view.maintenance
             or (connection is not None and connection.wanted == "offline"),

@@ -95,11 +95,13 @@ def await_release(session: ProcedureSession, plan: SitePlan, timeout_s: float) -
         if not held:
             return groups
         if runtime.current().monotonic() >= deadline:
-            raise TimedOut(msg("lost nodes still hold {held}", held=", ".join(held)), msg("repeat the command"))
+            raise TimedOut(
+                msg("nodes that are down still hold {held}", held=", ".join(held)), msg("repeat the command")
+            )
         unfenced = {group["owner"] for group in held.values() if group["cause"]["code"] == group_causes.WAITS_FOR_FENCE}
         for node in sorted(filter(None, unfenced)):
             _confirm_fencing(session, node)
-        session.step(msg("waiting for the leases of the lost nodes to expire"))
+        session.step(msg("waiting until the nodes that are down have no lease"))
         runtime.current().sleep(_POLL_S)
 
 

@@ -299,7 +299,7 @@ def derive_problems(status: ClusterStatus, troubles: Mapping[str, str], without_
             msg(
                 "{name}: {state} for {age}",
                 name=name,
-                state=msg("not in the cluster") if node["state"] == "out" else word(node["state"]),
+                state=word("down" if node["state"] == "out" else node["state"]),
                 age=formatting.format_age(node.get("since_s")),
             )
             for name, node in status["nodes"].items()

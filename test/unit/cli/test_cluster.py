@@ -57,7 +57,7 @@ def test_start_starts_the_stopped_groups_and_lists_absent_nodes(
     coordinator.status = status(**{**TWO, "web": group(state="offline", wanted="stopped")})
     change_groups_on_request(coordinator, web={"state": "online", "wanted": "online", "epoch": 5})
     code, out, _ = sundog("cluster", "start")
-    assert code == 0 and out.startswith("cluster shop: starts web\nnot in the cluster: n3; ")
+    assert code == 0 and out.startswith("cluster shop: starts web\nnodes that are down: n3; ")
     assert "web is online on n1, after" in out
 
 

@@ -240,7 +240,7 @@ def node_availability(view: LeaderView, ledger: Ledger) -> group_placement.NodeC
     for node, peer in view.peers.peers.items():
         member = ledger.members.get(node)
         if member is None or not member.joined:
-            down[node] = msg("it is not in the cluster now")
+            down[node] = msg("it is down")
         elif view.proofs.barred_at(node, member.boot_id) is not None:
             down[node] = msg("it is fenced from its disks until it reboots")
         elif node != view.me and (

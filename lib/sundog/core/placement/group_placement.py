@@ -113,7 +113,7 @@ def conditions_from_ledger(
     """
     joined = {name for name, member in ledger.members.items() if member.joined}
     return NodeConditions(
-        {name: msg("it is not in the cluster now") for name in cluster.nodes if name not in joined},
+        {name: msg("it is down") for name in cluster.nodes if name not in joined},
         not_ready,
         load=LoadIndex(cluster),
     )

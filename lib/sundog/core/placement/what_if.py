@@ -24,7 +24,7 @@ from sundog.messages import msg
 
 _LOSS_REASONS = {
     survivor_forecast.FAILED: msg("it has failed"),
-    survivor_forecast.DOWN: msg("it is not in the cluster now"),
+    survivor_forecast.DOWN: msg("it is down"),
     survivor_forecast.CUT_OFF: msg("it is cut off from the leader"),
     survivor_forecast.NO_QUORUM: msg("no quorum"),
 }
@@ -47,7 +47,7 @@ def simulate_failures(
     freed = {
         name: data_placement.after_loss_of_source(
             state_transitions.release_from_owner(
-                entry, Cause(codes.OTHER, detail=msg("{owner} is lost", owner=entry.owner))
+                entry, Cause(codes.OTHER, detail=msg("{node} is down", node=entry.owner))
             )
         )
         for name, entry in ledger.groups.items()

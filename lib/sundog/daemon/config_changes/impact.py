@@ -190,7 +190,7 @@ def _with_former_sites(old: Cluster, new: Cluster, displaced: Collection[str]) -
 
 def _node_states(cluster: Cluster, ledger: Ledger, not_ready: Mapping[str, Mapping[str, str]] = {}) -> NodeConditions:
     down = {
-        name: msg("it is not in the cluster now")
+        name: msg("it is down")
         for name in cluster.nodes
         if name not in ledger.members or not ledger.members[name].joined
     }

@@ -39,9 +39,7 @@ async def list_instances(call: ClientCall, group: str, here: bool) -> Answer:
         "ok": True,
         "instances": {node: by_node[node] for node in hosts if node in by_node},
         "missing": {
-            node: replies.get(node, {}).get("error", msg("it is not in the cluster now"))
-            for node in hosts
-            if node not in by_node
+            node: replies.get(node, {}).get("error", msg("it is down")) for node in hosts if node not in by_node
         },
     }
 

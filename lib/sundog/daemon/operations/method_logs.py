@@ -75,7 +75,7 @@ async def _gather_logs(daemon: Daemon, group: str, here: bool) -> Answer:
         "ok": True,
         "logs": [log for node in nodes for log in replies.get(node, {}).get("logs", ())],
         "missing": {
-            node: replies.get(node, {}).get("error", msg("it is not in the cluster now"))
+            node: replies.get(node, {}).get("error", msg("it is down"))
             for node in expected
             if "logs" not in replies.get(node, {})
         },

@@ -83,7 +83,7 @@ def test_removed_node_does_not_report_the_other_nodes_as_problems():
     for name, state in (("n1", "unknown"), ("n2", "out"), ("n3", "up")):
         told["nodes"][name] = {**told["nodes"][name], "state": state, "links": {}}
     lines = render_overview(told, {}, TerminalSize()).splitlines()
-    assert lines[lines.index("PROBLEMS") + 1 :][:2] == ["  n2: not in the cluster for 3 min", ""]
+    assert lines[lines.index("PROBLEMS") + 1 :][:2] == ["  n2: down for 3 min", ""]
 
 
 def test_version_of_each_node_is_shown():

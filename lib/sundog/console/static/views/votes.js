@@ -21,7 +21,8 @@ export function votersOf(cluster, quorum) {
     // A quorum device that answers a node without a leader may give its vote to another node.
     const isUnknown = quorum.leader === null && !["node", "ping"].includes(kind)
       && !status.missing_votes?.includes(name);
-    return isUnknown ? { ...voter, tone: "idle" } : voter;
+    if (isUnknown) return { ...voter, tone: "idle" };
+    return kind !== "node" && label === "silent" ? { ...voter, label: "down" } : voter;
   });
 }
 
