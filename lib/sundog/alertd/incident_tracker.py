@@ -245,8 +245,9 @@ class IncidentTracker:
 
     def _due_at(self, incident: Incident) -> float:
         name = incident.id
-        # A loss of quorum is recorded only when it has lasted.
-        latest = self._worse_since.get(name, math.inf) + (SETTLES_S if incident.leaderless else OUTAGE_DELAY_S)
+        # A loss of quorum is recorded only when it has lasted. The status may need longer to confirm a silent site.
+        is_diagnosed = incident.leaderless and (not incident.silent_sites or self._list_advised(incident))
+        latest = self._worse_since.get(name, math.inf) + (SETTLES_S if is_diagnosed else OUTAGE_DELAY_S)
         if self._is_unconfirmed(incident):
             return latest
         quiet_since = self._quiet_since[name][1]

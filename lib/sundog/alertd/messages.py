@@ -8,6 +8,7 @@ from sundog import alert
 from sundog.alert import Message
 from sundog.alert.parts.sanitize import sanitized
 from sundog.alertd.recorded_downtime import Downtime
+from sundog.alertd.root_causes import list_site_groups
 from sundog.config.model import Alert
 from sundog.incident import render
 from sundog.incident.model import DOWN, SERVES, GroupOutcome, Incident, NodeFinding
@@ -78,7 +79,7 @@ def _lead_with_sites(incident: Incident, causes: Sequence[Mapping[str, Any]]) ->
     if not sites:
         return render.render_headline(incident)
     parts = [site["message"] for site in sites]
-    stranded = {group for site in sites for group in site["site"]["groups"]}
+    stranded = {group for site in sites for group in list_site_groups(site)}
     if not stranded or len(sites) < len(causes) or any(one.group not in stranded for one in incident.groups):
         parts.append(render.render_headline(incident._replace(silent_sites=())))
     return "; ".join(parts)

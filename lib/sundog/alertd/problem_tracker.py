@@ -9,7 +9,7 @@ from sundog.alertd.group_states import GroupStates
 from sundog.alertd.incident_tracker import FLAPS_WITHIN_S, OUTAGE_DELAY_S
 from sundog.alertd.messages import DueMessage, digest, problem_message
 from sundog.alertd.recorded_downtime import RecordedDowntime
-from sundog.alertd.root_causes import RootCauses
+from sundog.alertd.root_causes import RootCauses, list_site_groups
 from sundog.alertd.state_files import parse_rows, read_object, write_object
 from sundog.config.model import Cluster
 from sundog.incident.model import OFF, SERVES, Incident
@@ -95,6 +95,7 @@ class ProblemTracker:
         self._folded_at = {
             key: now if _is_folded(one) else self._folded_at.get(key, float("-inf")) for key, one in present.items()
         }
+        self._folded_at.update(dict.fromkeys(view.explained_losses, now))
         lasting = {key: one for key, one in present.items() if _has_lasted(one, now - self._find_excused_at(key, one))}
         for key in lasting.keys() & self._opened.keys():
             if _is_folded(self._opened[key].problem) and not _is_folded(lasting[key]):
@@ -198,6 +199,8 @@ class _StatusView:
         self._groups = GroupStates(status)
         sent = {one["id"] for one in problems if "id" in one and one["code"] not in _NEVER_SENT}
         self.problems = [_prepare(one, one.get("caused_by") in sent) for one in problems]
+        # After a forced quorum, such a loss outlasts its cause for the time of the election.
+        self.explained_losses = [one["id"] for one in problems if one["code"] == NO_QUORUM and one.get("caused_by")]
         if not status["leader"] and "manager" not in status:
             owners = self._groups.list_last_owners()
             by_key = {problem_key(one): one for one in problems}
@@ -251,8 +254,9 @@ class _StatusView:
 def _prepare(problem: Problem, is_cause_sent: bool) -> Problem:
     """Add the groups of a silent site, and mark a consequence that needs no message. An outage always needs one."""
     if "site" in problem:
-        return {**problem, "groups": dict.fromkeys(problem["site"]["groups"], "")}
-    return {**problem, "folded": True} if is_cause_sent and problem["severity"] != "critical" else problem
+        return {**problem, "groups": dict.fromkeys(list_site_groups(problem), "")}
+    is_covered = problem["severity"] != "critical" or problem["code"] == "group-awaits-site"  # the site names it
+    return {**problem, "folded": True} if is_cause_sent and is_covered else problem
 
 
 def _is_folded(problem: Problem) -> bool:

@@ -21,15 +21,25 @@ class RootCauses:
         return [problem for fold in self._folds for problem in (_add_consequences(fold), *fold[1:])]
 
     def select(self, incident: Incident) -> list[Problem]:
-        """Return the present causes of the incident's loss of quorum, and of its nodes that are still down."""
+        """Return the present causes of the incident's loss of quorum, its nodes that are down, and its waits."""
         down = {one.node for one in incident.nodes if not one.back and not one.cut_off_leader}
 
         def is_reported(problem: Problem) -> bool:
             if problem["code"] == "no-quorum":
                 return bool(incident.leaderless)
+            if problem["code"] == "group-awaits-site":
+                return not incident.ended and any(one.group == problem["group"] for one in incident.groups)
             return problem["code"] == "node-down" and problem["node"] in down
 
-        return [_add_consequences(fold) for fold in self._folds if "id" in fold[0] and any(map(is_reported, fold))]
+        folds = [fold for fold in self._folds if "id" in fold[0] and any(map(is_reported, fold))]
+        if incident.leaderless:  # its own cause names the missing votes
+            folds = [[root, *(one for one in rest if one["code"] != "no-quorum")] for root, *rest in folds]
+        return [_add_consequences(fold) for fold in folds]
+
+
+def list_site_groups(problem: Problem) -> list[str]:
+    """Return the groups that ran at a silent site, or wait for it."""
+    return [*problem["site"]["groups"], *problem["site"].get("waiting", ())]
 
 
 def _add_consequences(fold: Sequence[Problem]) -> Problem:

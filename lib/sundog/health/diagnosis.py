@@ -67,6 +67,7 @@ class _CauseRules:
         }
         self._group_rules: dict[str, Callable[[Problem, Group, GroupEntry], Optional[Problem]]] = {
             "group-owner-down": lambda one, group, entry: self._find("node-down", name=entry.owner),
+            "group-awaits-site": self._explain_site_wait,
             "group-down": self._explain_stopped_group,
             "group-needs-start": lambda one, group, entry: self._find("group-awaits-site", name=group.name),
             "group-recovering": self._explain_recovery,
@@ -165,6 +166,10 @@ class _CauseRules:
     def _find_required_outage(self, group: Group) -> Optional[Problem]:
         required = (self._find(*OUTAGE_CODES, name=name) for name in group.rules.after)
         return next(filter(None, required), None)
+
+    def _explain_site_wait(self, problem: Problem, group: Group, entry: GroupEntry) -> Optional[Problem]:
+        sites = (self._find("site-unreachable", name=site) for site in entry.awaited_sites)
+        return next(filter(None, sites), None)
 
     def _explain_stopped_group(self, problem: Problem, group: Group, entry: GroupEntry) -> Optional[Problem]:
         if not self._evidence.has_quorum:

@@ -9,7 +9,7 @@ from sundog.core.group.service_verdict import FAILED, INTERRUPTED, SERVING
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry
 from sundog.core.placement import manual_standbys
-from sundog.core.placement.constraints import describe_site_consent, describe_site_wait, violated_constraint
+from sundog.core.placement.constraints import describe_site_wait, violated_constraint
 from sundog.core.placement.node_load import LoadIndex
 from sundog.health import service_state
 from sundog.health.evidence import Evidence
@@ -200,7 +200,7 @@ def _site_wait_problems(group: Group, entry: GroupEntry, evidence: Evidence) -> 
             group.name,
             None,
             msg("group {group} waits: {reason}", group=group.name, reason=describe_site_wait(entry)),
-            msg("restore the connection to that site's nodes; {consent}", consent=describe_site_consent(group.name)),
+            msg("restore the connection to that site's nodes"),
             group.name,
         )
 

@@ -14,8 +14,8 @@ from sundog.messages import join, msg
 
 #: The text that follows the problem's own remedy. For any other action, that remedy already names the command.
 _ADVICE = {
-    "site-takeover": msg("if you have verified that the silent site is down, run 'sundog site takeover {site}'"),
-    "force-quorum": msg("if you have verified that the silent nodes are powered off, run 'sundog quorum force'"),
+    "site-takeover": msg("if you have verified that the site is powered off, run 'sundog site takeover {site}'"),
+    "force-quorum": msg("if you have verified that the missing nodes are powered off, run 'sundog quorum force'"),
     "fence-confirm": msg("if you have verified that {node} is powered off, run 'sundog fence confirm {node}'"),
     "restart": msg("after the repair, run 'sundog resource restart {group}.{resource}'"),
 }
@@ -48,9 +48,15 @@ def add_next_step(root: Problem, consequences: Sequence[Problem], evidence: Evid
     """Return the root cause with its next step, if it has one."""
     step = _choose_takeover(root, evidence) or _choose_release([root, *consequences], evidence, votes)
     step = step or _choose_group_step(root, consequences, evidence) or choose_routine_step(root)
-    advice = _advise_manual_standby(root, evidence)
+    advice = _advise_start(root, evidence)
     if step is not None and step["action"] in _ADVICE:
         advice = _ADVICE[step["action"]].format(**step)
+    elif step is not None and step["action"] == "start-despite-silent-site":
+        advice = msg(
+            "if you have verified that the site has not taken over, run "
+            "'sundog group online {groups} --despite-silent-site'",
+            groups=" ".join(_list_waiting_groups([root, *consequences], evidence)),
+        )
     elif step is not None and step["action"] == "clear" and root.code == "group-down":
         repair = msg("remove the cause, then run 'sundog group clear {name}'", name=root.name)
         advice = join("; ", filter(None, (repair, advice)))
@@ -65,6 +71,8 @@ def _choose_takeover(root: Problem, evidence: Evidence) -> Optional[NextStep]:
     if root.site is None or not root.is_critical:
         return None
     names = root.site["groups"]
+    if not names and evidence.has_quorum:
+        return None
     if not names and evidence.ledger.version and not cluster_stop.is_stopped(evidence.ledger):
         names = sorted(evidence.cluster.groups.keys() & evidence.ledger.groups.keys())
     sites: list[str] = []
@@ -105,8 +113,8 @@ def _choose_group_step(root: Problem, consequences: Sequence[Problem], evidence:
             return {"action": "restart", "group": group, "resource": failure.resource}
     if root.code == "wan-dependent":
         return {"action": "move-votes", "site": root.name}
-    if root.code == "group-awaits-site":
-        return {"action": "start-despite-silent-site", "group": group}
+    if waiting := _list_waiting_groups([root, *consequences], evidence):
+        return {"action": "start-despite-silent-site", "group": waiting[0]}
     if root.code == "replica-kept-data":
         dataset = evidence.reports.get(root.node or "", NodeReport()).kept_datasets.get(group)
         if dataset:
@@ -114,11 +122,24 @@ def _choose_group_step(root: Problem, consequences: Sequence[Problem], evidence:
     return None
 
 
-def _advise_manual_standby(root: Problem, evidence: Evidence) -> str:
+def _list_waiting_groups(problems: Sequence[Problem], evidence: Evidence) -> list[str]:
+    """Return the groups that wait for a silent site, beginning with those that require none of the others."""
+    names = {problem.name for problem in problems if problem.code == "group-awaits-site"}
+    return sorted(names, key=lambda name: (not names.isdisjoint(evidence.cluster.groups[name].rules.after), name))
+
+
+def _advise_start(root: Problem, evidence: Evidence) -> str:
     entry = evidence.ledger.groups.get(root.name, NEW_ENTRY)
     if root.code != "group-down" or entry.state != OFFLINE or entry.cause.code != codes.NO_NODE:
         return ""
+    group = evidence.cluster.groups[root.name]
     if entry.replica and not entry.replica.source:
-        return ""  # the standby may have the oldest copy, or none; `explain` compares them
+        has_survivor = any(map(evidence.is_up, manual_standbys.automatic_nodes(group, entry)))
+        if not has_survivor or set(group.nodes).isdisjoint(evidence.ledger.written_off):
+            return ""  # a manual standby may have the oldest copy, or none; `explain` compares them
+        return msg(
+            "to give up any newer writes on the nodes that are down, run 'sundog group online {group} --accept-loss'",
+            group=root.name,
+        )
     up = [node for node in evidence.cluster.nodes if evidence.is_up(node)]
-    return manual_standbys.takeover_remedy(evidence.cluster.groups[root.name], entry, up)
+    return manual_standbys.takeover_remedy(group, entry, up)

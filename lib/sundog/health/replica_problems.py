@@ -7,6 +7,7 @@ so lags are rounded down to one significant digit.
 from typing import Any, Iterable, Iterator, Mapping, Optional
 
 from sundog.config.replica_fields import set_aside_command
+from sundog.core.cause.utc_times import format_iso_time
 from sundog.core.lead import cluster_stop
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
@@ -150,7 +151,7 @@ def _unknown_lag_problems(replica: Replica, node: str, ledger: Ledger) -> Iterat
             "the lag of the replica of group {group} on {node} is unknown without quorum; last round: {time}",
             group=group,
             node=node,
-            time=copy.get("last_round", msg("unknown")),
+            time=format_iso_time(copy.get("last_round", "")) or msg("unknown"),
         ),
         msg("see 'sundog replica list {group}'", group=group),
         group,

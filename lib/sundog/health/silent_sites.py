@@ -2,6 +2,7 @@
 
 from typing import Iterator, Optional, Sequence
 
+from sundog.core.cause.utc_times import format_iso_time
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.core.placement.manual_standbys import home_node
 from sundog.health import votes
@@ -15,10 +16,12 @@ def find_silent_sites(evidence: Evidence, problems: Sequence[Problem]) -> Iterat
     if not evidence.has_listened:
         return
     down = {problem.name: problem for problem in problems if problem.code == "node-down"}
+    waits = sorted(problem.name for problem in problems if problem.code == "group-awaits-site")
     for site, nodes in evidence.cluster.sites.items():
         if evidence.observer in nodes or not all(node in down for node in nodes):
             continue
-        if all(down[node].planned for node in nodes):
+        waiting = [name for name in waits if site in evidence.ledger.groups[name].awaited_sites]
+        if not waiting and all(down[node].planned for node in nodes):
             continue
         groups = _list_stranded_groups(evidence, nodes)
         copies = [copy for group in groups if (copy := _find_newest_copy(evidence, group))]
@@ -26,10 +29,10 @@ def find_silent_sites(evidence: Evidence, problems: Sequence[Problem]) -> Iterat
             "site-unreachable",
             site,
             None,
-            join("; ", _describe(site, groups, copies)),
+            join("; ", _describe(site, groups, copies, waiting)),
             msg("check the power at site {site}, and the network to it", site=site),
-            is_critical=bool(groups) or _has_cost_quorum(evidence, site, problems),
-            site={"groups": groups, "copies": copies},
+            is_critical=bool(groups or waiting) or _has_cost_quorum(evidence, site, problems),
+            site={"groups": groups, "copies": copies, "waiting": waiting},
         )
 
 
@@ -63,7 +66,9 @@ def _has_cost_quorum(evidence: Evidence, site: str, problems: Sequence[Problem])
     return not evidence.has_quorum and count.present < count.needed <= count.present + at_site
 
 
-def _describe(site: str, groups: Sequence[str], copies: Sequence[dict[str, str]]) -> Iterator[str]:
+def _describe(
+    site: str, groups: Sequence[str], copies: Sequence[dict[str, str]], waiting: Sequence[str]
+) -> Iterator[str]:
     yield msg("site {site} does not answer", site=site)
     if groups:
         yield msg("{groups} ran there", groups=join_names(groups))
@@ -75,5 +80,12 @@ def _describe(site: str, groups: Sequence[str], copies: Sequence[dict[str, str]]
             len(copies),
             group=oldest["group"],
             site=oldest["site"],
-            time=oldest["last_round"].replace("T", " ").replace("Z", " UTC"),
+            time=format_iso_time(oldest["last_round"]),
+        )
+    if waiting:
+        yield msg_plural(
+            "{groups} waits, because that site may have taken it over",
+            "{groups} wait, because that site may have taken them over",
+            len(waiting),
+            groups=join_names(waiting),
         )

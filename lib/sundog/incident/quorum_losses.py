@@ -42,7 +42,10 @@ class QuorumLoss:
 
     @property
     def is_cold_start(self) -> bool:
-        """Whether nodes that had just started have only waited briefly for each other."""
+        """Whether nodes that had just started have only waited briefly for each other. A lost site is never that."""
+        fields = (report.entry.get("fields", {}) for report in self.reports)
+        if any(one.get("silent_sites") and one.get("owners") for one in fields):
+            return False
         return all(report.entry.get("unseen") for report in self.reports)
 
     @property

@@ -228,6 +228,9 @@ def render_report(
             if has_old_states
             else msg("{node} has no quorum, and its groups stop when its lease ends")
         )
+        owners = {group["node"] for group in incident_json["groups"]}
+        if incident_json.get("missing_votes") and incident_json["leaderless"] not in owners:
+            heading = msg("{node} has no quorum")
         lines.append(translate(heading.format(node=incident_json["leaderless"])))
     for group in incident_json["groups"]:
         outcome = GroupOutcome(**group)

@@ -19,9 +19,10 @@ _OUTCOMES = {
     "runs": msg("keeps running"),
     "offline": msg("stays offline"),
     "suspended": msg("stays down until it is resumed"),
-    "no-node": msg("stays down: its nodes are lost or drained"),
+    "no-node": msg("stays down: its nodes are down or drained"),
     "needs-request": msg("stays down until 'sundog group online --node' or 'sundog site takeover'"),
     "needs-consent": msg("stays down until 'sundog group online --accept-loss'"),
+    "waits": msg("waits for a group that it requires"),
     "manual": msg("may wait for 'sundog group online'"),
 }
 
@@ -57,10 +58,18 @@ def wait_for_leader(session: ProcedureSession, plan: ForcePlan) -> str:
 def describe_risks(plan: ForcePlan) -> list[str]:
     lost = ", ".join(plan["lost_nodes"])
     warnings = []
-    if lost:
+    if plan.get("lost_sites_wait"):
         warnings += [
             msg(
-                "Sundog does not fence {lost}, and imports pools by force. If a lost node still runs, or boots "
+                "Sundog does not fence {lost}, and imports pools by force. If such a node is only cut off, groups can "
+                "run twice (split brain) and their pools can be destroyed. A site that boots later waits for this one.",
+                lost=lost,
+            )
+        ]
+    elif lost:
+        warnings += [
+            msg(
+                "Sundog does not fence {lost}, and imports pools by force. If such a node still runs, or boots "
                 "without reaching a survivor, groups can run twice (split brain) and their pools can be "
                 "destroyed.",
                 lost=lost,
@@ -143,7 +152,7 @@ def describe_voters(plan: ForcePlan) -> list[str]:
     )
     return [
         msg("surviving nodes: {survivors}", survivors=", ".join(plan["survivors"])),
-        msg("lost nodes: {lost_nodes}", lost_nodes=", ".join(plan["lost_nodes"]) or msg("none")),
-        msg("other lost votes: {lost_holders}", lost_holders=", ".join(plan["lost_holders"]) or msg("none")),
+        msg("nodes that are down: {lost_nodes}", lost_nodes=", ".join(plan["lost_nodes"]) or msg("none")),
+        msg("other missing votes: {lost_holders}", lost_holders=", ".join(plan["lost_holders"]) or msg("none")),
         msg("ledger: {source}", source=source),
     ]

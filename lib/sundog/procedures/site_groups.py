@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any, Mapping, cast
 
 from sundog import runtime
 from sundog.control.client import typed_by_operation
+from sundog.core.cause.utc_times import format_iso_time
 from sundog.messages import msg
 from sundog.procedures.group_outcome import (
     GroupGoal,
@@ -63,11 +64,11 @@ def describe_loss(row: SiteGroupPlan) -> str:
     if loss["last_round"] is None:
         return msg("any amount of writes")
     if loss["at_most_s"] is None:
-        return msg("the writes after the round of {last_round}", last_round=loss["last_round"])
+        return msg("the writes after the round of {last_round}", last_round=format_iso_time(loss["last_round"]))
     return msg(
         "at most {at_most_s:.0f} s of writes, after the round of {last_round}",
         at_most_s=loss["at_most_s"],
-        last_round=loss["last_round"],
+        last_round=format_iso_time(loss["last_round"]),
     )
 
 

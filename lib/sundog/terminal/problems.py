@@ -52,10 +52,18 @@ def format_problems(
             continue
         for root, *consequences in run:
             lines.append(prefix(root) + describe(root))
+            if not every:
+                consequences = _omit_waiting_groups(root, consequences)
             for _, alike in groupby(consequences, key=lambda problem: problem["code"]):
                 texts = _format_alike(list(alike), every, prefix, describe if every else _describe_consequence)
                 lines += ["  - " + text for text in texts]
     return lines
+
+
+def _omit_waiting_groups(root: HealthProblem, consequences: Sequence[HealthProblem]) -> list[HealthProblem]:
+    """A silent site already names the groups that wait for it, and the command that starts them."""
+    waiting = root["site"].get("waiting", ()) if "site" in root else ()
+    return [problem for problem in consequences if problem.get("group") not in waiting]
 
 
 def _describe_consequence(problem: HealthProblem) -> str:

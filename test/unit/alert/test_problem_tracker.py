@@ -202,6 +202,18 @@ def test_an_alert_that_misses_the_cause_gets_the_consequence(tmp_path, monkeypat
     assert site.subjects() == ["WARNING: [shop] db has no-standby"]
 
 
+def test_the_election_after_a_takeover_is_no_new_loss_of_quorum(site):
+    site.leader = None
+    site.up = {"n3"}
+    loss = site.begin("no-quorum", "shop", cause=site.begin("site-unreachable", "east"))
+    site.until(200, step=5)
+    site.problems = {loss._replace(caused_by=None): 0}
+    site.until(208)
+    assert len(site.sent) == 1
+    site.until(320, step=5)
+    assert len(site.sent) == 2
+
+
 def test_a_cause_that_is_never_sent_covers_nothing(site):
     site.begin("no-standby", "db", group="db", cause=site.begin("failure-recorded", "db", "n3", "db"))
     site.until(80, step=5)

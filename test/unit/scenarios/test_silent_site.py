@@ -37,12 +37,12 @@ def test_every_output_names_the_wait_and_the_takeover_stands(tmp_path, monkeypat
         await cluster.site("takeover", "west", "--yes")
         await boot(cluster)
         problems = await list_problems(cluster)
-        wait = problems["group-awaits-site"]
+        wait = (await cluster["n2"].status())["problems"][0]
         assert (wait["severity"], wait["caused_by"]) == ("critical", None)
         assert wait["next_step"] == {"action": "start-despite-silent-site", "group": "db"}
-        assert problems["group-down"]["caused_by"] == wait["id"]
+        assert problems["group-down"]["caused_by"] == problems["group-awaits-site"]["caused_by"] == wait["id"]
         assert any(CONSENT in mail.message.text for mail in cluster.mailbox)
-        for command in ("status", "explain db", "simulate", "group online db", "group online db --node n1"):
+        for command in ("explain db", "simulate", "group online db", "group online db --node n1"):
             ran = await cluster["n2"].sundog(*command.split())
             assert CONSENT in " ".join((ran.out + ran.err).split()), command
         for options in (["--accept-loss"], ["--despite-silent-site", "--dry-run"]):
@@ -92,7 +92,7 @@ def test_a_group_with_a_manual_start_gets_the_same_warning(tmp_path):
         assert (await cluster.apply("n1", cluster.source.replace("db: {", "db: {start: manual, "), "--yes")).status == 0
         await restart_east(cluster)
         problems = await list_problems(cluster)
-        assert problems["group-needs-start"]["caused_by"] == problems["group-awaits-site"]["id"]
+        assert problems["group-needs-start"]["caused_by"] == "site-unreachable/site/west"
         assert (await cluster["n1"].sundog("group", "online", "db")).status == 1
         assert (await cluster["n1"].sundog(*CONSENT.split()[1:])).status == 0
 

@@ -71,7 +71,7 @@ class ForcedGroup(TypedDict):
     outcome: Annotated[
         str,
         "`runs`, `starts`, `manual`, `offline`, `suspended`, `no-node`, `needs-request` if only manual standbys "
-        "survive, or `needs-consent` for a replicated group.",
+        "survive, `needs-consent` for a replicated group, or `waits` if a required group stays down.",
     ]
 
 
@@ -90,6 +90,7 @@ class ForcePlan(TypedDict):
     redundant_pools: Annotated[list[str], "Pools with redundancy, which may have stale devices."]
     wait_s: Annotated[float, "Seconds before the groups of lost nodes start."]
     groups: Annotated[dict[str, ForcedGroup], "The effect on each group."]
+    lost_sites_wait: NotRequired[Annotated[bool, "True if only whole sites are lost, which wait after a reboot."]]
 
 
 class QuorumForceReply(ChangedReply):

@@ -134,6 +134,7 @@ class SilentSite(TypedDict):
 
     groups: Annotated[list[str], "The groups that should be online, and last ran there."]
     copies: Annotated[list[SurvivingCopy], "Their known copies."]
+    waiting: Annotated[list[str], "The groups that stay down because the site may have taken them over."]
 
 
 class ProblemExtras(TypedDict):

@@ -17,6 +17,11 @@ def format_utc(seconds: int) -> str:
     return f"{year}-{month:02}-{days + 1:02} {seconds // 3600:02}:{seconds // 60 % 60:02}:{seconds % 60:02} UTC"
 
 
+def format_iso_time(instant: str) -> str:
+    """Return a time of a reply, such as "2027-01-15T08:00:00Z", in the form of `format_utc`."""
+    return instant.replace("T", " ").replace("Z", " UTC")
+
+
 def _days_in_month(year: int, month: int) -> int:
     is_leap_year = year % 4 == 0 and (year % 100 != 0 or year % 400 == 0)
     return 29 if month == 2 and is_leap_year else _MONTH_DAYS[month - 1]

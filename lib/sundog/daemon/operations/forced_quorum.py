@@ -12,7 +12,7 @@ from typing import Optional, Sequence
 from sundog import runtime
 from sundog.core.lead import forced_quorum
 from sundog.core.lead.forced_quorum import ForceRefusal, Survivor
-from sundog.core.ledger import maintenance
+from sundog.core.ledger import formats, maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
 from sundog.core.messages import events
 from sundog.core.placement import manual_standbys
@@ -55,7 +55,7 @@ async def force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str]
     if lost is not None and sorted(lost) != list(lost_now):
         raise NotPermitted(
             msg(
-                "the lost nodes are now {nodes}, but you confirmed {confirmed}",
+                "the nodes that are down are now {nodes}, but you confirmed {confirmed}",
                 nodes=_join_names(lost_now),
                 confirmed=_join_names(lost),
             ),
@@ -170,7 +170,18 @@ def _describe_plan(daemon: Daemon, survivors: Sequence[Survivor], ledger: Ledger
         ),
         "wait_s": ledger.wait_s(daemon.cluster.timing),
         "groups": _group_outcomes(daemon, ledger, lost),
+        "lost_sites_wait": _is_return_guarded(daemon, old, lost),
     }
+
+
+def _is_return_guarded(daemon: Daemon, old: Ledger, lost: Sequence[str]) -> bool:
+    """Return whether the lost nodes, if they boot alone, will wait for the survivors' sites (rule 24)."""
+    cluster = daemon.cluster
+    if not lost or old.format < formats.FIFTH or cluster.silent_site != "wait":
+        return False
+    at_lost_sites = {node for nodes in cluster.sites.values() if set(nodes) <= set(lost) for node in nodes}
+    survivors = cluster.nodes.keys() - set(lost)
+    return at_lost_sites == set(lost) and all(node in old.members and node not in old.written_off for node in survivors)
 
 
 def _group_outcomes(daemon: Daemon, ledger: Ledger, lost: Sequence[str]) -> dict[str, Answer]:
@@ -193,6 +204,13 @@ def _group_outcomes(daemon: Daemon, ledger: Ledger, lost: Sequence[str]) -> dict
         else:
             outcome = "manual" if group.rules.start == "manual" else "starts"
         groups[name] = {"owner": None if entry.state == OFFLINE else entry.owner, "outcome": outcome}
+    down = [name for name, one in groups.items() if one["outcome"] not in ("runs", "starts", "manual")]
+    while down:
+        required = down.pop()
+        for name, group in daemon.cluster.groups.items():
+            if required in group.rules.after and groups[name]["outcome"] == "starts":
+                groups[name]["outcome"] = "waits"
+                down.append(name)
     return groups
 
 

@@ -106,7 +106,7 @@ async def _gather_conditions(daemon: Daemon, replies: Mapping[str, Answer], asks
     cluster = daemon.cluster
     held = maintenance.held_groups(daemon.node.ledger, cluster.groups)
     known = await query_conditions(daemon) if asks_leader else NodeConditions(blocked_groups=held)
-    down = {name: msg("it is not in the cluster now") for name in cluster.nodes if name not in replies}
+    down = {name: msg("it is down") for name in cluster.nodes if name not in replies}
     down.update(maintenance.unavailable_nodes(daemon.node.ledger, cluster.nodes))
     not_ready = {}
     reports: dict[str, dict[str, CopyReport]] = {}
@@ -185,8 +185,11 @@ async def _plan_takeover(daemon: Daemon, site: str) -> SitePlan:
     lost = [name for name in cluster.nodes if name not in answering]
     lost_sites = [name for name, members in cluster.sites.items() if not answering.intersection(members)]
     if site in lost_sites:
+        survivor = next((name for name, members in cluster.sites.items() if daemon.name in members), "SITE")
         raise NotPermitted(
-            msg("no node of site {site} answers", site=site), msg("name the site that has survived"), code="site-down"
+            msg("no node of site {site} answers", site=site),
+            msg("name the site that has survived, as in 'sundog site takeover {site}'", site=survivor),
+            code="site-down",
         )
     has_quorum = daemon.node.leader is not None
     # Without a lost site nothing starts, so no reply is awaited from nodes that may be heard but not reached.

@@ -78,9 +78,15 @@ def build_replica_status(
     record = entry.replica or ReplicaRecord(spec.dataset, spec.max_loss_s)
     source = knowledge_of(group, record.source, report_of) if record.source else ReplicaKnowledge()
     is_current = record.source not in down and source.age_s is not None and source.age_s <= OUTDATED_AFTER_S
+    in_doubt = down if entry.awaited_sites else ()  # they may have taken the group over
     copies = {
         node: _copy_status(
-            node, spec, record, knowledge_of(group, node, report_of), source if is_current else None, has_quorum
+            node,
+            spec,
+            record,
+            knowledge_of(group, node, report_of),
+            source if is_current else None,
+            has_quorum and node not in in_doubt,
         )
         for node in dict.fromkeys(filter(None, (*record.copy_nodes(group.nodes), record.source)))
     }

@@ -26,7 +26,7 @@ from sundog.core.ledger.state_change_causes import render_unhealthy
 from sundog.core.member.power_readings import SILENT_BEATS
 from sundog.core.messages.requests import QueryPlacement
 from sundog.core.placement.constraints import violated_constraint
-from sundog.core.placement.group_placement import Candidate, with_current_owner
+from sundog.core.placement.group_placement import CODE_EXCLUDED, Candidate, with_current_owner
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.vote import voters
 from sundog.daemon.config.unit_setup_failures import LayoutReports
@@ -337,7 +337,11 @@ async def explain_group(daemon: StatusContext, group: str, reports: Mapping[str,
     if seen_by is not None and daemon.node.ledger.groups.get(group, GroupEntry()).state == ONLINE:
         standbys = await forecast_inputs.query_standbys(daemon, [group], read_faults(daemon.assess_health().evidence))
     _require_group(daemon, group)  # it may have been removed during the request
-    daemon.assess_health()
+    problems = daemon.assess_health().problems
+    if seen_by is None:  # without a leader, the ledger still has the dead nodes as members
+        down = [one.name for one in problems if one.code == "node-down" and one.name in verdicts]
+        verdicts = {**verdicts, **dict.fromkeys(down, msg("it is down"))}
+        verdict_codes = {**verdict_codes, **dict.fromkeys(down, CODE_EXCLUDED)}
     entry = daemon.node.ledger.groups.get(group, GroupEntry())
     candidates = with_current_owner(
         (Candidate(node, verdict, verdict_codes.get(node, "")) for node, verdict in verdicts.items()), entry

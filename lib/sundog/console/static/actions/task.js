@@ -55,8 +55,8 @@ function followTask(cluster, firstReply, isWanted) {
 }
 
 /** A plan states its times in UTC, but the banner beside it uses the page's time zone. */
-const withLocalTimes = (text) => translate(text).split(/(\d{4}-\d\d-\d\dT[\d:.]+Z)/)
-  .map((part, index) => index % 2 ? h("time", formatTime(part)) : part);
+const withLocalTimes = (text) => translate(text).split(/(\d{4}-\d\d-\d\d [\d:.]+) UTC/)
+  .map((part, index) => index % 2 ? h("time", formatTime(`${part.replace(" ", "T")}Z`)) : part);
 
 function planView({ heads, rows, notes, risks }) {
   const line = ([group, ...cells]) => row(group, group, ...cells.map(withLocalTimes));

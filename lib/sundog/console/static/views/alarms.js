@@ -93,6 +93,7 @@ function describeSite({ groups, copies }) {
 export function alarmDiagnosis(status, problem) {
   const { code, group, site, message } = problem;
   if (!ownSentence(problem) || code === "node-down") return "";
+  if (site?.waiting?.length) return translate(message);
   if (site?.groups.length === 0) return "";
   if (site?.groups.length <= MAX_GROUPS) return describeSite(site);
   const service = status.groups[group]?.service;
