@@ -390,6 +390,22 @@ def test_a_takeover_keeps_a_limit_on_a_dataset_that_exceeds_its_quota(shop, size
     assert shop.second.state()[DB][1] == {"quota": quota}
 
 
+def test_a_takeover_that_crashes_after_any_step_still_gets_its_limits():
+    limits = {"quota": "100", "reservation": "10"}
+    for steps in count(1):
+        shop = Shop()
+        shop.first.pool.set_properties(DB, limits)
+        shop.sync()
+        for name in limits:
+            shop.second.pool.clear_property(DB, name)
+        shop.second.pool.set_properties(DB, {"refquota": "50"})
+        shop.stop_source()
+        if len(list(islice(shop.take_over(shop.second), steps))) < steps:
+            break
+        finish(shop.take_over(shop.second))
+        assert shop.second.state()[DB][1] == limits
+
+
 def test_renamed_datasets_and_snapshots_are_not_sent_again(shop):
     pool = shop.first.pool
     guids = [pool.snapshot(f"{DB}@{name}").guid for name in ["daily.1", "daily.0"]]

@@ -8,8 +8,6 @@ The restored round has no ancestors, so every other copy keeps its data aside to
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from sundog.messages import msg
 from sundog.replication.model import (
     Plan,
@@ -18,7 +16,6 @@ from sundog.replication.model import (
     PoolView,
     RefusalCode,
     Round,
-    SetProperties,
     TakeSnapshot,
 )
 from sundog.replication.planning.clones import destroy_datasets
@@ -62,9 +59,7 @@ def plan_restore(view: PoolView, token: int, kept_guid: int, timeline: int) -> P
     if timeline in timelines:
         plan = plan_takeover(view, token)
         removal = _remove_remains(inventory, top) if top and plan.is_last and not record.is_source else []
-        # New clones have no quotas or reservations, and no later attempt would set them once the copy is the source.
-        limits = (replace(step, is_optional=True) for step in plan.cleanup if isinstance(step, SetProperties))
-        return Plan(tuple(removal)) if removal else Plan((*limits, *plan.steps), plan.is_last)
+        return Plan(tuple(removal)) if removal else plan
     if top is None:
         raise PlanRefused(
             RefusalCode.NOT_KEPT, msg("the kept data is no longer on this node"), msg("see 'sundog replica list'")

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from sundog.messages import msg
 from sundog.replication.model import (
     MAX_HISTORY,
@@ -12,6 +14,7 @@ from sundog.replication.model import (
     PoolView,
     RefusalCode,
     Round,
+    SetProperties,
     TakeSnapshot,
 )
 from sundog.replication.planning.anchor import has_lost_anchor, require_anchor, write_anchor
@@ -86,4 +89,7 @@ def _take_over_round(view: PoolView, record: CompletionRecord, base: Round, toke
         return plan
     history = (*base.history, BranchPoint(base.guid, base.timeline, base.txg))[-MAX_HISTORY:]
     commit = _mark_as_source(view, Round(base.guid, token, 0, history))
-    return Plan((*plan.steps, *commit), is_last=True, cleanup=plan.cleanup)
+    # No later attempt would set the quotas and reservations once the copy is the source. They follow the rollbacks,
+    # which they could fail.
+    limits = (replace(step, is_optional=True) if isinstance(step, SetProperties) else step for step in plan.cleanup)
+    return Plan((*plan.steps, *limits, *commit), is_last=True)
