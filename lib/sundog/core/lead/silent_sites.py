@@ -16,6 +16,7 @@ from typing import Mapping, Optional
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
+from sundog.core.lead import cluster_stop
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, STARTING, GroupEntry, Ledger
 from sundog.core.member.membership import LastHeartbeat, Membership
@@ -43,7 +44,7 @@ class SiteWait:
             # Only this leader was away, and not the cluster.
             ledger = _withdraw_break(ledger, self._inherited)
             self._inherited = None
-        return _end_waits(cluster, ledger, beats)
+        return _end_waits(cluster, _pass_on_waits(cluster, ledger), beats)
 
 
 def record_break(cluster: Cluster, ledger: Ledger) -> Ledger:
@@ -77,6 +78,23 @@ def _withdraw_break(ledger: Ledger, inherited: Ledger) -> Ledger:
         entries[name] = replace(entry, awaited_sites=tuple(site for site in entry.awaited_sites if site in earlier))
     unheard = {node: speaks for node, speaks in ledger.unheard_nodes.items() if node in inherited.unheard_nodes}
     return replace(ledger.with_groups(entries), unheard_nodes=unheard)
+
+
+def _pass_on_waits(cluster: Cluster, ledger: Ledger) -> Ledger:
+    """Extend the wait to a group that gets a resource of a waiting one, or that may be one under a new name."""
+    if cluster.digest != ledger.config_digest:
+        return ledger
+    waiting = {name: entry for name, entry in ledger.groups.items() if entry.awaited_sites}
+    held = {resource for entry in waiting.values() for resource in entry.exclusive_resources}
+    is_any_removed = not waiting.keys() <= cluster.groups.keys()
+    ledger = cluster_stop.stop_new_groups(cluster, ledger)  # it passes over the groups that have an entry
+    heirs = {}
+    for name, group in cluster.groups.items():
+        entry = ledger.groups.get(name, NEW_ENTRY)
+        is_new = not entry.epoch or entry.cause.code == codes.REMOVED
+        if name not in waiting and ((is_any_removed and is_new) or not held.isdisjoint(group.holds)):
+            heirs[name] = replace(entry, awaited_sites=cluster.list_sites_to_await(name))
+    return ledger.with_groups(heirs) if heirs else ledger
 
 
 def _end_waits(cluster: Cluster, ledger: Ledger, beats: Mapping[str, LastHeartbeat]) -> Ledger:
