@@ -125,6 +125,23 @@ def test_no_failover_serves_the_displaced_data(tmp_path, is_online):
     play(tmp_path, scene)
 
 
+def test_a_consent_covers_the_displaced_data_only_by_name_and_with_a_warning(tmp_path):
+    async def scene(cluster):
+        cluster.stalled.update(("n2", "n3"))
+        await cluster.restore("--node", "n1", "--yes")
+        cluster["n1"].power_off()
+        await cluster.until(lambda: cluster.entry("n2", "db").state == "offline", 40)
+        for options, status in (([], 1), (["--node", "n2", "--dry-run"], 0)):
+            ran = await cluster["n2"].sundog("group", "online", "db", "--accept-loss", *options)
+            assert ran.status == status and "displaced" in ran.out + ran.err and "at most" not in ran.out, ran
+        cluster.cut_wan()
+        cluster["n2"].power_off()
+        row = (await cluster.site("takeover", "west", "--dry-run"))["groups"][0]
+        assert "displaced" in row["reason"] and row["loss"]["at_most_s"] is None
+
+    play(tmp_path, scene)
+
+
 def test_a_drill_of_kept_data_leaves_no_result_and_gives_way_to_a_restore(tmp_path, program):
     async def scene(cluster):
         drill = partial(cluster["n1"].sundog, "drill", "db", "--kept", "kept-1", "--json", "--node")

@@ -57,7 +57,7 @@ def test_production_continues_and_a_real_takeover_still_works(tmp_path, source):
         assert cluster["n1"].run.node.ledger.voters == voters and cluster["n3"].run.boot.boot_id == boot_id
         assert "site abandon west" in Path(cluster["n3"].run.paths.var, "journal").read_text()
         cluster.lose_east()
-        await cluster.site("takeover", "west", "--yes")
+        assert (await cluster.site("takeover", "west", "--yes"))["groups"][0]["loss"]["at_most_s"]
 
     run_on_sites(tmp_path, scene, source)
 
@@ -141,5 +141,9 @@ def test_the_copy_with_the_abandoned_writes_is_not_in_step_before_its_next_round
         cluster.heal()
         await asyncio.sleep(15)
         assert cluster["n3"].run.node.leader and cluster.entry("n1", "db").replica.in_step == ("n2",)
+        cluster.lose_east()
+        row = (await cluster.site("takeover", "west", "--yes"))["groups"][0]
+        assert "abandoned takeover" in row["reason"] and row["loss"]["last_round"] is None
+        await cluster.until(lambda: not cluster.entry("n3", "db").replica.rejected, 5)
 
     run_on_sites(tmp_path, scene, SOURCE.replace("30s", "10m"))

@@ -73,6 +73,8 @@ def describe(group: str, loss: DataLoss, dry_run: bool) -> list[str]:
         lines.append(on_log.format(group=group, node=loss.node, pool=name, devices=", ".join(devices)))
     if loss.replica is not None:
         lines.append(on_copy.format(group=group, node=loss.node, replica=_describe_replica(loss.replica)))
+        if "warning" in loss.replica:
+            lines.append(loss.replica["warning"])
         if loss.replica["source"]:
             lines.append(
                 msg(

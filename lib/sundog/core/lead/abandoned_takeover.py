@@ -68,6 +68,7 @@ def record_abandoned(ledger: Ledger, known: Sequence[Abandonment]) -> Ledger:
     if not news or ledger.format < formats.FIFTH:
         return ledger
     for one in news:
+        ledger = forgotten_copies.with_rejected_copies(ledger, one.survivors)
         if one.generation > ledger.generation:  # a later forced quorum has forgotten all copies already
             ledger = forgotten_copies.after_abandoned_takeover(ledger, one.survivors)
     generations = sorted({*ledger.abandoned, *(one.generation for one in news)})

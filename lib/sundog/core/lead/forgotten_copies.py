@@ -45,7 +45,12 @@ def after_forced_quorum(entry: GroupEntry, runs_on: bool) -> GroupEntry:
         return replace(entry, replica=replace(record, in_step=(), following=(), carried=(), fallback=()))
     basis = record.basis if record.basis == replicas.SOURCE_GONE else ""
     unknown = ReplicaRecord(
-        record.dataset, record.max_loss_s, basis=basis, paused=record.paused, sharers=record.sharers
+        record.dataset,
+        record.max_loss_s,
+        basis=basis,
+        paused=record.paused,
+        sharers=record.sharers,
+        rejected=record.rejected,
     )
     return replace(state_transitions.begin_stop(entry, Cause(codes.SOURCE_UNKNOWN)), replica=unknown, graceful=False)
 
@@ -66,6 +71,17 @@ def after_abandoned_takeover(ledger: Ledger, survivors: Collection[str]) -> Ledg
         for node in survivors:
             record = record.without_standby(node)
         entries[name] = replace(entry, replica=record)
+    return ledger.with_groups(entries)
+
+
+def with_rejected_copies(ledger: Ledger, survivors: Collection[str]) -> Ledger:
+    """Return the ledger that marks these nodes' copies of the groups that an abandoned takeover may have taken."""
+    entries = {}
+    for name, entry in ledger.groups.items():
+        record = entry.replica
+        if record is not None and (record.source or entry.owner) not in survivors:
+            rejected = tuple(sorted({*record.rejected, *survivors}))
+            entries[name] = replace(entry, replica=replace(record, rejected=rejected))
     return ledger.with_groups(entries)
 
 

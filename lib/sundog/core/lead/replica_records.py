@@ -36,6 +36,7 @@ def update_records(view: LeaderView, draft: PlanDraft) -> None:
             _follow_shared_pool(view, draft, name)
             _drop_lost_copies(view, draft, name)
             _follow_restore(view, draft, name)
+            _follow_rejected_copies(view, draft, name)
             if entry.state == OFFLINE:
                 _choose_source(view, draft, name)
                 _record_final_round(view, draft, name)
@@ -198,7 +199,8 @@ def _follow_restore(view: LeaderView, draft: PlanDraft, name: str) -> None:
     is_committed = copy.has_restored(record.restoring)
     ended = replace(record, restoring=(), former_source="")
     if entry.state == ONLINE or (is_committed and copy.was_source):
-        put_record(draft, name, replace(ended, restored=record.restoring[1]))
+        others = tuple(node for node in sorted(draft.ledger.members) if record.keeper_of(node) != record.source)
+        put_record(draft, name, replace(ended, restored=record.restoring[1], rejected=others))
         text = msg("kept data has replaced {dataset} on {node}", dataset=record.dataset, node=record.source)
         draft.effects.append(JournalMessage("REPLICA-RESTORED", "notice", text, name, record.source))
     elif entry.state == OFFLINE and beat.is_unused and beat.copy is not None:
@@ -208,6 +210,25 @@ def _follow_restore(view: LeaderView, draft: PlanDraft, name: str) -> None:
         put_record(draft, name, replace(ended, source=record.former_source, basis=basis))
         text = msg("the restore on {node} has failed, and group {group} keeps its data", node=record.source, group=name)
         draft.effects.append(JournalMessage("REPLICA-NOT-RESTORED", "warning", text, name, record.source))
+
+
+def _follow_rejected_copies(view: LeaderView, draft: PlanDraft, name: str) -> None:
+    """Unmark the copies that have received the source's data, or all if an operator has chosen a rejected one."""
+    entry = draft.entry(name)
+    record = entry.replica
+    if record is None or not record.rejected:
+        return
+    if entry.state == ONLINE and record.source in record.rejected:
+        put_record(draft, name, replace(record, rejected=()))
+        return
+    copies = reported_copies(view, draft.ledger, name)
+    current = {node for node, copy in copies.items() if copy.history and copy.history[0][0] == record.timeline}
+    current.update(record.following, record.final)
+    rejected = tuple(node for node in record.rejected if record.keeper_of(node) not in current)
+    group = view.cluster.groups.get(name)
+    if group is not None and view.cluster.digest == draft.ledger.config_digest:
+        rejected = tuple(node for node in rejected if node in group.nodes)
+    put_record(draft, name, replace(record, rejected=rejected))
 
 
 def _choose_source(view: LeaderView, draft: PlanDraft, name: str) -> None:

@@ -73,7 +73,7 @@ def accept_replica_loss(
     if objection is not None:
         return _refuse_node(name, node, ledger, objection)
     is_lossless = record.has_every_write(node) and not data_placement.has_lost_data(record, copy)
-    loss = msg("nothing is lost") if is_lossless else data_placement.describe_loss(copy)
+    loss = msg("nothing is lost") if is_lossless else data_placement.describe_loss_on(node, record, copy)
     return RequestOutcome(
         accepted, True, msg("group {group} starts on {node}: {loss}", group=name, node=node, loss=loss)
     )
@@ -93,7 +93,8 @@ def accept_loss_or_fail_over(
     stopping, objection = failover.plan_consented_failover(view, draft, group, nodes, node)
     if stopping is None:
         return _refuse_node(name, node, ledger, objection)
-    loss = data_placement.describe_loss(replica_records.reported_copies(view, ledger, name).get(node))
+    copy = replica_records.reported_copies(view, ledger, name).get(node)
+    loss = data_placement.describe_loss_on(node, entry.replica, copy)
     return RequestOutcome(
         ledger.with_group(name, stopping),
         True,

@@ -199,17 +199,26 @@ class _SitePlanner:
             return False
         return entry.replica is None or not entry.replica.has_every_write(node)
 
-    def _takeover_cost(self, group: Group, node: str) -> tuple[int, int]:
-        """Return how many of the group and its partners the node cannot run, and how many copies are newer."""
+    def _takeover_cost(self, group: Group, node: str) -> tuple[int, int, int]:
+        """Count, over the group and its partners: those that the node cannot run, rejected copies, and newer ones."""
         unable = 0
+        rejected = 0
         newer = 0
         for name in (group.name, *group.rules.together):
             member = self._cluster.groups[name]
             if self._entry(name).wanted == ONLINE:
                 is_ready = node in member.nodes and name not in self._nodes.not_ready.get(node, {})
                 unable += not is_ready or (member.replica is not None and not self._has_copy(name, node))
-                newer += len(copy_order.newer_nodes(node, self._nodes.copies.get(name, {})))
-        return unable, newer
+                rejected += self._is_rejected(name, node)
+                newer += len(copy_order.newer_nodes(node, self._comparable_copies(name, node)))
+        return unable, rejected, newer
+
+    def _is_rejected(self, name: str, node: str) -> bool:
+        record = self._entry(name).replica
+        return record is not None and node in record.rejected
+
+    def _comparable_copies(self, name: str, node: str) -> Mapping[str, LocalCopy]:
+        return data_placement.comparable_copies(node, self._entry(name).replica, self._nodes.copies.get(name, {}))
 
     def _has_copy(self, name: str, node: str) -> bool:
         return self._nodes.copies.get(name, {}).get(node, LocalCopy()).state == COMPLETE
@@ -231,7 +240,7 @@ class _SitePlanner:
                     pool_group=group.pool_group,
                 )
             return msg("{node} reports no complete copy", node=node)
-        copies = {other: copy for other, copy in self._nodes.copies.get(name, {}).items() if other in self._members}
+        copies = {other: copy for other, copy in self._comparable_copies(name, node).items() if other in self._members}
         if copy_order.unordered_nodes(copies):
             return msg("its copies cannot be ordered; see 'sundog replica list {name}'", name=name)
         request = AcceptDataLoss(name, node, self._entry(name).epoch, {}, replica=True)
@@ -239,7 +248,9 @@ class _SitePlanner:
         return "" if outcome.ok else outcome.text
 
     def _start_with_loss(self, name: str, node: str) -> SiteStep:
-        copies = self._nodes.copies[name]
+        if self._is_rejected(name, node):
+            return SiteStep(name, START, node, data_placement.REJECTED_COPY, 0)
+        copies = self._comparable_copies(name, node)
         newer = copy_order.newer_nodes(node, copies)
         # A copy that took over from this one may have done so at an earlier round than this one's last.
         created = min(copies[other].created for other in (node, *newer))

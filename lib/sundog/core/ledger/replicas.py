@@ -76,6 +76,8 @@ class ReplicaRecord:
     accepted_restore: tuple[int, ...] = field(default=(), metadata=formats.IN_FIFTH)
     restoring: tuple[int, ...] = field(default=(), metadata=formats.IN_FIFTH)
     restored: int = field(default=0, metadata=formats.IN_FIFTH)  # the timeline of the last finished restore
+    # The nodes that may still have data that an operator has given up, by a restore or by abandoning a takeover.
+    rejected: tuple[str, ...] = field(default=(), metadata=formats.IN_FIFTH)
 
     @property
     def is_restore_due_on_source(self) -> bool:
@@ -198,6 +200,7 @@ class ReplicaRecord:
             bounds_s=self.bounds_s,
             sharers=self.sharers,
             restoring=restore,
+            rejected=self.rejected,
         )
 
     def after_unused_start(self) -> "ReplicaRecord":

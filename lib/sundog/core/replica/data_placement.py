@@ -21,6 +21,7 @@ from sundog.messages import join, msg
 
 #: The verdict on every node while a report that is due may still settle the source.
 AWAITS_REPORTS = msg("it waits for the replication service of every node to report")
+REJECTED_COPY = msg("its copy may still hold the data of an abandoned takeover, or data that a restore has displaced")
 
 
 def record_of(group: Group, entry: GroupEntry) -> Optional[ReplicaRecord]:
@@ -249,6 +250,17 @@ def describe_loss(copy: Optional[LocalCopy]) -> str:
     return msg("at most the writes since {time} are lost", time=format_utc(copy.created))
 
 
+def describe_loss_on(node: str, record: ReplicaRecord, copy: Optional[LocalCopy]) -> str:
+    """Like `describe_loss`, except that the age of a rejected copy bounds nothing."""
+    return REJECTED_COPY if node in record.rejected else describe_loss(copy)
+
+
+def comparable_copies(node: str, record: Optional[ReplicaRecord], copies: Copies) -> Copies:
+    """Return the copies to compare the node's with. A rejected copy is no better for being newer."""
+    rejected = () if record is None else record.rejected
+    return {name: copy for name, copy in copies.items() if (name in rejected) == (node in rejected)}
+
+
 def _describe_lagging(group: str, record: ReplicaRecord) -> str:
     if record.paused:
         return join("; ", [msg("replication is paused"), msg("run 'sundog replica resume {group}'", group=group)])
@@ -270,6 +282,8 @@ def _describe_lost_source(group: str, record: ReplicaRecord, copy: LocalCopy) ->
 def _describe_stale(group: str, record: ReplicaRecord, node: str, copy: Optional[LocalCopy]) -> str:
     if copy is not None and copy.state in (MISSING, INCOMPLETE, FOREIGN):
         return msg("it has no complete replica of {dataset}", dataset=record.dataset)
+    if node in record.rejected:
+        return join("; ", [REJECTED_COPY, _consent_remedy(group, node)])
     return join(
         "; ",
         [
@@ -333,8 +347,10 @@ def _describe_unknown_source(group: Group, entry: GroupEntry, record: ReplicaRec
             silent=", ".join(silent),
             dataset=record.dataset,
         )
-    newer = copy_order.newer_nodes(node, copies)
-    if newer:
+    newer = copy_order.newer_nodes(node, comparable_copies(node, record, copies))
+    if node in record.rejected:
+        problem = REJECTED_COPY
+    elif newer:
         problem = msg("its copy is older than that of {newer}", newer=", ".join(newer))
     return msg("{problem}; {remedy}", problem=problem, remedy=_consent_remedy(group.name, node))
 

@@ -10,7 +10,7 @@ from sundog.core.cause.utc_times import format_utc
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.placement import manual_standbys
-from sundog.core.replica import copy_order
+from sundog.core.replica import copy_order, data_placement
 from sundog.daemon.replication.component import ReplicationComponent
 from sundog.daemon.replication.copy_histories import compare_copies
 from sundog.daemon.replication.translation import copies_for_core
@@ -35,12 +35,14 @@ async def find_loss(
     if entry.is_unhealthy:
         candidates.pop(entry.owner or "", None)
     if not node:
+        candidates = _without_rejected(group.name, entry.replica, candidates)
         candidates = without_manual_standbys(group, entry, candidates)
     chosen = choose_copy(group.name, entry.replica, candidates, is_named=bool(node))
     if chosen is None:
         return node, None
     # A copy that took over from this one may have done so at an earlier round than this one's last.
-    newer = copy_order.newer_nodes(chosen, copies_for_core(copies))
+    comparable = data_placement.comparable_copies(chosen, entry.replica, copies_for_core(copies))
+    newer = copy_order.newer_nodes(chosen, comparable)
     created = min(copies[name].created for name in (chosen, *newer))
     loss: ReplicaLoss = {
         "dataset": entry.replica.dataset,
@@ -48,10 +50,27 @@ async def find_loss(
         # The source may have been writing until now.
         "at_most_s": float(max(math.ceil(runtime.current().time() - created), 1)) if created else None,
     }
-    histories = compare_copies(copies)
+    if chosen in entry.replica.rejected:
+        loss["at_most_s"] = None
+        loss["warning"] = data_placement.REJECTED_COPY
+    histories = compare_copies({name: copies[name] for name in comparable})
     if histories:
         loss["copies"] = histories
     return chosen, loss
+
+
+def _without_rejected(group: str, record: ReplicaRecord, copies: Mapping[str, CopyReport]) -> dict[str, CopyReport]:
+    """Return the copies for a consent that names no node. Raises NotPermitted if only rejected ones are complete."""
+    complete = [node for node, copy in copies.items() if copy.state is CopyState.COMPLETE]
+    if complete and set(complete) <= set(record.rejected):
+        raise NotPermitted(
+            join(": ", [complete[0], data_placement.REJECTED_COPY]),
+            msg(
+                "name the node that has the right data: sundog group online {group} --accept-loss --node NODE",
+                group=group,
+            ),
+        )
+    return {node: copy for node, copy in copies.items() if node not in record.rejected}
 
 
 def without_manual_standbys(group: Group, entry: GroupEntry, copies: Mapping[str, CopyReport]) -> dict[str, CopyReport]:
