@@ -43,7 +43,10 @@ def describe_notice(notice: HealthNotice) -> str:
 def format_problems(
     problems: Iterable[HealthProblem], every: bool, prefix: Callable[[HealthProblem], str] = lambda problem: ""
 ) -> list[str]:
-    """Return a line for each root cause with its remedy, and below it an indented line for each consequence."""
+    """Return a line for each root cause with its remedy, and below it a line for each consequence.
+
+    Consequences are indented, unless they have a `prefix`: programs look for that at the start of a line.
+    """
     lines = []
     folds = fold_problems(list(problems))
     for (_, is_alone), run in groupby(folds, key=lambda fold: (fold[0]["code"], len(fold) == 1)):
@@ -56,7 +59,7 @@ def format_problems(
                 consequences = _omit_waiting_groups(root, consequences)
             for _, alike in groupby(consequences, key=lambda problem: problem["code"]):
                 texts = _format_alike(list(alike), every, prefix, describe if every else _describe_consequence)
-                lines += ["  - " + text for text in texts]
+                lines += texts if prefix(root) else ["  - " + text for text in texts]
     return lines
 
 

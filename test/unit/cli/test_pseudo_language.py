@@ -193,6 +193,7 @@ REPLICAS = """
 0 replica list
 0 replica resume db
 1 replica discard db tank/x9
+1 replica restore db tank/x9
 0 replica rebuild db --node n2 --dry-run
 0 drill db --clear
 1 site takeover west --dry-run
@@ -206,6 +207,7 @@ TAKEOVER = """
 0 quorum status
 0 replica list
 1 replica sync db
+0 site abandon west --dry-run
 0 log -n 1000
 0 incident show
 """
