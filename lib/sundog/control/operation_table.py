@@ -748,6 +748,7 @@ OPERATIONS: dict[str, Operation] = {
             "node": OPTIONAL_TEXT,
             "here": RequestField("flag", False),
             "skip_fencing": RequestField("flag", False),
+            "reuse_recent": RequestField("flag", False),
         },
         "Checks that the standbys could start their groups",
     ),

@@ -22,7 +22,7 @@ from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.config.unit_setup_failures import LayoutReports
-from sundog.daemon.config_changes.target_checks import find_target_objection
+from sundog.daemon.config_changes.target_checks import TargetChecker
 from sundog.daemon.config_propagation import propagate_config
 from sundog.daemon.coordinator_interface import ControlSocket
 from sundog.daemon.drills.controller import DrillController
@@ -178,7 +178,8 @@ class Daemon(LocalNode):
             self._read_states_if_older,
         )
         execution.on_stop = self.health_tracker.end_checks
-        execution.check_target = lambda group: find_target_objection(self, group)
+        execution.check_target = TargetChecker(self).find_objection
+        execution.is_failing = self.health_tracker.is_failing
         self.requested_restarts = RequestedRestarts(execution, self.submit)
         self.suspensions = Suspensions(self, os.path.dirname(control.path))
         self.host_services = HostServices(self, self.permits.restart_gate, self.suspensions.holds)

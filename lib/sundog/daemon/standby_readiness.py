@@ -38,7 +38,7 @@ from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.reachability.network_watch import NetworkWatch
 from sundog.daemon.strays.local_scan import StrayScanner
-from sundog.daemon.tasks import in_thread, sleep_aligned
+from sundog.daemon.tasks import SharedCheck, in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.health.health_check_problems import describe_standby_warning
 from sundog.health.problem import Problem
@@ -52,6 +52,8 @@ PREFLIGHT_INTERVAL_S = 30.0
 _FIRST_PREFLIGHT_DELAY_S = 1.0
 _IDENTITY_POLL_S = 1.0
 _REPORT_INTERVAL_S = 2.0
+#: The check for a requested move counts this long for the stop that follows.
+_RECENT_S = 10.0
 
 FindingsByGroup = dict[str, list[Finding]]
 
@@ -92,6 +94,8 @@ class Readiness:
         self._without_network: set[str] = set()  # groups that lacked their network at the last network change
         self._service_objections: dict[str, str] = {}
         self._preflight_timer: Optional[asyncio.TimerHandle] = None
+        self._requested_check = SharedCheck(self._check_on_request)
+        self._recent_checks: "dict[str, asyncio.Future[FindingsByGroup]]" = {}
         self._rechecks = FailureRechecker(
             self.loop,
             self.name,
@@ -166,17 +170,31 @@ class Readiness:
         self._schedule_preflight(self.loop.time() + host_speed.scale(PREFLIGHT_INTERVAL_S), identities)
         await self._check_advisory(self._plan_checks())
 
-    async def check_now(self, names: Collection[str]) -> FindingsByGroup:
+    async def check_now(self, names: Collection[str], reuses_recent: bool = False) -> FindingsByGroup:
         """Check those of the groups for which this node is a standby, and return all their findings.
 
-        The leader knows of a changed result before this returns, if it answers. Raises SundogError.
+        The leader knows of a changed result before this returns, if it answers. With `reuses_recent`, an earlier
+        request's check counts while it runs, and shortly afterwards. Raises SundogError.
         """
+        standing_by = [group.name for group in self._standby_groups() if group.name in names]
+        due = [name for name in standing_by if not (reuses_recent and name in self._recent_checks)]
+        if due:
+            check = self._requested_check.join(due)
+            check.add_done_callback(partial(self.loop.call_later, _RECENT_S, self._forget_check))
+            self._recent_checks.update(dict.fromkeys(due, check))
+        checks = {name: self._recent_checks[name] for name in standing_by}
+        results = {name: await asyncio.shield(check) for name, check in checks.items()}
+        return {name: list(found[name]) for name, found in results.items() if name in found}
+
+    def _forget_check(self, ended: "asyncio.Future[FindingsByGroup]") -> None:
+        self._recent_checks = {name: check for name, check in self._recent_checks.items() if check is not ended}
+
+    async def _check_on_request(self, names: list[str]) -> FindingsByGroup:
         daemon = self.daemon
         checks = [check for check in self._plan_checks() if check.group.name in names]
         if not checks:
             return {}
-        # A caller that gives up must not release the lock of a registration in progress.
-        await asyncio.gather(self._check_resources(checks), asyncio.shield(daemon.reservations.check_now()))
+        await asyncio.gather(self._check_resources(checks), daemon.reservations.check_now())
         await self._check_advisory(checks)
         states = await in_thread(self.loop, self.host.manager.states)
         beat_s = daemon.cluster.timing.beat_s

@@ -1,13 +1,16 @@
 """Background work of the event loop: tasks whose failures are reported, their timers, and calls that run in threads."""
 
 import asyncio
-from typing import Any, Callable, Coroutine, Mapping, Optional
+from typing import Any, Awaitable, Callable, Coroutine, Generic, Iterable, Mapping, Optional, TypeVar
 
 from sundog import runtime
 from sundog.errors import NoThread, SundogError
 
 #: Errors that a peer, a client or a host command can cause at any time.
 _EXPECTED_ERRORS = (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError, SundogError)
+
+Subject = TypeVar("Subject")
+Result = TypeVar("Result")
 
 
 class TaskSet:
@@ -40,6 +43,36 @@ class TaskSet:
     async def wait_all(self) -> None:
         """Wait until the tasks that are running now have ended."""
         await asyncio.gather(*self._running, return_exceptions=True)
+
+
+class SharedCheck(Generic[Subject, Result]):
+    """The rule of system/shared_queries.py for coroutines: callers share the next run of a check, never a running one.
+
+    `check` takes the subjects of all its callers.
+    """
+
+    def __init__(self, check: Callable[[list[Subject]], Awaitable[Result]]) -> None:
+        self._check = check
+        self._subjects: list[Subject] = []
+        self._latest: "Optional[asyncio.Task[Result]]" = None
+        self._has_begun = False
+
+    def join(self, subjects: Iterable[Subject] = ()) -> "asyncio.Future[Result]":
+        """Return the result of the next run. The run continues if a caller cancels this future."""
+        self._subjects += subjects
+        if self._latest is None or self._has_begun:
+            self._has_begun = False
+            self._latest = asyncio.create_task(self._run_after(self._latest))
+        return asyncio.shield(self._latest)
+
+    async def _run_after(self, previous: "Optional[asyncio.Task[Result]]") -> Result:
+        if previous is not None:
+            await asyncio.wait([previous])
+        del previous  # the traceback of a failure would keep all earlier runs
+        subjects = list(dict.fromkeys(self._subjects))
+        self._subjects = []
+        self._has_begun = True
+        return await self._check(subjects)
 
 
 class Alarm:

@@ -22,7 +22,7 @@ from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.config_changes.past_versions_and_durations import PastVersionContext
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.execution import GroupExecutor
-from sundog.daemon.groups.stop_checks import CHECK_TIMEOUT_S, StopChecker
+from sundog.daemon.groups.stop_checks import CHECK_TIMEOUT_S, StopChecker, describe_unchecked
 from sundog.daemon.replication.component import ReplicationComponent
 from sundog.daemon.replication.translation import copies_for_core
 from sundog.daemon.status import forecast_inputs
@@ -31,10 +31,14 @@ from sundog.errors import SundogError
 from sundog.incident.start_stop_durations import GroupDurations
 from sundog.messages import msg
 from sundog.peer_requests import PeerClient
+from sundog.system import host_speed
+from sundog.system.async_wait import wait_for
 
 PreviewFields = dict[str, Any]
 #: Each search for blocking processes starts processes on the group's node.
-_MAX_CONCURRENT = 4
+#: A node refuses more than 16 connections that begin at once (net/tcp/connection_limits.py).
+_MAX_CONCURRENT = 12
+_BLOCKERS_TIMEOUT_S = CHECK_TIMEOUT_S + 3.0
 
 
 class BlockerContext(Coordinator, Protocol):
@@ -171,9 +175,18 @@ async def blockers_by_group(
 ) -> dict[str, list[str]]:
     semaphore = asyncio.Semaphore(_MAX_CONCURRENT)
 
-    async def blockers_of(name: str) -> list[str]:
+    async def ask_owner(name: str) -> list[str]:
+        if owner(ledger, name) == daemon.name:
+            return await local_blockers(daemon, cluster.groups[name])
         async with semaphore:
             return await blockers_on_node(daemon, cluster.groups[name], owner(ledger, name))
+
+    async def blockers_of(name: str) -> list[str]:
+        within_s = host_speed.scale(_BLOCKERS_TIMEOUT_S)
+        try:
+            return await wait_for(ask_owner(name), within_s)
+        except asyncio.TimeoutError:
+            return [describe_unchecked(name, within_s)]
 
     return dict(zip(names, await asyncio.gather(*map(blockers_of, names))))
 
@@ -196,7 +209,9 @@ async def blockers_on_node(
         return await local_blockers(daemon, group, only)
     try:
         answer = await daemon.peers.ask(
-            node, {"op": "obstacles", "group": group.name, "resources": list(only)}, 2 * CHECK_TIMEOUT_S
+            node,
+            {"op": "obstacles", "group": group.name, "resources": list(only)},
+            host_speed.scale(_BLOCKERS_TIMEOUT_S),
         )
     except SundogError as error:
         return [msg("{node} could not be checked for blocking processes: {what}", node=node, what=error.what)]

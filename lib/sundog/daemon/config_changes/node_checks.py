@@ -165,9 +165,11 @@ async def dry_start(daemon: NodeCheckContext, cluster: Cluster, groups: list[Gro
     return {name: list(map(str, findings)) for name, findings in found.items()}
 
 
-async def limit_check_time(node: str, check: Awaitable[Result], within_s: Optional[float] = None) -> Result:
+async def limit_check_time(
+    node: str, check: Awaitable[Result], within_s: Optional[float] = None, limit_s: Optional[float] = None
+) -> Result:
     """Wait for a check of this node. Raises SundogError."""
-    seconds = min(host_speed.scale(CHECK_TIMEOUT_S), within_s or float("inf"))
+    seconds = min(host_speed.scale(limit_s or CHECK_TIMEOUT_S), within_s or float("inf"))
     try:
         return await wait_for(check, seconds)
     except asyncio.TimeoutError:

@@ -28,6 +28,8 @@ ACTIVE = "active"
 UNKNOWN = "unknown"
 NIGHTLY_HOUR = 3
 _POLL_S = 30.0
+#: With multihost, the check of a target may take a minute, and wait as long for a periodic check.
+TARGET_TIMEOUT_S = 150.0
 
 ResultRow = dict[str, Any]
 
@@ -50,7 +52,11 @@ def _make_unchecked_row(group: str, node: str, reason: str, remedy: str = "") ->
 
 
 async def run_local_preflight(
-    daemon: PreflightContext, names: Sequence[str], tests_fencing: bool = True, within_s: Optional[float] = None
+    daemon: PreflightContext,
+    names: Sequence[str],
+    tests_fencing: bool = True,
+    within_s: Optional[float] = None,
+    reuses_recent: bool = False,
 ) -> list[ResultRow]:
     """Return one result for each of the named groups that may run on this node."""
     groups = daemon.rollout.cluster.groups
@@ -58,7 +64,8 @@ async def run_local_preflight(
     try:
         if tests_fencing:
             await daemon.fencer.test(by_operator=False)
-        found = await limit_check_time(daemon.name, daemon.readiness.check_now(local), within_s)
+        check = daemon.readiness.check_now(local, reuses_recent)
+        found = await limit_check_time(daemon.name, check, within_s, None if tests_fencing else TARGET_TIMEOUT_S)
     except SundogError as error:
         return [_make_unchecked_row(name, daemon.name, str(error)) for name in local]
 
@@ -91,18 +98,23 @@ def _describe_fence_error(daemon: PreflightContext, present: ClusterCondition, t
 
 
 async def request_preflight(
-    daemon: PreflightContext, node: str, names: Sequence[str], within_s: float, tests_fencing: bool = True
+    daemon: PreflightContext,
+    node: str,
+    names: Sequence[str],
+    within_s: float,
+    tests_fencing: bool = True,
+    reuses_recent: bool = False,
 ) -> list[ResultRow]:
     """Check any node afresh, and return a result for each named group."""
     reply: ResultRow
     if node == daemon.name:
-        reply = {"preflight": await run_local_preflight(daemon, names, tests_fencing, within_s)}
+        reply = {"preflight": await run_local_preflight(daemon, names, tests_fencing, within_s, reuses_recent)}
     elif node not in daemon.peers.up():
         reply = {"error": msg("it is not up"), "unreachable": True}
     elif not tests_fencing and daemon.node.ledger.format < formats.FIFTH:
         reply = {"error": msg("not every node is known to run a Sundog version that supports forecasts")}
     else:
-        options = {} if tests_fencing else {"skip_fencing": True}
+        options = {} if tests_fencing else {"skip_fencing": True, "reuse_recent": reuses_recent}
         request = {"op": "preflight", "groups": list(names), "here": True, **options}
         reply = (await daemon.peers.ask_all(request, [node], within_s))[node]
     rows = {row["group"]: row if "findings" in row else _read_legacy_row(row) for row in reply.get("preflight", ())}
@@ -125,9 +137,10 @@ async def check_node(
     names: Sequence[str],
     within_s: float = CHECK_TIMEOUT_S,
     tests_fencing: bool = True,
+    reuses_recent: bool = False,
 ) -> dict[str, tuple[Finding, ...]]:
     """Check a node afresh, and return the findings for each named group. A failure to check is a finding too."""
-    rows = await request_preflight(daemon, node, names, within_s, tests_fencing)
+    rows = await request_preflight(daemon, node, names, within_s, tests_fencing, reuses_recent)
     return {row["group"]: tuple(map(readiness.read_finding, row["findings"])) for row in rows}
 
 

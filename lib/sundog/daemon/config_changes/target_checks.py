@@ -1,44 +1,53 @@
 """Checks the target of a planned move afresh, because its last periodic check may be half a minute old.
 
-A check updates the target's heartbeats, so the leader accepts or refuses the move by its usual rules. If the check
-takes too long, the last result stands.
+A check updates the target's heartbeats, so the leader accepts or refuses the move by its usual rules. A request
+cannot wait for a slow check, so the owner awaits the result before it stops the group.
 """
 
 import asyncio
 from contextlib import suppress
-from typing import Mapping, Sequence
+from functools import partial
+from typing import Any, Collection, Mapping, Sequence
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.group import readiness
+from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, Ledger
 from sundog.core.placement import constraints, pool_ties, ranking
 from sundog.core.placement.constraints import NodeConditions
 from sundog.daemon.config_changes.impact import owner
-from sundog.daemon.config_changes.preflight import PreflightContext, check_node
+from sundog.daemon.config_changes.preflight import TARGET_TIMEOUT_S, PreflightContext, check_node
 from sundog.daemon.status.forecast_inputs import can_query_conditions, query_conditions
+from sundog.daemon.tasks import SharedCheck
 from sundog.errors import NotPermitted
 from sundog.messages import msg
+from sundog.system import host_speed
 from sundog.system.async_wait import wait_for
 
 #: Together with the wait for the leader, this must fit into a client's timeout.
 _TIMEOUT_S = 8.0
+_POLL_S = 0.5
 #: The moves that the leader begins by itself, possibly long after any request.
 _UNATTENDED = (codes.DRAINED, codes.FAILBACK, codes.NODE_REMOVED, codes.FOLLOWS_PARTNER)
 
+Findings = Mapping[str, Sequence[readiness.Finding]]
 
-async def check_before_request(daemon: PreflightContext, request: str, name: str, node: str) -> None:
-    """Check the nodes that a request to move or start the group would consider."""
+
+async def check_before_request(daemon: PreflightContext, request: str, name: str, node: str) -> set[str]:
+    """Check the nodes that a request to move or start the group would consider. Return those without a result."""
+    unchecked: set[str] = set()
     group = daemon.cluster.groups.get(name)
     if group is None or not can_query_conditions(daemon):
-        return
+        return unchecked
     starts = request == "online" and (node or owner(daemon.node.ledger, name) is None)
     if starts or request in ("move", "move-anyway"):
         with suppress(NotPermitted, asyncio.TimeoutError):
-            await wait_for(_check_until_chosen(daemon, group, node), _TIMEOUT_S)
+            await wait_for(_check_until_chosen(daemon, group, node, unchecked), _TIMEOUT_S)
+    return unchecked
 
 
-async def _check_until_chosen(daemon: PreflightContext, group: Group, named: str) -> None:
+async def _check_until_chosen(daemon: PreflightContext, group: Group, named: str, unchecked: set[str]) -> None:
     names = [group.name, *pool_ties.list_tied_groups(group, daemon.cluster.groups)]
     checked: set[str] = set()
     while named not in checked:
@@ -47,7 +56,7 @@ async def _check_until_chosen(daemon: PreflightContext, group: Group, named: str
         if not due:
             return
         checked.update(due)
-        await asyncio.gather(*(_check(daemon, node, names) for node in due))
+        await asyncio.gather(*(_check(daemon, node, names, unchecked) for node in due))
 
 
 def _list_candidates(group: Group, named: str, nodes: NodeConditions, ledger: Ledger) -> list[str]:
@@ -62,30 +71,92 @@ def _list_candidates(group: Group, named: str, nodes: NodeConditions, ledger: Le
     return passed
 
 
-async def check_before_drain(daemon: PreflightContext, drained: str) -> None:
-    """Check the standbys of the node's groups."""
+async def check_before_drain(daemon: PreflightContext, drained: str) -> set[str]:
+    """Check the standbys of the node's groups. Return those without a result."""
     names = [name for name in daemon.cluster.groups if owner(daemon.node.ledger, name) == drained]
-    await asyncio.gather(*(_check(daemon, node, names) for node in daemon.members() if node != drained))
+    unchecked: set[str] = set()
+    await asyncio.gather(*(_check(daemon, node, names, unchecked) for node in daemon.members() if node != drained))
+    return unchecked
 
 
-async def find_target_objection(daemon: PreflightContext, group: Group) -> str:
-    """Return why an unattended move, for which this node is about to stop the group, is certain to fail, or ""."""
-    entries = daemon.node.ledger.groups
-    entry = entries.get(group.name, NEW_ENTRY)
-    if entry.target is None or entry.target == daemon.name or entry.cause.code not in _UNATTENDED:
-        return ""
-    tied = pool_ties.list_tied_groups(group, daemon.cluster.groups)
-    moving = [name for name in (group.name, *tied) if entries.get(name, NEW_ENTRY).target == entry.target]
-    for name, findings in (await _check(daemon, entry.target, moving)).items():
-        reason = readiness.describe_findings(one for one in findings if one.prevents(readiness.SWITCHOVER))
-        if reason:
-            return msg("group {group} cannot run on {target}: {reason}", group=name, target=entry.target, reason=reason)
-    return ""
+async def _check(daemon: PreflightContext, node: str, names: Sequence[str], unchecked: set[str]) -> None:
+    """Check a node, which is in `unchecked` until it has a result. A node of an earlier release cannot be asked."""
+    wanted = _select_groups(daemon, node, names)
+    if not wanted:
+        return
+    if daemon.node.ledger.format >= formats.FIFTH:
+        unchecked.add(node)
+    found = await check_node(daemon, node, wanted, _TIMEOUT_S, tests_fencing=False)
+    if not all(map(_describe_unchecked, found.values())):
+        unchecked.discard(node)
 
 
-async def _check(
-    daemon: PreflightContext, node: str, names: Sequence[str]
-) -> Mapping[str, Sequence[readiness.Finding]]:
+def _select_groups(daemon: PreflightContext, node: str, names: Sequence[str]) -> list[str]:
     groups = daemon.cluster.groups
-    wanted = [name for name in dict.fromkeys(names) if name in groups and node in groups[name].nodes]
-    return await check_node(daemon, node, wanted, _TIMEOUT_S, tests_fencing=False) if wanted else {}
+    return [name for name in dict.fromkeys(names) if name in groups and node in groups[name].nodes]
+
+
+def _describe_unchecked(findings: Sequence[readiness.Finding]) -> str:
+    return readiness.describe_findings(one for one in findings if one.code == readiness.NOT_CHECKED and one.is_obstacle)
+
+
+def note_unchecked(previews: Sequence[dict[str, Any]], unchecked: Collection[str]) -> None:
+    """Add an obstacle to the preview of each move whose target gave no result."""
+    for preview in previews:
+        if preview["stops"] and preview["to"] in unchecked:
+            text = msg(
+                "{node} could not be checked within {seconds:g} s; a switchover would wait for the result",
+                node=preview["to"],
+                seconds=_TIMEOUT_S,
+            )
+            preview["obstacles"] = [*preview["obstacles"], text]
+
+
+class TargetChecker:
+    """The owner's check before it stops a group for a planned move. Groups with the same target share a request."""
+
+    def __init__(self, daemon: PreflightContext) -> None:
+        self._daemon = daemon
+        self._checks: dict[tuple[str, bool], SharedCheck[str, Findings]] = {}
+
+    async def find_objection(self, group: Group) -> str:
+        """Return why the group should not stop, or "". A group that fails here does not wait for a slow check."""
+        daemon = self._daemon
+        entries = daemon.node.ledger.groups
+        entry = entries.get(group.name, NEW_ENTRY)
+        target = entry.target
+        is_requested = entry.cause.code == codes.MOVE_REQUESTED
+        if target is None or target == daemon.name or daemon.node.ledger.format < formats.FIFTH:
+            return ""
+        if not is_requested and entry.cause.code not in _UNATTENDED:
+            return ""
+        tied = pool_ties.list_tied_groups(group, daemon.cluster.groups)
+        moving = [name for name in (group.name, *tied) if entries.get(name, NEW_ENTRY).target == target]
+        check = self._checks.setdefault((target, is_requested), SharedCheck(partial(self._ask, target, is_requested)))
+        is_failing = daemon.execution.is_failing(group.name)
+        try:
+            found = await wait_for(
+                check.join(_select_groups(daemon, target, moving)), _TIMEOUT_S if is_failing else None
+            )
+        except asyncio.TimeoutError:
+            return ""
+        for name in filter(found.__contains__, moving):
+            if reason := readiness.describe_findings(one for one in found[name] if one.prevents(readiness.SWITCHOVER)):
+                return msg("group {group} cannot run on {target}: {reason}", group=name, target=target, reason=reason)
+            if not is_failing and (reason := _describe_unchecked(found[name])):
+                return msg("the target {node} could not be checked: {reason}", node=target, reason=reason)
+        return ""
+
+    async def _ask(self, node: str, is_requested: bool, names: list[str]) -> Findings:
+        """Wait for the node's findings as long as it is up. The request for a move has already begun a check."""
+        within_s = host_speed.scale(TARGET_TIMEOUT_S + _TIMEOUT_S)
+        asking = asyncio.create_task(
+            check_node(self._daemon, node, names, within_s, tests_fencing=False, reuses_recent=is_requested)
+        )
+        try:
+            while not (await asyncio.wait([asking], timeout=_POLL_S))[0]:
+                if node not in self._daemon.peers.up():
+                    return dict.fromkeys(names, (readiness.not_checked(msg("it is not up")),))
+            return asking.result()
+        finally:
+            asking.cancel()

@@ -6,7 +6,7 @@ The methods report their own outcomes, and polling reveals everything else (daem
 
 import asyncio
 from concurrent.futures import Executor
-from typing import Any, Callable, Collection, Coroutine, Iterable, Mapping, Optional, Sequence, TypeVar
+from typing import Any, Callable, Collection, Coroutine, Iterable, Mapping, Optional, Sequence
 
 from sundog import platforms
 from sundog.config.model import Cluster, Group
@@ -64,8 +64,8 @@ from sundog.system.async_wait import wait_for
 from sundog.units import Unit, UnitStates
 
 LogFunction = Callable[..., None]
-Result = TypeVar("Result")
 
+_FAILURE_POLL_S = 1.0
 _SHUTDOWN_QUERY_TIMEOUT_S = 10.0  # a method waits 15 s for a reply
 
 
@@ -127,6 +127,8 @@ class GroupExecutor:
         self.confirmation: Callable[[Group, bool], Optional[Coroutine[Any, Any, str]]] = lambda group, gentle: None
         #: Returns why the group should not stop for its target, or "" (daemon/config_changes/target_checks.py).
         self.check_target: Optional[Callable[[Group], Coroutine[Any, Any, str]]] = None
+        #: Returns whether a health check or a unit of the group is failing.
+        self.is_failing: Callable[[str], bool] = lambda group: False
         #: Called with a group's name after each order, poll and method.
         self.on_progress: Callable[[str], None] = lambda group: None
         #: Called with a group's name when its stop begins, which may be long after the order.
@@ -275,17 +277,13 @@ class GroupExecutor:
 
         A graceful stop begins only if its checks pass, or the host shuts down.
         """
-        objection = ""
-        if order.graceful and self.check_target:
-            objection = await self._run_unless_shutting_down(self.check_target(track.group), "")
-        if objection:
-            self._handle_findings(track, track.abort_stop(order.epoch, objection))
-            return
-        await recovery_script.run_script(self.loop, self.log, step, self.variables)
         obstacles = StopObstacles("", [])
         if order.graceful:
-            checks = self._stop_checker.check_before_stop(track.group)
-            obstacles = await self._run_unless_shutting_down(checks, obstacles)
+            obstacles = await self._await_check(order.group, self._find_target_obstacles(track.group))
+        if not obstacles.holders:
+            await recovery_script.run_script(self.loop, self.log, step, self.variables)
+            if order.graceful:
+                obstacles = await self._await_check(order.group, self._stop_checker.check_before_stop(track.group))
         if obstacles.lost:
             self._handle_findings(track, track.fail_stop_early(order.epoch, obstacles.lost))
         elif obstacles.holders:
@@ -293,13 +291,23 @@ class GroupExecutor:
         else:
             self._stop(track, order)
 
-    async def _run_unless_shutting_down(self, check: Coroutine[Any, Any, Result], default: Result) -> Result:
-        """Return the result of a check, or `default` as soon as the host shuts down."""
+    async def _find_target_obstacles(self, group: Group) -> StopObstacles:
+        objection = await self.check_target(group) if self.check_target else ""
+        return StopObstacles("", [objection] if objection else [])
+
+    async def _await_check(self, group: str, check: Coroutine[Any, Any, StopObstacles]) -> StopObstacles:
+        """Return the result of a check before a stop, unless that would hold up a host shutdown or a recovery."""
+        was_failing = self.is_failing(group)
         checking = self.loop.create_task(check)
         shutdown = self.loop.create_task(self.shutting_down.wait())
         try:
-            await asyncio.wait([checking, shutdown], return_when=asyncio.FIRST_COMPLETED)
-            return checking.result() if checking.done() else default
+            while not (checking.done() or shutdown.done()):
+                if self.is_failing(group) and not was_failing:
+                    return StopObstacles(
+                        "", [msg("it failed during the checks before its stop, and is recovered first")]
+                    )
+                await asyncio.wait([checking, shutdown], timeout=_FAILURE_POLL_S, return_when=asyncio.FIRST_COMPLETED)
+            return checking.result() if checking.done() else StopObstacles("", [])
         finally:
             checking.cancel()
             shutdown.cancel()

@@ -15,7 +15,7 @@ from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.messages.events import DevicesChecked, Event
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.progress import describe_exclusive
-from sundog.daemon.tasks import in_thread, sleep_aligned
+from sundog.daemon.tasks import SharedCheck, in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.resource.parts.pool_device_survey import DeviceSurvey, PoolSurveyor, survey_pools
@@ -73,8 +73,7 @@ class PoolDeviceRecorder:
         self._pools: dict[Unit, WatchedPool] = {}  # by unit
         self._check_lock = asyncio.Lock()  # an older result must not overtake a newer one
         self._checked_at = loop.time()
-        self._started: set[Unit] = set()  # the units that wait for `_check_of_started`
-        self._check_of_started: "Optional[asyncio.Task[dict[Unit, WatchedPool]]]" = None
+        self._check_of_started: SharedCheck[Unit, dict[Unit, WatchedPool]] = SharedCheck(self._check)
 
     async def watch(self) -> None:
         while self.run is not None:
@@ -90,7 +89,8 @@ class PoolDeviceRecorder:
             return
         deadline = self._loop.time() + RECORD_TIMEOUT_S
         # A pool that stops may hang, so it shares no command with other pools. One that starts has just responded.
-        check = self._join_check_of_started(unit) if self._execution.tracks[group].is_starting else self._check({unit})
+        is_starting = self._execution.tracks[group].is_starting
+        check = self._check_of_started.join([unit]) if is_starting else self._check({unit})
         try:
             pool = (await wait_for(asyncio.shield(check), RECORD_TIMEOUT_S)).get(unit)
         except asyncio.TimeoutError:
@@ -98,20 +98,6 @@ class PoolDeviceRecorder:
         if pool is not None:
             left_s = deadline - self._loop.time()
             await polling.wait_until_async(lambda: not self._is_pending(pool), left_s, host_speed.scale(_POLL_S))
-
-    def _join_check_of_started(self, unit: Unit) -> "asyncio.Task[dict[Unit, WatchedPool]]":
-        """Return the next check that begins. All pools that start while another check runs share it."""
-        self._started.add(unit)
-        if self._check_of_started is None:
-            self._check_of_started = self._loop.create_task(self._check_started())
-        return self._check_of_started
-
-    async def _check_started(self) -> dict[Unit, WatchedPool]:
-        async with self._check_lock:
-            started = self._started
-            self._started = set()
-            self._check_of_started = None
-            return await self._check_with_lock(started)
 
     def _entry(self, group: str) -> GroupEntry:
         return self._ledger().groups.get(group, NEW_ENTRY)

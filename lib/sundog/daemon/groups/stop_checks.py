@@ -5,7 +5,7 @@ Each check runs in its own thread, because a hung device may block that thread f
 
 import asyncio
 from functools import partial
-from typing import Any, Callable, NamedTuple
+from typing import Any, Callable, NamedTuple, Optional
 
 from sundog.config.model import Group
 from sundog.daemon.tasks import in_thread, sleep_aligned
@@ -71,7 +71,8 @@ class StopChecker:
         holders = [process for one in checks for process in _result_or_default(one, [])]
         unchecked = next((one for one in (lost, *checks) if one.cancelled() or one.exception()), None)
         if unchecked is not None and not reason:
-            holders.append(_describe_unchecked(group, unchecked, timeout_s))
+            error = None if unchecked.cancelled() else unchecked.exception()
+            holders.append(describe_unchecked(group.name, timeout_s, error))
         return StopObstacles(reason, list(dict.fromkeys(holders)))
 
     async def watch_stop(
@@ -107,10 +108,9 @@ def _try_twice(query: Callable[..., Any], *arguments: object) -> Any:
         return query(*arguments)
 
 
-def _describe_unchecked(group: Group, check: "asyncio.Future[Any]", timeout_s: float) -> str:
-    error = None if check.cancelled() else check.exception()
+def describe_unchecked(group: str, timeout_s: float, error: Optional[BaseException] = None) -> str:
     what = error.what if isinstance(error, SundogError) else msg("no result within {seconds:g} s", seconds=timeout_s)
-    return msg("group {group} could not be checked for blocking processes: {what}", group=group.name, what=what)
+    return msg("group {group} could not be checked for blocking processes: {what}", group=group, what=what)
 
 
 def _result_or_default(check: "asyncio.Future[Any]", default: Any) -> Any:

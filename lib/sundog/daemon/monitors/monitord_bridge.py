@@ -542,6 +542,11 @@ class HealthTracker:
         online = self._online.get(group)
         return online, online and id(online.group), self._results.revision, self.liveness.is_hung
 
+    def is_failing(self, group: str) -> bool:
+        """Return whether a health check or a unit of the group has failed."""
+        track = self._execution.tracks.get(group)
+        return any(self.failed_checks(group)) or bool(track and track.failed_units())
+
     def failed_checks(self, group: str) -> Iterator[Cause]:
         """Yield the checks that make a resource of the group unhealthy now, even if its recovery is deferred."""
         online = self._online.get(group)

@@ -48,12 +48,12 @@ async def plan_balance(call: ClientCall) -> Answer:
 
 
 async def preview_drain(call: ClientCall, node: str) -> Answer:
+    unchecked: set[str] = set()
     if call.daemon.node.leader is not None:  # otherwise the preview is refused below
-        await target_checks.check_before_drain(call.daemon, node)
-    return {
-        "ok": True,
-        "previews": await group_request_preview.preview_drain(call.daemon, node, await _query_node_readiness(call)),
-    }
+        unchecked = await target_checks.check_before_drain(call.daemon, node)
+    previews = await group_request_preview.preview_drain(call.daemon, node, await _query_node_readiness(call))
+    target_checks.note_unchecked(previews, unchecked)
+    return {"ok": True, "previews": previews}
 
 
 async def get_drain_status(call: ClientCall, node: str) -> Answer:

@@ -29,8 +29,9 @@ REHEARSAL_TIMEOUT_S = 50.0
 
 
 async def preview_request(call: ClientCall, group: str, request: str, node: str) -> Answer:
-    await target_checks.check_before_request(call.daemon, request, group, node)
+    unchecked = await target_checks.check_before_request(call.daemon, request, group, node)
     result = await group_request_preview.preview_request(call.daemon, _require_group(call, group), request, node)
+    target_checks.note_unchecked([result], unchecked)
     rights = call.caller.rights
     others = [other for other in result["others"] if rights.read or other["group"] in rights.groups]
     return {"ok": True, "preview": {**result, "others": others}}
@@ -44,20 +45,21 @@ async def find_blockers(call: ClientCall, group: str, resources: list[str]) -> A
 
 
 async def run_preflight(
-    call: ClientCall, groups: list[str], node: str, here: bool, skip_fencing: bool = False
+    call: ClientCall, groups: list[str], node: str, here: bool, skip_fencing: bool = False, reuse_recent: bool = False
 ) -> Answer:
     daemon = call.daemon
     cluster = call.daemon.rollout.cluster
     names = list(dict.fromkeys(groups or cluster.groups))
     if here:
-        return {"ok": True, "preflight": await preflight.run_local_preflight(daemon, names, not skip_fencing)}
+        local = await preflight.run_local_preflight(daemon, names, not skip_fencing, reuses_recent=reuse_recent)
+        return {"ok": True, "preflight": local}
     if node and node not in cluster.nodes:
         raise SundogError(msg("there is no node {node}", node=node), msg("see 'sundog node list'"))
     wanted = [(name, host) for name in names for host in _require_group(call, name).nodes if node in ("", host)]
     hosts = dict.fromkeys(host for _, host in wanted)
     within_s = 2 * node_checks.CHECK_TIMEOUT_S
     replies = await asyncio.gather(
-        *(preflight.request_preflight(daemon, host, names, within_s, not skip_fencing) for host in hosts)
+        *(preflight.request_preflight(daemon, host, names, within_s, not skip_fencing, reuse_recent) for host in hosts)
     )
     results = {(row["group"], row["node"]): row for rows in replies for row in rows}
     return {"ok": True, "preflight": await _add_forecast(daemon, [results[key] for key in wanted])}

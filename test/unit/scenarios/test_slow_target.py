@@ -1,0 +1,67 @@
+"""A planned move stops nothing until its target has been checked, however long that takes."""
+
+import asyncio
+
+import pytest
+
+from sundog.monitord.health_state import BAD, ProbeResult
+from virtual import shapes
+from virtual.cluster import run_cluster
+
+pytestmark = pytest.mark.slow
+
+COMMANDS = [("group", "move", "web"), ("node", "drain", "n1", "--reason", "patches")]
+
+
+def run_with_slow_target(tmp_path, scene):
+    """Run a scene in which web runs on n1, and the checks of n2 have just begun to hang."""
+
+    async def play(cluster):
+        await cluster.until(lambda: cluster.is_online("web", "n1"))
+        await asyncio.sleep(5)
+        host = cluster["n2"].smf
+        check = host.check_readiness
+        host.check_readiness = lambda *arguments, **options: host.pools_answer.wait() and check(*arguments, **options)
+        host.pools_answer.clear()
+        try:
+            await scene(cluster)
+        finally:
+            cluster["n2"].smf.pools_answer.set()
+
+    run_cluster(tmp_path, shapes.SHAPES["two nodes and a witness"], play)
+
+
+@pytest.mark.parametrize("command", COMMANDS)
+def test_dry_run_says_that_the_target_could_not_be_checked(tmp_path, command):
+    async def scene(cluster):
+        ran = await cluster["n1"].sundog(*command, "--dry-run")
+        assert "n2 could not be checked" in ran.out + ran.err
+
+    run_with_slow_target(tmp_path, scene)
+
+
+@pytest.mark.parametrize("command", COMMANDS)
+@pytest.mark.parametrize("outcome", ["passes", "finds a fault", "hangs", "target dies", "group fails"])
+def test_group_runs_until_the_check_has_passed(tmp_path, command, outcome):
+    async def scene(cluster):
+        owner, target = cluster["n1"], cluster["n2"]
+        moving = asyncio.ensure_future(owner.sundog(*command))
+        await asyncio.sleep(25)
+        assert "GROUP-STOPPED" not in owner.codes()
+        if outcome == "finds a fault":
+            target.smf.problems["web"] = "the pool is gone"
+        if outcome in ("passes", "finds a fault"):
+            target.smf.pools_answer.set()
+        elif outcome == "target dies":
+            target.power_off()
+        elif outcome == "group fails":
+            owner.check_results["web.app"] = ProbeResult(BAD, "it is gone")
+        if outcome == "passes":
+            await cluster.until(lambda: cluster.is_online("web", "n2"), 20)
+        else:
+            await cluster.until(lambda: "GROUP-KEPT" in owner.codes(), 150 if outcome == "hangs" else 40)
+            assert "GROUP-STOPPED" not in owner.codes()
+        if outcome != "group fails":
+            assert (await moving).status == int(outcome != "passes")
+
+    run_with_slow_target(tmp_path, scene)
