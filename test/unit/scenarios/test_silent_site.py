@@ -97,3 +97,15 @@ def test_a_group_with_a_manual_start_gets_the_same_warning(tmp_path):
         assert (await cluster["n1"].sundog(*CONSENT.split()[1:])).status == 0
 
     run_on_sites(tmp_path, scene)
+
+
+def test_a_group_that_is_renamed_during_the_wait_still_waits(tmp_path):
+    async def scene(cluster):
+        await restart_east(cluster)
+        renamed = cluster.source.replace("web: {", "www: {").replace("after: [db], ", "")
+        assert (await cluster.apply("n1", renamed, "--yes")).status == 0
+        await asyncio.sleep(10)
+        assert not cluster["n1"].active_groups() and cluster.entry("n1", "www").awaited_sites == ("west",)
+        assert (await cluster["n1"].sundog("group", "online", "www", "--despite-silent-site")).status == 0
+
+    run_on_sites(tmp_path, scene)

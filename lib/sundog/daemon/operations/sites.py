@@ -10,7 +10,7 @@ from sundog import polling, runtime
 from sundog.config.fields import quoted
 from sundog.config.site_loss import depends_on_other_site, forecast_site_losses, with_voters
 from sundog.control.replies.sites import SiteGroupPlan, SiteLoss, SitePlan
-from sundog.core.lead import maintenance, site_plan
+from sundog.core.lead import abandoned_takeover, maintenance, site_plan
 from sundog.core.lead.site_plan import BLOCKED, LEFT_OFFLINE, MOVE, RUNS, START, STAYS, SiteStep
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW_ENTRY
@@ -195,7 +195,8 @@ async def _plan_takeover(daemon: Daemon, site: str) -> SitePlan:
     # Without a lost site nothing starts, so no reply is awaited from nodes that may be heard but not reached.
     replies = await _gather_reports(daemon, "takeover", sorted(answering)) if lost_sites else {}
     nodes = await _gather_conditions(daemon, replies, asks_leader=has_quorum and bool(lost_sites))
-    steps = await asyncio.to_thread(site_plan.plan_takeover, cluster, site, nodes, daemon.node.ledger, lost, has_quorum)
+    ledger = abandoned_takeover.record_abandoned(daemon.node.ledger, daemon.node.former.abandoned)  # as a leader will
+    steps = await asyncio.to_thread(site_plan.plan_takeover, cluster, site, nodes, ledger, lost, has_quorum)
     members = set(cluster.sites[site])
     actions = {step.action for step in steps if members.intersection(cluster.groups[step.group].nodes)} - {LEFT_OFFLINE}
     is_done = has_quorum and actions <= {RUNS}
@@ -257,7 +258,7 @@ def _describe_steps(daemon: Daemon, steps: Sequence[SiteStep], replies: Mapping[
             "action": step.action,
             "source": daemon.node.ledger.groups.get(step.group, NEW_ENTRY).owner,
             "target": step.target,
-            "reason": step.reason or _warn_of_abandoned_writes(daemon, step),
+            "reason": step.reason,
             "replicated": daemon.node.ledger.groups.get(step.group, NEW_ENTRY).replica is not None,
             "loss": _describe_loss(daemon, step, replies.get(step.target or "", {})),
         }
@@ -265,24 +266,11 @@ def _describe_steps(daemon: Daemon, steps: Sequence[SiteStep], replies: Mapping[
     ]
 
 
-def _warn_of_abandoned_writes(daemon: Daemon, step: SiteStep) -> str:
-    if step.loses_after is None or not _has_abandoned_writes(daemon, step):
-        return ""
-    return msg("its copy may hold the writes of an abandoned takeover, and has had no round since")
-
-
-def _has_abandoned_writes(daemon: Daemon, step: SiteStep) -> bool:
-    """Return whether the target has abandoned a takeover, and has been without a leader since."""
-    return any(step.target in one.survivors for one in daemon.node.former.list_unrecorded(daemon.node.ledger))
-
-
 def _describe_loss(daemon: Daemon, step: SiteStep, report: Answer) -> Optional[SiteLoss]:
     """The source may have been writing until now. A round that arrived before its time shows that clocks differ."""
     record = daemon.node.ledger.groups.get(step.group, NEW_ENTRY).replica
     if step.loses_after is None or record is None:
         return None
-    if _has_abandoned_writes(daemon, step):
-        return {"dataset": record.dataset, "last_round": None, "at_most_s": None}  # its last round may be its own
     now = runtime.current().time()
     source_now = max(now, report.get("source_clocks", {}).get(step.group, now))
     age_s = source_now - step.loses_after
