@@ -4,6 +4,10 @@ from __future__ import annotations
 
 import os
 
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Iterator
+
 TEMP_SUFFIX = ".new"
 #: Leaves room for the rest of a temporary name within NAME_MAX, even with four bytes for each character.
 _MAX_STEM_CHARACTERS = 56
@@ -11,7 +15,7 @@ _MAX_STEM_CHARACTERS = 56
 
 def write_atomically(
     path: str,
-    text: bytes,
+    text: bytes | Iterator[bytes],
     mode: int = 0o600,
     *,
     sync: bool = True,
@@ -32,7 +36,7 @@ def write_atomically(
         descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
         try:
             with open(descriptor, "wb") as file:
-                file.write(text)
+                file.writelines(text if hasattr(text, "__next__") else [text])
                 file.flush()
                 _set_attributes(descriptor, mode, owner, times_ns)
                 if sync:

@@ -41,7 +41,8 @@ def read_pages(pid: int) -> set[int]:
     return pages
 
 
-def print_memory(pids: dict[str, int]) -> None:
+def print_memory(pids: dict[str, int]) -> float:
+    """Print the memory of each process, and return the sum of data and files in MB."""
     from sunlab.measure.process_usage import memory_mb
 
     pages = {name: read_pages(pid) for name, pid in pids.items()}
@@ -56,10 +57,11 @@ def print_memory(pids: dict[str, int]) -> None:
     print(f"{'MB':<22}" + "".join(f"{heading:>14}" for heading in ("data", "files", "both", "kernel's PSS")))
     for name, figures in rows.items():
         print(f"{name:<22}" + "".join(f"{figure:14.1f}" for figure in figures))
+    return rows[f"all {len(pids)} processes"][2]
 
 
-def measure_tree(tree: Path, timeout: str, seconds: float) -> None:
-    """Measure a tree in its own lab, which this process imports."""
+def measure_tree(tree: Path, timeout: str, seconds: float) -> float:
+    """Measure a tree in its own lab, which this process imports. Return the owner's memory in MB."""
     sys.path.insert(0, str(tree / "test/bench"))
     idle = importlib.import_module("idle")
     with tempfile.TemporaryDirectory(prefix="sundog-memory-") as folder:
@@ -71,9 +73,10 @@ def measure_tree(tree: Path, timeout: str, seconds: float) -> None:
             status = idle.status(lab, NODES[0])
             owner = status["groups"]["tcp"]["owner"]
             print(f"{tree}: owner {owner}, leader {status['leader']}")
-            print_memory(idle.processes(lab, owner))
+            total_mb = print_memory(idle.processes(lab, owner))
             for node, programs in counts.items():
                 print(f"{node} starts {sum(programs.values()):.0f} processes a minute: {programs}", flush=True)
+    return total_mb
 
 
 def main() -> None:

@@ -12,6 +12,7 @@ from sundog.alertd.clock import SteadyClock
 from sundog.alertd.delivery_records import Deliveries
 from sundog.alertd.failover_tracker import FailoverTracker
 from sundog.alertd.group_states import GroupStates, list_recovered_groups
+from sundog.alertd.incident_reader import IncidentReader
 from sundog.alertd.incident_tracker import CurrentTime, IncidentTracker
 from sundog.alertd.legacy_receipts import Receipts
 from sundog.alertd.messages import DueMessage, is_queued, ping_message
@@ -27,8 +28,7 @@ from sundog.alertd.sender_thread import SenderThread, log_line
 from sundog.alertd.state_message import build_state_message
 from sundog.config.model import Alert, Cluster
 from sundog.errors import SundogError
-from sundog.incident.correlate import build_incidents
-from sundog.incident.history_files import FILE, read_history
+from sundog.incident.history_files import FILE
 from sundog.message_codec import attach
 
 #: While a message waits, other nodes are asked at this interval whether they have delivered it.
@@ -70,6 +70,7 @@ class AlertDispatcher:
         self._duty = SenderElection(now)
         self._channels: dict[str, AlertChannel] = {}
         self._periodic_alerts: dict[str, PeriodicAlert] = {}
+        self._reader = IncidentReader(var)
         self._history_mark: Any = None
         self._error = ""  # why the history cannot be read
         self._last_wall = self._clock.last_wall or wall()
@@ -174,7 +175,7 @@ class AlertDispatcher:
         mark = file.st_ino, file.st_size, file.st_mtime_ns
         if mark != self._history_mark or self._notes.has_due(now):
             try:
-                history = read_history(self._var)
+                incidents, reading = self._reader.read(wall, self._notes.list_unfinished())
             except SundogError as error:
                 if str(error) != self._error:
                     log_line(str(error))
@@ -182,8 +183,7 @@ class AlertDispatcher:
                 return
             self._history_mark = mark
             self._error = ""
-            all_incidents = build_incidents(history, wall, warnings=True)
-            self._notes.follow(all_incidents, now, CurrentTime(history.now, (wall, self._last_wall)))
+            self._notes.follow(incidents, now, CurrentTime(reading, (wall, self._last_wall)))
         self._last_wall = wall
 
     def _offer(self, due: DueMessage, now: float, wall: float) -> None:

@@ -56,6 +56,7 @@ class IncidentRecord(NamedTuple):
     failures: Optional[int] = None  # how many different failures `state` has; None in an earlier version's record
     down: Sequence[str] = ()  # the groups that the last message reported as down
     relapses: int = 0  # the further outages that `state` has
+    omitted: int = 0  # the unsent repetitions after it that are no longer followed
 
 
 class CurrentTime(NamedTuple):
@@ -113,8 +114,19 @@ class IncidentTracker:
     def follow_groups(self, groups: GroupStates) -> None:
         self._groups = groups
 
+    def list_unfinished(self) -> set[str]:
+        """Return the IDs of the incidents that await a message, have an open alert, or show that such a one flaps."""
+        opened = {name: note.at for name, note in self._notes.items() if note.opened is not None}
+        precedents = (
+            name
+            for name, note in self._notes.items()
+            if note.messages and any(at - FLAPS_WITHIN_S < note.at <= at for at in opened.values())
+        )
+        return {*self._changed, *opened, *precedents}
+
     def follow(self, incidents: Sequence[Incident], now: float, present: CurrentTime) -> None:
-        """Update the records from the complete list of incidents."""
+        """Update the records from the open, recent and unfinished incidents."""
+        self._remember_omitted({incident.id for incident in incidents})
         self._incidents = [one._replace(entries=()) for one in incidents]
         self._failures = {incident.id: identify_failures(incident.entries) for incident in incidents}
         self.states = {incident.id: _state(incident, len(self._failures[incident.id])) for incident in incidents}
@@ -142,6 +154,15 @@ class IncidentTracker:
         self._notes = {name: note for name, note in self._notes.items() if name in self.states or note.opened}
         self._vanished = self._notes.keys() - self.states.keys()
         self._once_resolved &= self.states.keys()
+
+    def _remember_omitted(self, remaining: set[str]) -> None:
+        """Count each unsent incident that is no longer followed with the last one of its kind that was sent."""
+        for incident in self._incidents:
+            note = self._notes.get(incident.id)
+            if incident.id in remaining or note is None or note.messages or not note.state or incident.late:
+                continue
+            for name in [one.id for one in self._list_precedents(incident) if self._notes[one.id].messages][-1:]:
+                self._notes[name] = self._notes[name]._replace(omitted=self._notes[name].omitted + 1)
 
     def _is_open(self, incident: Incident) -> bool:
         return incident.id in self._notes and self._notes[incident.id].opened is not None
@@ -171,8 +192,9 @@ class IncidentTracker:
         opened = {**_summary(incident), "advised": self._list_advised(incident)} if is_open else None
         failures = len(self._failures[incident.id])
         state = self.states[incident.id]
+        omitted = self._notes[incident.id].omitted if incident.id in self._notes else 0
         self._notes[incident.id] = IncidentRecord(
-            state, at, messages, opened, None, failures, _list_down(incident), _count_relapses(incident)
+            state, at, messages, opened, None, failures, _list_down(incident), _count_relapses(incident), omitted
         )
 
     def _is_worse(self, incident: Incident) -> bool:
@@ -287,8 +309,8 @@ class IncidentTracker:
 
     def _count_omitted(self, incident: Incident) -> int:
         """Count the repetitions between the last one that was sent and this one."""
-        sent = [bool(self._notes[one.id].messages) for one in reversed(self._list_precedents(incident))]
-        return sent.index(True) if any(sent) else 0
+        notes = [self._notes[one.id] for one in reversed(self._list_precedents(incident))]
+        return next((unsent + note.omitted for unsent, note in enumerate(notes) if note.messages), 0)
 
     def _list_precedents(self, incident: Incident) -> list[Incident]:
         """Return the earlier incidents with the same groups and failures. The loss of a node is always news."""
@@ -358,7 +380,7 @@ def _summary(incident: Incident) -> dict[str, Any]:
 
 
 def _parse(row: Any, now: float) -> IncidentRecord:
-    state, at, count, opened, only, failures, down, relapses = IncidentRecord(*row)
+    state, at, count, opened, only, failures, down, relapses, omitted = IncidentRecord(*row)
     if opened is not None:
         opened = {
             "headline": str(opened["headline"]),
@@ -374,6 +396,7 @@ def _parse(row: Any, now: float) -> IncidentRecord:
         None if failures is None else int(failures),
         list(map(str, down)),
         int(relapses),
+        int(omitted),
     )
 
 

@@ -4,8 +4,8 @@ from functools import cached_property
 from typing import Any, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.errors import SundogError
-from sundog.incident.history_files import read_history
-from sundog.incident.outage_record import Outage, find_outages
+from sundog.incident.outage_record import Outage
+from sundog.incident.recent_history import read_recent_history
 from sundog.incident.render import format_duration
 from sundog.incident.timestamps import parse_timestamp
 
@@ -46,7 +46,7 @@ class RecordedDowntime:
     @cached_property
     def _outages(self) -> list[Outage]:
         try:
-            return [one for one in find_outages(read_history(self._folder), self._now) if one.ended]
+            return [one for one in read_recent_history(self._folder).find_outages(self._now) if one.ended]
         except SundogError:
             return []  # The alert matters more than its figure.
 

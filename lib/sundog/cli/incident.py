@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING, Callable, Sequence, cast
+from typing import TYPE_CHECKING, Callable, Optional, Sequence, cast
 
 import click
 
@@ -16,6 +16,7 @@ from sundog.control.client import Control
 from sundog.control.operation_table import UNSUPPORTED
 from sundog.errors import ConfigProblem, SundogError
 from sundog.incident import queries, render
+from sundog.incident.downtime_totals import KEPT_DAYS
 from sundog.incident.entry_messages import is_from_earlier_release
 from sundog.incident.history_files import DIRECTORY
 from sundog.language.matching import localise
@@ -138,9 +139,10 @@ def show_incident(session: Session, incident: str, directory: str) -> None:
 
 @command.command("availability", epilog=EXITS)
 @click.argument("groups", metavar="[GROUP]...", nargs=-1, shell_complete=completion.complete_groups)
+@click.option("--days", type=click.IntRange(1, KEPT_DAYS), metavar="N", help="Show this many days instead of 30.")
 @json_option
 @pass_session
-def show_availability(session: Session, groups: tuple[str, ...]) -> None:
+def show_availability(session: Session, groups: tuple[str, ...], days: Optional[int] = None) -> None:
     """Show each group's downtime and failovers over 30 days.
 
     STANDBYS counts the other nodes that could take the group over now. The time during which a group is offline on
@@ -151,7 +153,7 @@ def show_availability(session: Session, groups: tuple[str, ...]) -> None:
       sundog incident availability
       sundog incident availability web --json
     """
-    answer = session.control.ask(op="availability")
+    answer = session.control.ask(op="availability", **({"days": days} if days else {}))
     selected = set(match_groups(groups, [row["group"] for row in answer["groups"]], ()))
     rows = [row for row in answer["groups"] if not groups or row["group"] in selected]
     report_skipped(answer["skipped"])

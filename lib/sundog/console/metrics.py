@@ -56,6 +56,10 @@ METRICS = {
     "group_failovers": ("group window", "Number of failovers within the window"),
     "group_away_seconds": ("group window cause", "Downtime within the window, planned or unplanned"),
     "group_away_is_lower_bound": ("group window", "1 if no node saw the beginning of an outage within the window"),
+    "group_availability_ratio": (
+        "group window",
+        "Share of the window without downtime; an upper bound if the downtime is a lower bound",
+    ),
     "replica_state": (
         "group node state",
         "1 for the copy's current state, else 0: source, in-step, following, behind, copying, no-copy, failing "
@@ -142,8 +146,9 @@ async def _fetch_parts(feed: ClusterFeed) -> Optional[Answer]:
     has_alerts = has_alertd or "manager" in known
     operations = ["status", *(name for name in _PARTS if name != "alerts" or has_alerts)]
     offered = [op for op in operations if op not in known.get("unsupported", ())]
-    replies = zip(offered, await asyncio.gather(*map(ask, offered)))
-    parts = {op: reply.get(op) for op, reply in replies if reply.get("code") != UNSUPPORTED}
+    replies = dict(zip(offered, await asyncio.gather(*map(ask, offered))))
+    parts = {op: reply.get(op) for op, reply in replies.items() if reply.get("code") != UNSUPPORTED}
+    parts["availability"] = replies.get("outages", {}).get("percent_at_most")
     return None if parts.get("status") is None else parts
 
 
@@ -182,6 +187,7 @@ def _cluster_samples(parts: Optional[Answer]) -> Samples:
             yield from _replica_samples(group["replica"])
             yield from _drill_samples(group["replica"]["group"], group.get("drills", {}))
     yield from _monitor_state_samples(status, parts.get("monitors") or [])
+    yield from _availability_samples(parts.get("availability") or {}, status)
     for name, samples in _PARTS.items():
         if name in parts:
             yield "scrape_success", parts[name] is not None, name
@@ -373,6 +379,12 @@ def _outage_samples(windows: Answer, status: Answer) -> Samples:
             yield "group_away_is_lower_bound", int(totals.get("at_least", False)), name, window
             for cause in ("planned", "unplanned"):
                 yield "group_away_seconds", round(totals[f"{cause}_s"], 1), name, window, cause
+
+
+def _availability_samples(percents: Answer, status: Answer) -> Samples:
+    groups = _without_unknown(status)["groups"] if "manager" in status else status["groups"]
+    for name in sorted(percents.keys() & groups.keys()):
+        yield "group_availability_ratio", percents[name] / 100, name, "30d"
 
 
 def _alert_samples(rows: list[Answer], status: Answer) -> Samples:

@@ -182,8 +182,8 @@ OPERATIONS: dict[str, Operation] = {
     "availability": Operation(
         COMMAND,
         READ,
-        {},
-        "Shows each group's downtime and failovers over 30 days, and the readiness of its standbys",
+        {"days": RequestField("number", 30)},
+        "Shows each group's downtime and failovers over `days`, and the readiness of its standbys",
     ),
     "standby-readiness": Operation(
         COMMAND,

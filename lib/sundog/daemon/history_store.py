@@ -1,7 +1,8 @@
-"""This node's copy of the cluster history (incident/history_merge.py), in memory and in a file.
+"""This node's copy of the cluster history (incident/history_merge.py), with its index and its checkpoints.
 
-The methods block, so the coordinator calls them in threads. Records are grouped in buckets, each with a digest. Two
-nodes find their differences by comparing the digests, no matter which records either has missed.
+The methods block, so the coordinator calls them in threads. They raise SundogError if a file cannot be read. Records
+are grouped in buckets, each with a digest. Two nodes find their differences by comparing the digests, no matter which
+records either has missed.
 """
 
 import contextlib
@@ -9,20 +10,30 @@ import hashlib
 import json
 import os
 import threading
-from typing import Any, Callable, Iterable, Mapping, NamedTuple, Optional, Sequence
+from itertools import islice
+from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Optional, Sequence
 
-from sundog.atomic_files import rename, write_atomically
+from sundog.atomic_files import rename
+from sundog.daemon.history_checkpoints import RecentCheckpoint, SealedCheckpoint
+from sundog.daemon.history_index import HistoryIndex
+from sundog.daemon.history_index import bucket_of as bucket_of
 from sundog.errors import SundogError
-from sundog.incident import entry_parser, history_files, history_merge
+from sundog.incident import history_files, history_merge
+from sundog.incident.checkpoint import decode_checkpoint, encode_checkpoint
 from sundog.incident.entry_messages import encode_entry
 from sundog.incident.history_merge import Entry, Order
+from sundog.incident.recent_history import parse_records
+from sundog.messages import msg, strerror
 
 #: The size of the records in one reply to another node.
 PAGE_BYTES = 256 << 10
-_VERSIONS_PER_BUCKET = 16
+#: Its pages have the lines of the sealed checkpoint. It is not among the digests, which earlier releases compare.
+TOTALS_BUCKET = "totals"
 
 
 class HistoryItem(NamedTuple):
+    """Kept for programs of 0.3.0."""
+
     position: Order
     rank: Order
     bucket: str
@@ -30,164 +41,173 @@ class HistoryItem(NamedTuple):
     line: str
 
 
-def bucket_of(record: Entry) -> str:
-    """Return the bucket of a record.
-
-    A node may write any number of local entries during one ledger version, so those are grouped by the hour.
-    """
-    if record.get("own"):
-        return f"{record.get('by')}/{record['time'][:13]}"
-    generation, version = history_merge.version(record)
-    return f"{generation}/{version // _VERSIONS_PER_BUCKET}"
-
-
 class HistoryStore:
     def __init__(self, directory: str, cluster: str, is_abandoned: Callable[[int], bool] = lambda _: False) -> None:
+        #: The newest local entry of each node that `load` has found.
+        self.newest_entries: dict[str, Entry] = {}
         self._is_abandoned = is_abandoned  # takes a generation of the ledger
         self._generations: set[int] = set()
         self._directory = directory
         self._cluster = cluster
         self._path = os.path.join(directory, history_files.HISTORY)
         self._lock = threading.Lock()
-        self._records: dict[Order, HistoryItem] = {}
-        self._digests: dict[str, int] = {}
-        self._lines = 0  # lines in the file, including those that better records have replaced
-        self._is_file_complete = False  # the file has all records, and no damaged line
+        self._index = HistoryIndex(self._path)
+        self._sealed = SealedCheckpoint(directory)
+        self._recent = RecentCheckpoint(directory, self._sealed)
+        self._has_moved = False  # the file has been rewritten since the recent checkpoint
 
     def load(self, new_ledger_at: Optional[tuple[int, int]] = None) -> list[Entry]:
-        """Read the history file, add any further records from this node's own file, and return all records.
+        """Index the history, add any further records from this node's own file, and return the recent records.
 
         `new_ledger_at` is the first ledger version that a node without a ledger has received. A history that goes
         beyond this version, or that is from another cluster, belongs to another ledger and is set aside.
         """
-        skipped: list[str] = []
-        with self._lock:
-            kept = [
-                record
-                for record in history_files.read_history_file(self._path, skipped)
-                if history_merge.is_shared(record)
-            ]
-            if any(
-                self._is_foreign(record)
-                or (new_ledger_at is not None and history_merge.version(record) > new_ledger_at)
-                for record in kept
-            ):
-                kept = []
-                with contextlib.suppress(OSError):
-                    rename(self._path, f"{self._path}.old", sync=False)
-            self._lines = len(kept)
-            self._is_file_complete = bool(kept) and not skipped
-            loaded = self._insert(kept)
-            _, local = history_merge.split_at_current_ledger(history_files.read_local_history(self._directory, []))
-            added = self._insert(history_merge.records_from_local_history(local))
-            self._write(added)
-        return sorted([*loaded, *added], key=history_merge.record_position)
+        with self._converting_errors(), self._lock:
+            self._scan(new_ledger_at)
+        return sorted(parse_records(self.renew_checkpoint()), key=history_merge.record_position)
 
     def add(self, entries: Iterable[Entry]) -> None:
         """Add entries that this node has written."""
-        with self._lock:
-            self._write(self._insert(filter(history_merge.is_shared, entries)))
+        self._store(filter(history_merge.is_shared, entries))
 
     def merge(self, lines: Iterable[Any]) -> list[Entry]:
         """Add the lines that another node has sent. Return the records that are new."""
-        parsed = (entry_parser.parse_entry(line.encode(errors="replace")) for line in lines if isinstance(line, str))
-        usable = [
-            record
-            for record in parsed
-            if record is not None and history_merge.is_valid(record) and history_merge.is_shared(record)
-        ]
-        with self._lock:
-            added = self._insert(usable)
-            self._write(added)
+        added = self._store(parse_records(line.encode(errors="replace") for line in lines if isinstance(line, str)))
         if added:
-            with contextlib.suppress(OSError):  # Alerts are sent when this file has changed.
-                os.utime(os.path.join(self._directory, history_files.FILE))
+            self._notify_alertd()
         return added
 
+    def merge_totals(self, lines: Iterable[Any]) -> None:
+        """Add the pages of another node's TOTALS_BUCKET, unless they have changed between two requests."""
+        theirs = decode_checkpoint("".join(f"{line}\n" for line in lines).encode(errors="replace"))
+        if theirs is None or self._is_abandoned(theirs.cut[0]):
+            return
+        with self._converting_errors(), self._lock:
+            before = self._sealed.digest
+            self._sealed.merge(theirs)
+            self._sealed.save()
+            self._recent.is_stale = self._recent.is_stale or self._sealed.digest != before
+
+    @property
+    def totals_digest(self) -> str:
+        """The digest of the sealed checkpoint, or "" if there is none. This does not block."""
+        return self._sealed.digest
+
+    @property
+    def is_checkpoint_due(self) -> bool:
+        """Whether to call `renew_checkpoint`. This does not block."""
+        return self._recent.is_due(len(self._index))
+
+    def renew_checkpoint(self) -> Sequence[bytes]:
+        """Move the recent checkpoint forward, and return its records."""
+        self._has_moved = False
+        with self._converting_errors():
+            records = self._recent.renew(self._checked_index, self._lock)
+        self._notify_alertd()
+        return records
+
     def digests(self) -> dict[str, str]:
-        with self._lock:
-            return {bucket: f"{digest:x}" for bucket, digest in self._digests.items()}
+        with self._converting_errors(), self._lock:
+            return {bucket: f"{digest:x}" for bucket, digest in self._checked_index().digests.items()}
 
     def page(self, buckets: Sequence[str], start: int) -> tuple[list[str], bool]:
         """Return the records of these buckets from number `start` on, and whether more follow."""
-        wanted = set(buckets)
-        with self._lock:
-            items = sorted(item for item in self._records.values() if item.bucket in wanted)[start:] if wanted else []
-        size = 0
-        for count, item in enumerate(items):
-            if size > PAGE_BYTES:
-                return [item.line for item in items[:count]], True
-            size += len(item.line)
-        return [item.line for item in items], False
+        with self._converting_errors(), self._lock:
+            if TOTALS_BUCKET in buckets:
+                return _fill_page(encode_checkpoint(self._sealed.read()).splitlines()[start:])
+            with self._checked_index().open_reader() as read:
+                return _fill_page(map(read, self._index.list_in(buckets)[start:]))
+
+    @contextlib.contextmanager
+    def _converting_errors(self) -> Iterator[None]:
+        try:
+            yield
+        except OSError as error:
+            raise SundogError(msg("{path}: {error}", path=self._path, error=strerror(error))) from error
+
+    def _notify_alertd(self) -> None:
+        with contextlib.suppress(OSError):
+            os.utime(os.path.join(self._directory, history_files.FILE))
 
     def _is_foreign(self, record: Entry) -> bool:
         return str(record.get("cluster", self._cluster)) != self._cluster
 
-    def _insert(self, entries: Iterable[Entry]) -> list[Entry]:
-        added: dict[Order, Entry] = {}
-        for entry in entries:
-            self._generations.add(history_merge.version(entry)[0])
-            key = history_merge.record_key(entry)
-            rank = history_merge.record_rank(entry)
-            if not self._is_foreign(entry) and (key not in self._records or rank < self._records[key].rank):
-                digest = int.from_bytes(hashlib.sha256(repr((key, rank)).encode()).digest()[:8], "big")
-                self._drop(key)
-                self._records[key] = HistoryItem(
-                    history_merge.record_position(entry),
-                    rank,
-                    bucket_of(entry),
-                    digest,
-                    encode_entry(entry),
-                )
-                self._toggle_digest(self._records[key])
-                added[key] = entry
-        self._drop_abandoned()
-        if len(self._records) > history_merge.MAX_RECORDS:
-            for key in sorted(self._records, key=lambda stored_key: self._records[stored_key].position)[
-                : -history_merge.MAX_RECORDS
-            ]:
-                self._drop(key)
-        return [entry for key, entry in added.items() if key in self._records]
+    def _checked_index(self) -> HistoryIndex:
+        if self._index.is_outdated():
+            self._scan(None)
+        return self._index
 
-    def _drop_abandoned(self) -> None:
-        """Drop the records of abandoned takeovers, which a node that had not yet learned of that may have sent."""
+    def _scan(self, new_ledger_at: Optional[tuple[int, int]]) -> None:
+        self._index = HistoryIndex(self._path)
+        is_other_ledger = False
+        for record in self._index.scan():
+            self._track(record)
+            is_beyond = new_ledger_at is not None and history_merge.version(record) > new_ledger_at
+            is_other_ledger = is_other_ledger or is_beyond or self._is_foreign(record)
+        if is_other_ledger or (new_ledger_at is not None and self._sealed.read().cut[:2] > new_ledger_at):
+            self._sealed.set_aside()
+            with contextlib.suppress(OSError):
+                rename(self._path, f"{self._path}.old", sync=False)
+            self._index = HistoryIndex(self._path)
+            self.newest_entries = {}
+        self._recent.load()
+        start = history_merge.find_current_ledger(history_files.iter_local_history(self._directory, []))
+        local = islice(history_files.iter_local_history(self._directory, []), start, None)
+        for record in history_merge.records_from_local_history(local):
+            self._insert(record)
+        self._rotate_and_write()
+
+    def _store(self, entries: Iterable[Entry]) -> list[Entry]:
+        with self._converting_errors(), self._lock:
+            index = self._checked_index()
+            inserted = {history_merge.record_key(entry): entry for entry in entries if self._insert(entry)}
+            self._rotate_and_write()
+            added = [entry for entry in inserted.values() if entry in index]
+            if any(history_merge.record_mark(entry) <= self._sealed.cut for entry in added):
+                self._has_moved = True  # it changes no total, but readers cannot know that
+        if self._has_moved:
+            self.renew_checkpoint()
+        return added
+
+    def _insert(self, record: Entry) -> bool:
+        line = encode_entry(record).encode()
+        if self._is_foreign(record) or self._is_abandoned(history_merge.version(record)[0]):
+            return False
+        is_readable = record in self._index or history_files.parse_bare_record(line) is not None
+        if not (is_readable and self._index.insert(record, line)):
+            return False
+        self._track(record)
+        if (mark := history_merge.record_mark(record)) > self._sealed.cut:
+            self._recent.track_record(mark)
+        return True
+
+    def _track(self, record: Entry) -> None:
+        self._generations.add(history_merge.version(record)[0])
+        author = record.get("by", "")
+        if record.get("own") and record.get("order", 0) >= self.newest_entries.get(author, record).get("order", 0):
+            self.newest_entries[author] = record
+
+    def _rotate_and_write(self) -> None:
+        # A node that had not yet learned that a takeover was abandoned may have sent its records.
         for generation in list(filter(self._is_abandoned, self._generations)):
+            self._index.drop_generation(generation)
             self._generations.remove(generation)
-            self._is_file_complete = False
-            for key in [key for key, item in self._records.items() if item.position[0] == generation]:
-                self._drop(key)
-
-    def _drop(self, key: Order) -> None:
-        if key in self._records:
-            self._toggle_digest(self._records.pop(key))
-
-    def _toggle_digest(self, stored: HistoryItem) -> None:
-        """Add or remove a record in its bucket's digest, which is the exclusive or of the records' digests."""
-        digest = self._digests.pop(stored.bucket, 0) ^ stored.digest
-        if digest:
-            self._digests[stored.bucket] = digest
-
-    def _write(self, added: Sequence[Entry]) -> None:
-        """Append the new records, or rewrite the file. A full disk only postpones the write."""
-        try:
-            if (
-                not self._is_file_complete
-                or self._lines > history_merge.MAX_RECORDS * 5 // 4
-                or not os.path.isfile(self._path)
-            ):
-                write_atomically(self._path, _encode_lines(sorted(self._records.values())))
-                self._lines = len(self._records)
-                self._is_file_complete = True
-            elif added:
-                self._lines += len(added)
-                with open(self._path, "ab") as file:
-                    file.write(_encode_lines(self._records[history_merge.record_key(record)] for record in added))
-        except (OSError, SundogError):
-            self._is_file_complete = False
+            self._recent.is_stale = True
+        self._sealed.advance(self._index)
+        self._index.drop_oldest(len(self._index) - history_merge.MAX_RECORDS)
+        if self._index.write(may_compact=self._sealed.save()):
+            self._has_moved = True
 
 
-def _encode_lines(stored: Iterable[HistoryItem]) -> bytes:
-    return "".join(f"{item.line}\n" for item in stored).encode()
+def _fill_page(lines: Iterable[bytes]) -> tuple[list[str], bool]:
+    page: list[str] = []
+    size = 0
+    for line in lines:
+        if size > PAGE_BYTES:
+            return page, True
+        page.append(line.decode(errors="replace"))
+        size += len(line)
+    return page, False
 
 
 def total_digest(digests: Mapping[str, str]) -> str:

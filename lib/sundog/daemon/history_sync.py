@@ -19,7 +19,7 @@ from sundog.control.operation_table import UNKNOWN_OP
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.health_reports.exception_guard import HISTORY, InternalErrors
-from sundog.daemon.history_store import HistoryStore, bucket_of, total_digest
+from sundog.daemon.history_store import TOTALS_BUCKET, HistoryStore, bucket_of, total_digest
 from sundog.daemon.recent_outages import select_recent
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
@@ -45,7 +45,7 @@ _EARLIER_VERSION_ERRORS = (PeerTooOld.code, UNKNOWN_OP, Refused.code)
 
 
 class _StoredRecords(NamedTuple):
-    everything: list[Mapping[str, Any]]
+    newest_of_nodes: list[Mapping[str, Any]]
     recent: list[Mapping[str, Any]]
 
 
@@ -132,11 +132,17 @@ class HistorySync:
                 self._running = asyncio.ensure_future(self._sync_after_election())
                 await asyncio.wait({self._running})
                 is_done = self._running.cancelled() or self._running.result()
+                await self._renew_checkpoint()
             finally:
                 timer.cancel()
                 if self._running is not None:
                     self._running.cancel()
             failures = 0 if is_done else min(failures + 1, 10)
+
+    async def _renew_checkpoint(self) -> None:
+        if self._is_loaded and self._store.is_checkpoint_due:
+            with self._defects.suppress(HISTORY), contextlib.suppress(SundogError):
+                await self._in_thread(self._store.renew_checkpoint)
 
     async def _sync_after_election(self) -> bool:
         """Like `_sync`, but only store the local entries while an election may be in progress."""
@@ -210,9 +216,10 @@ class HistorySync:
         recent = sorted(self._recent_buckets)
         self._recent_buckets = set()
         reply = await self._request_page(node, recent, 0, total_digest(await self._in_thread(self._store.digests)))
+        lacks_totals = "totals" in reply and await self._fetch_totals(node, reply["totals"])
         theirs = reply.get("digests")
         if not isinstance(theirs, dict):
-            return False
+            return lacks_totals
         own = await self._in_thread(self._store.digests)
         differing = [bucket for bucket, digest in theirs.items() if own.get(bucket) != digest]
         start = 0
@@ -222,7 +229,22 @@ class HistorySync:
             if not reply.get("more"):
                 break
         own = await self._in_thread(self._store.digests)
-        return any(theirs.get(bucket) != digest for bucket, digest in own.items())
+        return lacks_totals or any(theirs.get(bucket) != digest for bucket, digest in own.items())
+
+    async def _fetch_totals(self, node: str, digest: str) -> bool:
+        """Get the totals of the records that have left the history. Return whether `node` lacks any."""
+        if digest and digest != self._store.totals_digest:
+            lines: list[str] = []
+            for _ in range(_MAX_PAGES):
+                request = {"op": "history-records", "buckets": [TOTALS_BUCKET], "start": len(lines)}
+                reply = await self._peers.ask(node, request, _REPLY_TIMEOUT_S)
+                lines += reply["records"]
+                if not reply.get("more"):
+                    break
+            await self._in_thread(partial(self._store.merge_totals, lines))
+            if self._store.is_checkpoint_due:
+                self._changed.set()
+        return digest != self._store.totals_digest
 
     async def _request_page(self, node: str, buckets: Sequence[str], start: int, digest: str) -> Answer:
         request = {"op": "history-records", "buckets": buckets, "start": start, "digest": digest}
@@ -235,6 +257,8 @@ class HistorySync:
         if added and self._leader() == self._peers.name:
             self._updates += 1
             self._changed.set()
+        elif added and self._store.is_checkpoint_due:
+            self._changed.set()
         return reply
 
     async def serve_records(self, buckets: Sequence[str], start: int, digest: str) -> Answer:
@@ -245,6 +269,7 @@ class HistorySync:
         with self._defects.convert(HISTORY):
             await self._require_store()
             reply = await self._in_thread(partial(self._build_page, buckets, start, digest))
+            reply["totals"] = self._store.totals_digest
             clock = self._recorder.clock
             return {**reply, "clock": list(clock.reading()), "time_of_day": clock.time_of_day()}
 
@@ -267,7 +292,7 @@ class HistorySync:
             async with self._storing:
                 if not self._is_loaded:
                     stored = await self._load()
-                    for record in stored.everything:
+                    for record in stored.newest_of_nodes:
                         self._recorder.track_order(record)
                     for record in stored.recent:
                         self._recorder.track_record(record)
@@ -283,7 +308,7 @@ class HistorySync:
 
     def _read_store(self, new_ledger_at: Optional[tuple[int, int]]) -> _StoredRecords:
         records = self._store.load(new_ledger_at)
-        return _StoredRecords(records, select_recent(records))
+        return _StoredRecords(list(self._store.newest_entries.values()), select_recent(records))
 
     async def _load(self) -> _StoredRecords:
         """Load the store. It returns its records only once, so the result must survive a cancelled round."""

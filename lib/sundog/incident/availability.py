@@ -1,27 +1,27 @@
-"""Computes the availability of each group over the last 30 days, and its downtime on each day."""
+"""Computes the availability of each group over a period, and its downtime on each day."""
 
 import time
-from typing import Iterable, Iterator, Optional, Sequence
+from typing import Iterable, Optional, Sequence
 
 from sundog import runtime
-from sundog.incident import history_files
+from sundog.incident import downtime_totals
+from sundog.incident.checkpoint import Checkpoint
 from sundog.incident.downtime_statistics import outages_of_incidents
+from sundog.incident.downtime_totals import DAY_S as DAY_S
+from sundog.incident.downtime_totals import PERIOD_DAYS as PERIOD_DAYS
+from sundog.incident.downtime_totals import Span
 from sundog.incident.model import Entry, Incident
-from sundog.incident.outage_record import Outage, find_outages
-from sundog.incident.timestamps import parse_timestamp
+from sundog.incident.outage_record import Outage
+from sundog.incident.recent_history import read_recent_history
 from sundog.json_types import Plain
 
-DAY_S = 86400
-PERIOD_DAYS = 30
-_TOTALS = ("failovers", "planned_s", "unplanned_s")
 
-
-def read_availability(folder: str, groups: Sequence[str]) -> Plain:
+def read_availability(folder: str, groups: Sequence[str], days: int = PERIOD_DAYS) -> Plain:
     """Return the figures of these groups from the history in a directory. Raises ConfigProblem."""
     now = runtime.current().time()
-    history = history_files.read_history(folder)
-    figures = tally_outages(groups, history, find_outages(history, now), now)
-    return {"groups": figures, "skipped": history.skipped}
+    recent = read_recent_history(folder, with_totals=True)
+    figures = tally_outages(groups, recent.records, recent.find_outages(now), now, recent.checkpoint, days)
+    return {"groups": figures, "skipped": recent.records.skipped}
 
 
 def compute_availability(
@@ -32,64 +32,37 @@ def compute_availability(
 
 
 def tally_outages(
-    groups: Sequence[str], history: Sequence[Entry], outages: Iterable[Outage], now: float
+    groups: Sequence[str],
+    history: Sequence[Entry],
+    outages: Iterable[Outage],
+    now: float,
+    earlier: Optional[Checkpoint] = None,
+    days: int = PERIOD_DAYS,
 ) -> dict[str, Plain]:
-    """Return the figures of each group. Its period begins with its first record, if that is less than 30 days old."""
-    first_seen: dict[str, float] = {}
-    for entry in history:
-        if entry["group"] not in first_seen:
-            first_seen[entry["group"]] = parse_timestamp(entry["time"])
-    outages = list(outages)
-    for outage in outages:
-        if outage.ended and outage.group in first_seen:  # the clock may have been set back since the first record
-            began_at = min(parse_timestamp(outage.ended), now) - outage.downtime_s
-            first_seen[outage.group] = min(first_seen[outage.group], began_at)
-    tallies = {name: _Tally(first_seen.get(name), now) for name in groups}
-    for outage in outages:
-        if outage.group in tallies:
-            tallies[outage.group].add_outage(outage)
-    return {name: tally.to_plain() for name, tally in tallies.items()}
+    """Return the figures of each group, for the last `days` or as many as the history covers."""
+    earlier = earlier or Checkpoint()
+    first_seen = downtime_totals.find_first_seen(earlier.first_seen, history)
+    totals = downtime_totals.add_outages(earlier.totals, outages, now)
+    return {name: _tally_group(totals.get(name, []), first_seen.get(name, now), now, days) for name in groups}
 
 
-class _Tally:
-    """The outages of one group, by UTC day."""
-
-    def __init__(self, first_seen_at: Optional[float], now: float) -> None:
-        self._now = now
-        self._earliest = now - PERIOD_DAYS * DAY_S
-        self._since = now if first_seen_at is None else min(max(first_seen_at, self._earliest), now)
-        self._days: dict[int, Plain] = {}
-
-    def add_outage(self, outage: Outage) -> None:
-        ended_at = parse_timestamp(outage.ended) if outage.ended else self._now
-        if ended_at < self._earliest:
-            return
-        ended_at = min(ended_at, self._now)  # the clock may have been set back
-        began_at = max(ended_at - outage.downtime_s, self._earliest)
-        self._since = min(self._since, began_at)  # An outage begins before the record that reports it.
-        last_day = self._day(int(ended_at // DAY_S))
-        last_day["failovers"] += outage.failovers
-        last_day["unmeasured"] += outage.is_lower_bound
-        for day, seconds in _split_by_day(began_at, ended_at):
-            self._day(day)["planned_s" if outage.is_planned else "unplanned_s"] += seconds
-
-    def _day(self, day: int) -> Plain:
-        blank = {"day": time.strftime("%Y-%m-%d", time.gmtime(day * DAY_S)), **dict.fromkeys(_TOTALS, 0)}
-        return self._days.setdefault(day, {**blank, "unmeasured": 0})
-
-    def to_plain(self) -> Plain:
-        days = [self._days[day] for day in sorted(self._days)]
-        for day in days:
-            day.update(planned_s=round(day["planned_s"], 3), unplanned_s=round(day["unplanned_s"], 3))
-        totals = {key: round(sum(day[key] for day in days), 3) for key in (*_TOTALS, "unmeasured")}
-        period_s = self._now - self._since
-        percent = None
-        if period_s > 0 and not totals["unmeasured"]:
-            percent = max(100 * (1 - (totals["planned_s"] + totals["unplanned_s"]) / period_s), 0.0)
-        return {"since": self._since, "percent": percent, **totals, "days": days}
+def _tally_group(spans: list[Span], first_seen_at: float, now: float, days: int) -> Plain:
+    since = downtime_totals.find_period_start(spans, first_seen_at, now, days * DAY_S)
+    spans = downtime_totals.clip_spans(spans, since)
+    total = _describe(spans)
+    percent = downtime_totals.compute_percent(total["planned_s"] + total["unplanned_s"], now - since)
+    return {
+        "since": since,
+        "percent": percent if since < now and not total["unmeasured"] else None,
+        "percent_at_most": percent,
+        **total,
+        "days": [
+            {"day": time.strftime("%Y-%m-%d", time.gmtime(day * DAY_S)), **_describe(of_day)}
+            for day, of_day in downtime_totals.group_by_day(spans).items()
+        ],
+    }
 
 
-def _split_by_day(began_at: float, ended_at: float) -> Iterator[tuple[int, float]]:
-    """Yield each day that the interval touches, with the seconds that fall on it."""
-    for day in range(int(began_at // DAY_S), int(ended_at // DAY_S) + 1):
-        yield day, min(ended_at, (day + 1) * DAY_S) - max(began_at, day * DAY_S)
+def _describe(spans: Sequence[Span]) -> Plain:
+    total = downtime_totals.sum_spans(spans)
+    return {name: getattr(total, name) for name in ("failovers", "planned_s", "unplanned_s", "unmeasured")}

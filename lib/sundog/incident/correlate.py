@@ -24,6 +24,7 @@ from sundog.incident.entry_fields import QUORUM_LOST, SERVICE_DOWN, SERVICE_STOP
 from sundog.incident.failure_origins import find_origin
 from sundog.incident.group_details import add_group_details
 from sundog.incident.history_merge import CONSEQUENCES, find_superseded
+from sundog.incident.incident_ids import IncidentIds
 from sundog.incident.model import BLOCKED as BLOCKED
 from sundog.incident.model import DOWN as DOWN
 from sundog.incident.model import ILL as ILL
@@ -72,10 +73,13 @@ _STATES = {
 }
 
 
-def build_incidents(entries: Iterable[Entry], now: float, warnings: bool = False) -> list[Incident]:
+def build_incidents(
+    entries: Iterable[Entry], now: float, warnings: bool = False, ids: Optional[IncidentIds] = None
+) -> list[Incident]:
     """Return all incidents and planned work, oldest first.
 
-    `now` is in seconds since 1970. With `warnings`, each warning is returned as an incident too.
+    `now` is in seconds since 1970. With `warnings`, each warning is returned as an incident too. `ids` continues the
+    numbering of a checkpoint.
     """
     entries = entries if isinstance(entries, list) else list(entries)
     stopwatch = Stopwatch()
@@ -86,8 +90,9 @@ def build_incidents(entries: Iterable[Entry], now: float, warnings: bool = False
     losses = [loss for loss in find_quorum_losses(records) if not loss.is_cold_start]
     loss_of_report = {report.position: loss for loss in losses for report in loss.reports}
     outages = find_outages(entries, now)
-    correlator = _Correlator(outages)
-    of_nodes = NodeIncidents()
+    ids = ids or IncidentIds()
+    correlator = _Correlator(outages, ids)
+    of_nodes = NodeIncidents(ids)
     effects = _find_effects_of_failed_stops(records)
     for record in records:
         loss = loss_of_report.get(record.position)
@@ -123,12 +128,12 @@ def _find_effects_of_failed_stops(records: Sequence[TimedRecord]) -> set[int]:
 
 
 class _Correlator:
-    def __init__(self, outages: list[Outage]) -> None:
+    def __init__(self, outages: list[Outage], ids: IncidentIds) -> None:
         self._outages = OutageIndex(outages)
         self._counted: set[Outage] = set()
         self.incidents: list[IncidentDraft] = []
         self._place = 0
-        self._names: dict[str, int] = {}  # how often each ID was used
+        self._ids = ids
         self._recent: list[IncidentDraft] = []  # the unplanned incidents that a new failure may join
         self._planned: Optional[IncidentDraft] = None
         self._of_group: dict[str, IncidentDraft] = {}  # group -> its latest incident
@@ -418,8 +423,7 @@ class _Correlator:
 
     def _allocate_id(self, entry: Entry) -> str:
         name = f"{entry.get('ledger', len(self.incidents) + 1)}" + (f"-{entry['node']}" if entry.get("own") else "")
-        taken = self._names[name] = self._names.get(name, -1) + 1
-        return f"{name}+{taken}" if taken else name
+        return self._ids.allocate(name, entry)
 
     def _add(self, incident: IncidentDraft, at: float, entry: Entry) -> None:
         if incident.own and not entry.get("own"):

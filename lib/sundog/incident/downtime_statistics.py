@@ -4,10 +4,10 @@ from collections import Counter
 from typing import Iterable, Iterator
 
 from sundog import runtime
-from sundog.incident import history_files
+from sundog.incident import downtime_totals
 from sundog.incident.model import OFF, SERVES, Incident
-from sundog.incident.outage_record import Outage, find_outages
-from sundog.incident.timestamps import parse_timestamp
+from sundog.incident.outage_record import Outage
+from sundog.incident.recent_history import read_recent_history
 from sundog.json_types import Answer
 
 WINDOWS_S = {"1d": 86400, "30d": 30 * 86400}
@@ -15,16 +15,17 @@ WINDOWS_S = {"1d": 86400, "30d": 30 * 86400}
 
 def sum_by_window(outages: Iterable[Outage], now: float) -> dict[str, Answer]:
     """Return the figures by window and group. Only the part of an outage within a window counts for it. Pure."""
+    return _sum_totals(downtime_totals.add_outages({}, outages, now), now)
+
+
+def _sum_totals(totals: downtime_totals.Totals, now: float) -> dict[str, Answer]:
     sums: dict[str, Answer] = {window: {} for window in WINDOWS_S}
-    for outage in outages:
-        age_s = now - parse_timestamp(outage.ended) if outage.ended else 0
-        for window in (name for name, length_s in WINDOWS_S.items() if age_s <= length_s):
-            row = sums[window].setdefault(outage.group, {"failovers": 0, "planned_s": 0.0, "unplanned_s": 0.0})
-            row["failovers"] += outage.failovers
-            kind = "planned_s" if outage.is_planned else "unplanned_s"
-            row[kind] = round(row[kind] + min(outage.downtime_s, WINDOWS_S[window] - max(age_s, 0)), 3)
-            if outage.is_lower_bound:
-                row["at_least"] = True
+    for window, length_s in WINDOWS_S.items():
+        for group, spans in totals.items():
+            if within := downtime_totals.clip_spans(spans, now - length_s):
+                total = downtime_totals.sum_spans(within)
+                row = {"failovers": total.failovers, "planned_s": total.planned_s, "unplanned_s": total.unplanned_s}
+                sums[window][group] = {**row, "at_least": True} if total.unmeasured else row
     return sums
 
 
@@ -57,12 +58,19 @@ def count_failovers(incident: Incident) -> "Counter[str]":
 def read_outages(folder: str) -> Answer:
     """Return the outage figures from the history in a directory. Raises ConfigProblem.
 
-    `gaps` is true if the history has the result of an outage, but not its duration.
+    `gaps` is true if the history has the result of an outage, but not its duration. `covered_s` says how much of the
+    longest window the history covers for each group.
     """
     now = runtime.current().time()
-    history = history_files.read_history(folder)
-    late = (parse_timestamp(entry["time"]) for entry in history if entry.get("late") and entry["group"])
+    recent = read_recent_history(folder, with_totals=True)
+    totals = downtime_totals.add_outages(recent.checkpoint.totals, recent.find_outages(now), now)
+    longest_s = max(WINDOWS_S.values())
     return {
-        "outages": sum_by_window(find_outages(history, now), now),
-        "gaps": any(now - at <= max(WINDOWS_S.values()) for at in late),
+        "outages": _sum_totals(totals, now),
+        "gaps": now - recent.find_last_gap() <= longest_s,
+        "covered_s": {
+            group: now - downtime_totals.find_period_start(totals.get(group, ()), at, now, longest_s)
+            for group, at in downtime_totals.find_first_seen(recent.checkpoint.first_seen, recent.records).items()
+            if group
+        },
     }

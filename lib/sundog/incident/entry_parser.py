@@ -104,6 +104,11 @@ def _entries(file: BinaryIO, damage: SkippedData) -> Iterator[dict[str, Any]]:
             )
 
 
+def iter_lines(file: BinaryIO) -> Iterator[bytes]:
+    """Yield the remaining lines of a file. A line that is too long for an entry comes in pieces."""
+    return iter(lambda: file.readline(LONGEST_LINE + 1), b"")
+
+
 def last_lines(path: str, most_bytes: int) -> tuple[list[bytes], bool]:
     """Return the lines in the last bytes of a file, and whether they are the whole file. Raises OSError."""
     with open(os.open(path, os.O_RDONLY | os.O_NONBLOCK), "rb") as file:

@@ -4,6 +4,7 @@ import os
 import stat
 from typing import Any, Iterator, Optional
 
+from sundog import message_codec
 from sundog.errors import ConfigProblem
 from sundog.incident import cluster_clock, entry_parser, history_merge
 from sundog.incident.entry_fields import WARNING_SOURCES as WARNING_SOURCES
@@ -38,7 +39,7 @@ def read_history(folder: str = DIRECTORY) -> History:
     shared = os.path.join(folder, HISTORY)
     history.local = read_local_history(folder, history.skipped)
     history.is_shared = os.path.lexists(shared)
-    history.now = cluster_clock.read_cluster_clock(_CLOCK) if folder == DIRECTORY else None
+    history.now = read_clock(folder)
     if history.is_shared:
         history.earlier, own = history_merge.split_at_current_ledger(history.local)
         history += history_merge.merge_records(
@@ -51,10 +52,27 @@ def read_history(folder: str = DIRECTORY) -> History:
     return history
 
 
+def read_clock(folder: str) -> Optional[ClusterClockReading]:
+    return cluster_clock.read_cluster_clock(_CLOCK) if folder == DIRECTORY else None
+
+
 def read_local_history(folder: str, skipped: list[str]) -> list[dict[str, Any]]:
     """Read this node's own entries. Raises ConfigProblem if they may not be read."""
-    path = os.path.join(folder, FILE)
-    return [*read_history_file(path + ".1", skipped), *read_history_file(path, skipped)]
+    return list(iter_local_history(folder, skipped))
+
+
+def iter_local_history(folder: str, skipped: list[str]) -> Iterator[dict[str, Any]]:
+    for name in (f"{FILE}.1", FILE):
+        yield from read_history_file(os.path.join(folder, name), skipped)
+
+
+def parse_bare_record(line: bytes) -> Optional[dict[str, Any]]:
+    """Return the record on a line, or None. Its text cannot be translated, which saves time and memory."""
+    record = entry_parser.parse_stored_entry(line)
+    if record is None or not (history_merge.is_valid(record) and history_merge.is_shared(record)):
+        return None
+    record.pop(message_codec.KEY, None)
+    return record
 
 
 def read_history_file(path: str, skipped: list[str]) -> Iterator[dict[str, Any]]:

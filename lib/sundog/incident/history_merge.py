@@ -4,7 +4,7 @@ Every node records the changes that it sees in the ledger, so the history surviv
 several nodes about one change have the same key, and the entry with the best rank becomes the record. The leader's
 entry ranks first, then that of a node which saw that exact version, and last that of a node which learned of the change
 after an absence. An event that only one node can know (`own`) has its own key. Merging keeps the best entry for each
-key, and the newest MOST records. The result does not depend on the order of merging, so nodes that exchange their
+key, and the newest MAX_RECORDS. The result does not depend on the order of merging, so nodes that exchange their
 records end up with the same history.
 
 Records are ordered by the ledger's version, never by a clock.
@@ -39,7 +39,10 @@ from sundog.incident.timestamps import parse_timestamp
 
 Entry = Mapping[str, Any]
 Order = tuple[Any, ...]
+Mark = tuple[int, ...]
 
+BEFORE_ALL: Mark = (-1, 0, 0)
+_LARGEST_MARK = (1 << 64) - 1
 MAX_RECORDS = 10_000
 #: Changes of the ledger, in the order that they have within one version.
 _NODE_CODES = ("NODE-DOWN", "NODE-REMOVED", "JOINED")
@@ -138,10 +141,21 @@ def record_position(record: Entry) -> Order:
     return (*version(record), step, record["group"], _GROUP_CODES.index(code), record["node"])
 
 
+def record_mark(record: Entry) -> Mark:
+    """Return a coarse position of three numbers, at which a history can be cut. The changes of a version share one."""
+    order = 1 + max(round(record.get("order", 0) * 1000), 0) if record.get("own") else 0
+    generation, ledger = version(record)
+    return min(max(generation, 0), _LARGEST_MARK), min(max(ledger, 0), _LARGEST_MARK), order
+
+
 def split_at_current_ledger(chronicle: list[dict[str, Any]]) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
-    """Split a node's own entries where its current ledger begins: the versions restart, or the cluster is a different
-    one.
-    """
+    """Split a node's own entries where its current ledger begins."""
+    start = find_current_ledger(chronicle)
+    return chronicle[:start], chronicle[start:]
+
+
+def find_current_ledger(chronicle: Iterable[Entry]) -> int:
+    """Return the last place in a node's own entries at which the versions restart, or the cluster is another."""
     start = 0
     last_version = (0, 0)
     last_cluster = ""
@@ -151,7 +165,7 @@ def split_at_current_ledger(chronicle: list[dict[str, Any]]) -> tuple[list[dict[
                 start = place
             last_version = version(entry)
             last_cluster = entry.get("cluster", last_cluster)
-    return chronicle[:start], chronicle[start:]
+    return start
 
 
 def find_superseded(history: Sequence[Entry]) -> set[int]:
@@ -182,12 +196,21 @@ def records_from_local_history(entries: Iterable[Entry]) -> Iterator[Entry]:
 
 def merge_records(entries: Iterable[Entry]) -> list[dict[str, Any]]:
     """Return the history that these entries make, the oldest record first."""
+    return _without_repeats(_select_best(entries)[-MAX_RECORDS:])
+
+
+def merge_all_records(entries: Iterable[Entry]) -> list[dict[str, Any]]:
+    """Like `merge_records`, without a limit."""
+    return _without_repeats(_select_best(entries))
+
+
+def _select_best(entries: Iterable[Entry]) -> list[Entry]:
     best: dict[Order, Entry] = {}
     for entry in filter(is_shared, entries):
         name = record_key(entry)
         if name not in best or record_rank(entry) < record_rank(best[name]):
             best[name] = entry
-    return _without_repeats(sorted(best.values(), key=record_position)[-MAX_RECORDS:])
+    return sorted(best.values(), key=record_position)
 
 
 def _without_repeats(records: list[Entry]) -> list[dict[str, Any]]:

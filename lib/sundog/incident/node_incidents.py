@@ -9,6 +9,7 @@ from typing import Optional
 from sundog.core.cause import sentences
 from sundog.incident import entry_fields
 from sundog.incident.entry_fields import WARNING_SOURCES
+from sundog.incident.incident_ids import IncidentIds
 from sundog.incident.model import Entry, Incident, NodeFinding
 from sundog.incident.timestamps import format_timestamp, parse_timestamp
 from sundog.messages import msg
@@ -29,13 +30,13 @@ class NodeIncidents:
     `found` has each incident with the position of its first entry in the history.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, ids: Optional[IncidentIds] = None) -> None:
         self.found: list[tuple[int, Incident]] = []
         self._began_at: list[float] = []
         self._monitors: dict[str, dict[str, int]] = {}  # node -> monitor -> its open incident, as an index of `found`
         self._no_quorum: dict[str, int] = {}  # node -> its open loss of quorum, as an index of `found`
         self._taken: dict[tuple[str, int], int] = {}  # node and number of a used ID -> the next number to try
-        self._repeats: dict[str, int] = {}
+        self._ids = ids or IncidentIds()
 
     def add_entry(self, position: int, at: float, entry: Entry) -> None:
         code = str(entry["code"])
@@ -133,9 +134,7 @@ class NodeIncidents:
         )
 
     def allocate_quorum_id(self, entry: Entry, node: str) -> str:
-        name = f"{entry.get('ledger', 0)}-{node}-quorum"
-        repeats = self._repeats[name] = self._repeats.get(name, -1) + 1
-        return f"{name}+{repeats}" if repeats else name
+        return self._ids.allocate(f"{entry.get('ledger', 0)}-{node}-quorum", entry)
 
     def _open(self, position: int, at: float, incident: Incident) -> None:
         self.found.append((position, incident))

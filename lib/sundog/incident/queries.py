@@ -17,6 +17,7 @@ from sundog.incident.group_view import restrict_to_groups
 from sundog.incident.journal_entries import Entry, EntryFilter
 from sundog.incident.model import Incident
 from sundog.incident.outage_record import find_outages
+from sundog.incident.recent_history import read_sealed_ids
 from sundog.json_types import Answer
 from sundog.messages import join, msg, strerror
 
@@ -42,7 +43,7 @@ def incidents(
     """
     history = history_files.read_history(folder)
     now = runtime.current().time()
-    every = correlate.build_incidents(history, now, warnings=bool(wanted))
+    every = correlate.build_incidents(history, now, bool(wanted), read_sealed_ids(folder))
     every = [*_incidents_of_earlier_ledger(history, now, every), *every]
     every = restrict_to_groups(every, visible)
     listed = [one for one in every if planned or not _is_hidden(one)]

@@ -121,6 +121,8 @@ class PacemakerAgent:
         records = [{**record, **marks} for record in self._deriver.derive_records(self.view)]
         if records:
             self._history.add(records)
+        if self._history.is_checkpoint_due:
+            self._history.renew_checkpoint()
 
     async def read_for_change(self) -> Reading:
         """Return a new reading of a cluster that can take a request. Raises SundogError."""

@@ -97,9 +97,9 @@ class AgentServer(BaseControlServer):
     async def _explain(self, call: SharedCall, group: str) -> Answer:
         return await self._queries.explain(group)
 
-    async def _report_availability(self, call: SharedCall) -> Answer:
+    async def _report_availability(self, call: SharedCall, days: int) -> Answer:
         standbys = self._queries.assess_standbys()
-        return await availability.read_figures(call, list(self._agent.view.groups), standbys)
+        return await availability.read_figures(call, list(self._agent.view.groups), standbys, days)
 
     async def _list_resources(self, call: SharedCall, group: str) -> Answer:
         return self._queries.list_resources(group)

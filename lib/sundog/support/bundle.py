@@ -127,6 +127,7 @@ def list_parts(session: DiagnosticClient) -> list[BundlePart]:
                 "chronicle.1",
                 "chronicle",
                 "history",
+                "history-totals",
                 "last-words",
                 "audit.1",
                 "audit",

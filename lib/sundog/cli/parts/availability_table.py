@@ -23,7 +23,7 @@ def render_availability(groups: Sequence[GroupAvailability]) -> str:
         (
             group["group"],
             time.strftime("%Y-%m-%d", time.localtime(group["since"])),
-            format_percent(group["percent"]),
+            _format_availability(group),
             _format_downtime(group["unplanned_s"], group["unmeasured"] > 0),
             format_duration(group["planned_s"]),
             str(group["failovers"]),
@@ -48,6 +48,12 @@ def render_availability(groups: Sequence[GroupAvailability]) -> str:
 def format_percent(percent: Optional[float]) -> str:
     """Round down, so that a group that had an outage never shows 100 %."""
     return msg("unknown") if percent is None else f"{math.floor(percent * 1000) / 1000:.3f} %"
+
+
+def _format_availability(group: GroupAvailability) -> str:
+    if group["percent"] is None and "percent_at_most" in group:
+        return msg("at most {percent}", percent=format_percent(group["percent_at_most"]))
+    return format_percent(group["percent"])
 
 
 def _format_downtime(seconds: float, is_lower_bound: bool) -> str:

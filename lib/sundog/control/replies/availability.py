@@ -3,6 +3,7 @@
 from typing import Annotated, Optional, TypedDict
 
 from sundog.control.replies.common import Reply
+from sundog.control.replies.optional import NotRequired
 
 
 class GroupStandbys(TypedDict):
@@ -37,14 +38,15 @@ class GroupAvailability(DowntimeFigures):
     """The availability of one group."""
 
     group: Annotated[str, "The group."]
-    since: Annotated[float, "The start of the period, in seconds since 1970: 30 days ago, or its first record."]
-    percent: Annotated[Optional[float], "The share of the period without downtime; null if it is unknown."]
+    since: Annotated[float, "The start of the period, in seconds since 1970: `days` ago, or its first record."]
+    percent: Annotated[Optional[float], "The share of the period without downtime; null if only a bound is known."]
+    percent_at_most: NotRequired[Annotated[float, "The same as `percent`, or its upper bound if that is null."]]
     days: Annotated[list[DailyDowntime], "The days that had an outage."]
     standbys: Annotated[Optional[GroupStandbys], "Null if no leader of this version has replied."]
 
 
 class AvailabilityReply(Reply):
-    """The availability of the groups over 30 days."""
+    """The availability of the groups over a period."""
 
     until: Annotated[float, "The end of the period, in seconds since 1970."]
     groups: Annotated[list[GroupAvailability], "The groups."]

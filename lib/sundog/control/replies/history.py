@@ -211,3 +211,6 @@ class OutagesReply(Reply):
     """Failovers and downtime."""
 
     outages: Annotated[dict[str, dict[str, OutageTotals]], "The totals by period (`1d` and `30d`), then by group."]
+    percent_at_most: NotRequired[
+        Annotated[dict[str, float], "The availability of each group in `30d`; an upper bound with `at_least`."]
+    ]

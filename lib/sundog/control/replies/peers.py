@@ -38,6 +38,7 @@ class HistoryRecordsReply(Reply):
     records: Annotated[list[str], "The records, each as a line of JSON."]
     more: Annotated[bool, "True if another page follows."]
     digests: NotRequired[Annotated[dict[str, str], "The digest of each bucket, if the two histories differ."]]
+    totals: NotRequired[Annotated[str, "The digest of the daily totals, which are in the bucket `totals`."]]
     clock: Annotated[tuple[str, float], "The ID and the reading of the cluster clock."]
     time_of_day: Annotated[float, "The leader's wall clock, in seconds since 1970."]
 

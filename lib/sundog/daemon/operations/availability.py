@@ -5,23 +5,31 @@ from typing import Mapping, Sequence
 
 from sundog import runtime
 from sundog.daemon.operations import Answer, ClientCall, SharedCall
+from sundog.daemon.operations.history import check_range
 from sundog.daemon.status import forecast_inputs
 from sundog.errors import NotPermitted
 from sundog.health.redundancy import read_faults
+from sundog.incident.downtime_totals import KEPT_DAYS, PERIOD_DAYS
 from sundog.messages import msg
 
 
-async def report_availability(call: ClientCall) -> Answer:
+async def report_availability(call: ClientCall, days: int = PERIOD_DAYS) -> Answer:
     await call.daemon.history.catch_up()
     groups = list(call.daemon.cluster.groups)
     present = read_faults(call.daemon.assess_health().evidence)
-    return await read_figures(call, groups, await forecast_inputs.query_standbys(call.daemon, groups, present))
+    return await read_figures(call, groups, await forecast_inputs.query_standbys(call.daemon, groups, present), days)
 
 
-async def read_figures(call: SharedCall, groups: list[str], standbys: Mapping[str, object]) -> Answer:
+async def read_figures(
+    call: SharedCall, groups: list[str], standbys: Mapping[str, object], days: int = PERIOD_DAYS
+) -> Answer:
+    check_range("days", days, 1, KEPT_DAYS)
     daemon = call.daemon
     past = await daemon.child_runner.call(
-        "sundog.incident.availability:read_availability", folder=os.path.dirname(daemon.journal.path), groups=groups
+        "sundog.incident.availability:read_availability",
+        folder=os.path.dirname(daemon.journal.path),
+        groups=groups,
+        days=days,
     )
     return {
         "ok": True,

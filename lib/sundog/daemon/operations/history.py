@@ -10,6 +10,7 @@ from sundog.control.operation_table import BadRequest
 from sundog.daemon.operations import Answer, ClientCall, SharedCall
 from sundog.errors import SundogError
 from sundog.incident import journal_entries, journal_order
+from sundog.incident.downtime_totals import compute_percent
 from sundog.incident.journal_entries import MAX_LINES, EntryFilter
 from sundog.journal.writer import Entry
 from sundog.messages import msg
@@ -43,7 +44,7 @@ async def read_journal(
     advice: bool,
     here: bool,
 ) -> Answer:
-    _check_range("lines", lines, 0, MAX_LINES)
+    check_range("lines", lines, 0, MAX_LINES)
     severity = "" if severity == journal_entries.SEVERITIES[0] else severity
     now = runtime.current().utc_now().astimezone()
     choice = EntryFilter(
@@ -68,14 +69,14 @@ async def read_journal(
 
 
 async def list_incidents(call: ClientCall, lines: int, id: str, group: str, planned: bool) -> Answer:
-    _check_range("lines", lines, 1, 1000)
+    check_range("lines", lines, 1, 1000)
     await call.daemon.history.catch_up()
     return await read_incidents(call, lines, id, group, planned)
 
 
 async def read_incidents(call: SharedCall, lines: int, id: str, group: str, planned: bool) -> Answer:
     """Return the incidents in this host's files, without asking other nodes."""
-    _check_range("lines", lines, 1, 1000)
+    check_range("lines", lines, 1, 1000)
     return {
         "ok": True,
         **await call.daemon.child_runner.call(
@@ -119,7 +120,12 @@ async def sum_outages(call: SharedCall, here: bool) -> Answer:
                 totals.update({key: max(figure, totals.get(key, 0)) for key, figure in peer_totals.items()})
                 if has_seen_more and not peer_totals.get("at_least") and peer_totals.items() <= totals.items():
                     totals.pop("at_least", None)  # that node saw all of it
-    return {"ok": True, "outages": sums}
+    downtime_s = {group: row["planned_s"] + row["unplanned_s"] for group, row in sums.get("30d", {}).items()}
+    percents = {
+        group: compute_percent(downtime_s.get(group, 0.0), seconds)
+        for group, seconds in local.get("covered_s", {}).items()
+    }
+    return {"ok": True, "outages": sums, "percent_at_most": percents}
 
 
 async def build_timeline(call: ClientCall, group: str, moves: int, here: bool) -> Answer:
@@ -127,7 +133,7 @@ async def build_timeline(call: ClientCall, group: str, moves: int, here: bool) -
 
     If the history has gaps, the missing ones are taken from a few other nodes, which may run an earlier version.
     """
-    _check_range("moves", moves, 1, 1000)
+    check_range("moves", moves, 1, 1000)
     codes = ("GROUP-ONLINE", "GROUP-STOPPED", "GROUP-ANSWERS")
     merged, _ = await asyncio.gather(
         _gather_entries(call, 5 * moves, EntryFilter((group,), codes=codes), {}, False), call.daemon.history.catch_up()
@@ -266,7 +272,7 @@ def _split_names(text: str) -> list[str]:
     return [name.strip() for name in text.split(",") if name.strip()]
 
 
-def _check_range(name: str, number: int, minimum: int, maximum: int) -> None:
+def check_range(name: str, number: int, minimum: int, maximum: int) -> None:
     if not minimum <= number <= maximum:
         raise BadRequest(msg("{name} must be from {minimum} to {maximum}", name=name, minimum=minimum, maximum=maximum))
 

@@ -13,8 +13,11 @@ const PAGE = 50;
 const LISTED_NODES = 4;
 
 /** Rounds down, so that a group that had an outage never shows 100 %. */
-function formatPercent({ percent }) {
-  return percent == null ? stateName("unknown") : `${(Math.floor(percent * 1000) / 1000).toFixed(3)} %`;
+const roundDown = (percent) => `${(Math.floor(percent * 1000) / 1000).toFixed(3)} %`;
+
+function formatPercent({ percent, percent_at_most: bound }) {
+  if (percent != null) return roundDown(percent);
+  return bound == null ? stateName("unknown") : t("at most {percent}", { percent: roundDown(bound) });
 }
 
 const formatDowntime = (seconds) => seconds ? formatExactDuration(seconds) : t("{n} s", { n: 0 });
@@ -95,7 +98,7 @@ function groupTable(cluster, { groups, until, skipped }) {
       cell: ({ group }) => h("a", { href: link(cluster, "groups", group) }, group),
       sort: ({ group }) => group,
     },
-    figure("percent", t("Availability"), formatPercent, (group) => group.percent ?? -1),
+    figure("percent", t("Availability"), formatPercent, (group) => group.percent ?? group.percent_at_most ?? -1),
     { name: "days", label: t("Last 30 days"), cell: (group) => dayStrip(group, until) },
     figure("unplanned", t("Unplanned downtime"), formatUnplanned, (group) => group.unplanned_s),
     figure("planned", t("Planned downtime"), (group) => formatDowntime(group.planned_s), (group) => group.planned_s),

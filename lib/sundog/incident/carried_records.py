@@ -1,0 +1,141 @@
+"""Selects the records before a cut on which later outages and incidents depend. Pure.
+
+With these records, outage_record.py and correlate.py continue after the cut as if they had read the whole history. If
+either begins to remember something else, its records must be selected here.
+"""
+
+from bisect import bisect_left
+from typing import Iterator, Sequence
+
+from sundog.core.cause import codes
+from sundog.incident import entry_fields
+from sundog.incident.entry_fields import LAST_HEARD, QUORUM_LOST, SERVICE_UP, Entry
+from sundog.incident.history_merge import find_superseded
+from sundog.incident.model import Incident
+from sundog.incident.outage_record import Outage, OutageIndex
+
+_LEDGER = "ledger"
+#: The last record of each of these kinds gives the state of a group or node.
+_GROUP_STATE = (_LEDGER, "GROUP-ONLINE", SERVICE_UP)
+_NODE_STATE = (_LEDGER, "NODE-LEAVES", "ADOPTED", "LEADER-BACK")
+#: These date the loss of an owner, which the ledger records within a few versions.
+_LOSS_EVIDENCE = (LAST_HEARD, QUORUM_LOST, "NO-LEADER", "LAST-WORDS", "NODE-LEAVES", "NODE-DOWN", "LEADER-BACK")
+_NEAR_VERSIONS = 8
+_NEAR_RECORDS = 64
+#: A group with more records than this loses those in the middle.
+_MAX_GROUP_RECORDS = 1000
+
+
+def select_carried(
+    history: Sequence[Entry], end: int, outages: Sequence[Outage], live: Sequence[Incident]
+) -> list[Entry]:
+    """Return the records before position `end` that must be kept. The incidents in `live` stay complete."""
+    selection = _Selection(history, outages)
+    places = {(one["code"], one["group"], one["node"], one["time"]): place for place, one in enumerate(history)}
+    by_identity = {id(entry): place for place, entry in enumerate(history)}
+    index = OutageIndex(outages)
+    needed = {outage for outage in outages if outage.last >= end}
+    for one in (entry for incident in live for entry in incident.entries):
+        place = by_identity.get(id(one), places[one["code"], one["group"], one["node"], one["time"]])
+        selection.places.add(place)
+        needed.update(filter(None, [index.find(one["group"], place)]))
+    for outage in (one for one in needed if one.first < end):
+        selection.add_group_state(outage.group, outage.first)
+        selection.add_outage(outage)
+        selection.add_node_states(outage.first)
+        selection.add_node_states(outage.last)
+    for group in selection.list_groups(end):
+        selection.add_group_state(group, end)
+    selection.add_node_states(end)
+    selection.add_forced_quorum()
+    return selection.list_records(end)
+
+
+class _Selection:
+    def __init__(self, history: Sequence[Entry], outages: Sequence[Outage]) -> None:
+        self.places: set[int] = set()
+        self._history = history
+        self._outages = outages
+        self._superseded = find_superseded(history)
+        self._of_groups: dict[str, dict[str, list[int]]] = {}  # the places by kind; "" has those of all kinds
+        self._of_nodes: dict[str, dict[str, list[int]]] = {}
+        self._evidence: list[int] = []
+        for place, entry in enumerate(history):
+            if place in self._superseded or entry["code"] in entry_fields.WARNING_SOURCES:
+                continue
+            kinds = (self._of_groups if entry["group"] else self._of_nodes).setdefault(
+                entry["group"] or entry["node"], {}
+            )
+            for kind in ("", entry["code"]) if entry.get("own") else ("", entry["code"], _LEDGER):
+                kinds.setdefault(kind, []).append(place)
+            if entry["code"] in _LOSS_EVIDENCE:
+                self._evidence.append(place)
+
+    def list_groups(self, place: int) -> Iterator[str]:
+        """Yield the groups, but not those that were removed before this place and have no selected record."""
+        for group, kinds in self._of_groups.items():
+            causes = [entry_fields.entry_cause(self._history[one]).code for one in _find_last(kinds, [_LEDGER], place)]
+            if causes != [codes.REMOVED] or not self.places.isdisjoint(kinds[""]):
+                yield group
+
+    def add_group_state(self, group: str, place: int) -> None:
+        """The previous outage matters if it has left the group offline, or makes a failback unplanned."""
+        kinds = self._of_groups.get(group, {})
+        self.places.update(_find_last(kinds, _GROUP_STATE, place))
+        previous = next((one for one in reversed(self._outages) if one.group == group and one.last < place), None)
+        if previous is not None and not (previous.is_planned and previous.target):
+            self.places.update(_find_last(kinds, ["GROUP-ONLINE"], previous.first))
+            self.add_outage(previous)
+
+    def add_outage(self, outage: Outage) -> None:
+        """Add the records of an outage, and those that complete the start which ended it."""
+        self.places.add(outage.last)
+        places = self._of_groups.get(outage.group, {}).get("", [])
+        for place in places[bisect_left(places, outage.first) :]:
+            if place > outage.last and self._history[place]["code"] not in (*_GROUP_STATE, "METHOD-OUTPUT"):
+                break
+            self.places.add(place)
+
+    def add_node_states(self, place: int) -> None:
+        """Add the state of each node at this place and the evidence near it, with the records that end them."""
+        version = self._history[min(place, len(self._history) - 1)]["ledger"]
+        middle = bisect_left(self._evidence, place)
+        near = self._evidence[max(middle - _NEAR_RECORDS, 0) : middle + _NEAR_RECORDS]
+        found = [one for one in near if abs(self._history[one]["ledger"] - version) <= _NEAR_VERSIONS]
+        found += [one for kinds in self._of_nodes.values() for one in _find_last(kinds, _NODE_STATE, place)]
+        for one in found:
+            self.places.add(one)
+            kinds = self._of_nodes.get(self._history[one]["node"], {})
+            self.places.update(_find_next(kinds, ("JOINED", "NODE-REMOVED", "LEADER-BACK"), one))
+
+    def add_forced_quorum(self) -> None:
+        """Add the first record of each generation, and the evidence that both sides have run a group."""
+        starts = {entry.get("generation", 0): place for place, entry in reversed(list(enumerate(self._history)))}
+        forced = [place for generation, place in starts.items() if generation]
+        self.places.update(forced, self._superseded)
+        for place in forced if self._superseded else ():
+            for kinds in self._of_nodes.values():
+                self.places.update(_find_next(kinds, ["JOINED"], place))
+            for group, kinds in self._of_groups.items():
+                self.add_group_state(group, place)
+                self.places.update(_find_next(kinds, ["GROUP-ONLINE"], place))
+
+    def list_records(self, end: int) -> list[Entry]:
+        by_group: dict[str, list[int]] = {}
+        for place in sorted(one for one in self.places if one < end):
+            by_group.setdefault(self._history[place]["group"], []).append(place)
+        for places in by_group.values():
+            del places[_MAX_GROUP_RECORDS // 2 : -_MAX_GROUP_RECORDS // 2]
+        return [self._history[place] for place in sorted(one for places in by_group.values() for one in places)]
+
+
+def _find_last(places: dict[str, list[int]], kinds: Sequence[str], before: int) -> Iterator[int]:
+    for kind in kinds:
+        if index := bisect_left(places.get(kind, ()), before):
+            yield places[kind][index - 1]
+
+
+def _find_next(places: dict[str, list[int]], kinds: Sequence[str], start: int) -> Iterator[int]:
+    for kind in kinds:
+        index = bisect_left(places.get(kind, ()), start)
+        yield from places.get(kind, ())[index : index + 1]

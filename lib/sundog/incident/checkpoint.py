@@ -1,0 +1,78 @@
+"""A checkpoint, which stands for all records of the history up to a cut, and its file.
+
+The file has a line with a checksum, a line of JSON with the fields, one for each group's totals, an empty line, and the
+records. docs/developer/subsystems.md explains the two checkpoints of a node.
+"""
+
+import json
+import os
+import zlib
+from typing import NamedTuple, Optional, Sequence
+
+from sundog.incident.downtime_totals import Span, Totals, merge_totals
+from sundog.incident.history_merge import BEFORE_ALL, Mark
+
+#: The checkpoint near the oldest record. All nodes share it.
+SEALED = "history-totals"
+#: The checkpoint near the newest record. It is a cache.
+RECENT = "history-recent"
+_MAX_FILE_BYTES = 64 << 20
+
+
+class Checkpoint(NamedTuple):
+    cut: Mark = BEFORE_ALL
+    first_seen: dict[str, float] = {}  # see `find_first_seen`
+    gap_at: float = 0.0  # the time of the last change that no node saw
+    live: Sequence[str] = ()  # the IDs of the incidents that `records` has in full
+    id_counts: dict[str, int] = {}  # this and the next are for `IncidentIds`
+    given_ids: dict[str, str] = {}
+    bookmarks: dict[str, Sequence[int]] = {}  # only in RECENT: where the records that it lacks begin in each file
+    totals: Totals = {}  # the outages that ended up to the cut
+    records: Sequence[bytes] = ()  # those up to the cut on which later ones depend; in RECENT also the later ones
+
+
+def encode_checkpoint(checkpoint: Checkpoint) -> bytes:
+    fields = {name: value for name, value in checkpoint._asdict().items() if name not in ("totals", "records")}
+    rows = (fields, *sorted(checkpoint.totals.items()))
+    lines = [json.dumps(row, sort_keys=True, separators=(",", ":")).encode() for row in rows]
+    body = b"\n".join([*lines, b"", *checkpoint.records, b""])
+    return b"%d\n%s" % (zlib.crc32(body), body)
+
+
+def decode_checkpoint(data: bytes, with_totals: bool = True) -> Optional[Checkpoint]:
+    """Return None if the data is damaged."""
+    checksum, _, body = data.partition(b"\n")
+    if checksum != b"%d" % zlib.crc32(body):
+        return None
+    head, _, records = body.partition(b"\n\n")
+    first, *rows = head.split(b"\n")
+    try:
+        fields = {name: value for name, value in json.loads(first).items() if name in Checkpoint._fields}
+        totals = {name: [Span(*one) for one in spans] for name, spans in map(json.loads, rows if with_totals else ())}
+        return Checkpoint(**fields)._replace(cut=tuple(fields["cut"]), totals=totals, records=records.splitlines())
+    except (ValueError, TypeError, KeyError, AttributeError):
+        return None
+
+
+def read_checkpoint(folder: str, name: str, with_totals: bool = True) -> Optional[Checkpoint]:
+    """Return None if the file is missing, unreadable or damaged."""
+    try:
+        return decode_checkpoint(read_checkpoint_file(folder, name), with_totals)
+    except OSError:
+        return None
+
+
+def read_checkpoint_file(folder: str, name: str) -> bytes:
+    """Return nothing if there is no such file. Raises OSError."""
+    path = os.path.join(folder, name)
+    if not os.path.isfile(path) or os.path.getsize(path) > _MAX_FILE_BYTES:
+        return b""
+    with open(path, "rb") as file:
+        return file.read()
+
+
+def merge_checkpoints(ours: Checkpoint, theirs: Checkpoint) -> Checkpoint:
+    """Return the later checkpoint, with the days that only the other knows. Both nodes get the same result."""
+    later = max(ours, theirs, key=lambda one: (one.cut, encode_checkpoint(one._replace(totals={}, first_seen={}))))
+    earliest = {name: min(at, ours.first_seen.get(name, at)) for name, at in theirs.first_seen.items()}
+    return later._replace(first_seen={**ours.first_seen, **earliest}, totals=merge_totals(ours.totals, theirs.totals))
