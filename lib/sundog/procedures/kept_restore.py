@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Optional
 
 from sundog import runtime
 from sundog.control.audit_user_name import current_user_label
+from sundog.core.cause.utc_times import format_iso_time
 from sundog.messages import join, msg
 from sundog.procedures.group_outcome import GroupGoal
 from sundog.procedures.group_wait import wait_for, wait_for_first_checks
@@ -28,7 +29,7 @@ def prepare(session: ProcedureSession, group: str, dataset: str, node: str) -> R
 
 def describe_plan(group: str, plan: ReplicaRestoreReply) -> list[str]:
     """Describe the plan with its times in UTC, for a reader whose time zone may not be this host's."""
-    return restore_plan_lines(group, plan, format_time=str)
+    return restore_plan_lines(group, plan, format_time=format_iso_time)
 
 
 def carry_out(session: ProcedureSession, group: str, plan: ReplicaRestoreReply, timeout_s: Optional[float]) -> str:

@@ -107,6 +107,7 @@ _COLUMN_TITLES = {
     "CLUSTER": msg("CLUSTER"),
     "COMMENT": msg("COMMENT"),
     "COPY": msg("COPY"),
+    "DATA": msg("DATA"),
     "DATASET": msg("DATASET"),
     "DEVICE": msg("DEVICE"),
     "EVENT": msg("EVENT"),

@@ -13,6 +13,7 @@ import pytest
 
 from sundog.cli import main
 from sundog.codes import CODES
+from sundog.core.ledger.timeouts import LONG_LEASE_EXTRA_WITH_STANDBY_S
 from sundog.language import PSEUDO
 from sundog.monitord.health_state import BAD, ProbeResult
 from virtual import two_sites
@@ -46,7 +47,7 @@ VERBATIM = re.compile(
 )
 #: The words of the configuration and of the usage, the operator, and the names in virtual/two_sites.py.
 NAMES = "exec tcp manual zfs-replica timing timeout quorum backup GROUP NODE root shop web db app lan east west"
-KNOWN_WORDS = {*NAMES.split(), *CODES}
+KNOWN_WORDS = {*NAMES.split(), *CODES, "UTC"}
 #: The error of a device in virtual/devices.py.
 DEVICE_OUTPUT = "it cannot be reached"
 
@@ -280,7 +281,9 @@ async def lose_nodes(cluster, run):
     await run(REPORTS + "0 fence confirm n3 --yes\n0 group online g2\n0 timeline g2\n0 group offline g2" + HISTORY)
     cluster["n1"].power_off()
     await asyncio.sleep(30)
-    await run(REPORTS + "1 group online g2\n0 quorum force --yes" + HISTORY)
+    await run(REPORTS + "1 group online g2")
+    await asyncio.sleep(LONG_LEASE_EXTRA_WITH_STANDBY_S)  # Quorum cannot be forced while n2 holds its long lease.
+    await run("0 quorum force --yes" + HISTORY)
 
 
 @pytest.mark.parametrize(

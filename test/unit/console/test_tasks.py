@@ -8,12 +8,13 @@ import pytest
 from sundog.console.tasks.replies import TaskReply
 from sundog.control.replies.schema import build_components, build_schema
 from unit.console.console_server import serve, until
-from unit.console.lost_site import LAST_ROUND, RESTORE, lost_site_at
+from unit.console.lost_site import RESTORE, lost_site_at
 
 pytestmark = pytest.mark.slow
 
 TASKS = "/api/v1/clusters/shop/tasks"
 TAKEOVER = {"procedure": "site-takeover", "site": "west"}
+LAST_ROUND = "2026-01-01 23:46:40 UTC"
 NO_RIGHTS = {"read": False, "manage": False, "configure": False, "groups": []}
 
 
