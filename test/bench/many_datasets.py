@@ -16,6 +16,7 @@ from pathlib import Path
 TOP = Path(__file__).parents[2]
 sys.path[0:1] = [str(TOP / "lib"), str(TOP / "test")]
 
+from lab.replication import service_nodes  # noqa: E402
 from lab.replication.service_nodes import Replica, ServiceNode  # noqa: E402
 from lab.replication.work_log import record_work  # noqa: E402
 from lab.replication.zfs_host import open_zfs_host  # noqa: E402
@@ -106,14 +107,28 @@ def measure(replica, count):
     assert replica.kept()
 
 
+def print_planning(count):
+    from unit.replication.test_many_datasets import count_planning
+
+    # The tree has a root, a template, and pairs of a parent and a child.
+    for job, lines in count_planning("illumos", "nested", count // 2 - 1).items():
+        print(f"{count} | {job} | {lines / count:.0f} lines of code for each dataset")
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("counts", type=int, nargs="*", default=[10, 300], help="numbers of datasets, at least 2")
-    counts = parser.parse_args().counts
+    parser.add_argument("counts", type=int, nargs="*", default=[10, 300], help="numbers of datasets, at least 4")
+    parser.add_argument("--simulated", action="store_true", help="count only the planner's work, on simulated pools")
+    options = parser.parse_args()
+    if options.simulated:
+        for count in options.counts:
+            print_planning(count)
+        return
+    service_nodes.TIMEOUT_S = 3600
     print(HEADER)
     with tempfile.NamedTemporaryFile() as log:
         record_work(log.name)
-        for count in counts:
+        for count in options.counts:
             with open_zfs_host() as host, contextlib.ExitStack() as stack:
                 nodes = [
                     stack.enter_context(contextlib.closing(ServiceNode(host, name, 1024))) for name in ("n1", "n2")
