@@ -121,3 +121,13 @@ def test_the_server_stays_only_while_a_group_is_on_its_way(monkeypatch, outcome)
     node.node.ledger.groups = {"web": outcome} if outcome else {}
     node.control.keep_for_arrivals()
     assert len(stays) == 2 and node.starts == 1
+
+
+def test_the_server_outlasts_slow_checks_before_a_stop(monkeypatch):
+    node = Node(web=GroupEntry(STOPPING, "n1"))
+    node.control.handle_ledger_change(NO_GROUPS)
+    stays = []
+    monkeypatch.setattr(starter, "keep_running", stays.append)
+    for node.now in 1.0, 6.0, 11.0:
+        node.control.keep_for_arrivals()
+    assert stays == [10.0] * 3

@@ -38,7 +38,7 @@ class MethodServerControl:
         self._is_available = starter.is_available()
         self._started_at = float("-inf")
         self._silent: set[str] = set()
-        self._arriving: set[str] = set()  # the groups that are stopping elsewhere in order to move here
+        self._stopping: set[str] = set()  # the groups that are stopping here, or elsewhere in order to move here
         self._kept_at = float("-inf")
 
     def handle_request(self, request: str, group: str) -> None:
@@ -59,18 +59,20 @@ class MethodServerControl:
         self._expect(own, EXPECTED_WITHIN_S, _FEWEST_RESOURCES_WITHOUT_NOTICE)
         arriving = [group for group, entry in changing.items() if entry.owner != name and entry.target == name]
         self._expect(arriving, 2 * EXPECTED_WITHIN_S)
-        self._arriving.update(arriving)
+        self._stopping.update(own, arriving)
 
     def keep_for_arrivals(self) -> None:
-        """Keep the server while a group is on its way here. A zone may take minutes to shut down."""
-        if not self._arriving or not self._is_available:
+        """Keep the server while a group stops here or is on its way here. Checks and shutdowns may take minutes."""
+        if not self._stopping or not self._is_available:
             return
-        entries = {group: self._daemon.node.ledger.groups.get(group, NEW_ENTRY) for group in self._arriving}
-        self._arriving = {
-            group for group, entry in entries.items() if entry.state == STOPPING and entry.target == self._daemon.name
+        entries = {group: self._daemon.node.ledger.groups.get(group, NEW_ENTRY) for group in self._stopping}
+        self._stopping = {
+            group
+            for group, entry in entries.items()
+            if entry.state == STOPPING and self._daemon.name in (entry.owner, entry.target)
         }
         now = self._daemon.loop.time()
-        if self._arriving and now >= self._kept_at + EXPECTED_WITHIN_S:
+        if self._stopping and now >= self._kept_at + EXPECTED_WITHIN_S:
             self._kept_at = now
             starter.keep_running(2 * EXPECTED_WITHIN_S)
 
