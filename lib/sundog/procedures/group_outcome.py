@@ -173,9 +173,7 @@ def aborted_stop(goal: GroupGoal, now: Optional[GroupStatus]) -> Optional[GoalOu
     # A request to bring the group online on another node is a move.
     verb = "offline" if goal.request in ("offline", "restart") else "move"
     node = f" --node {goal.node}" if goal.node else ""
-    remedy = msg(
-        "end the blocking processes, or run: {command}", command=f"sundog group {verb} {goal.group}{node} --force"
-    )
+    remedy = msg("remove that cause, or run: {command}", command=f"sundog group {verb} {goal.group}{node} --force")
     if cause_of(now).get("node"):
         remedy = msg("see 'sundog replica list', and repeat the command when the replica has caught up")
     return GoalOutcome(

@@ -244,7 +244,10 @@ def set_sync(host: Host, params: Params) -> None:
 
 def list_views(host: Host, unit: str) -> dict[str, ViewEntry]:
     """Return the unit's views by entry number. For a unit without views the command fails, and the result is empty."""
-    output = host.run([STMFADM, "list-view", "-l", unit], timeout_s=comstar.QUERY_TIMEOUT_S).out
+    result = host.run([STMFADM, "list-view", "-l", unit], timeout_s=comstar.QUERY_TIMEOUT_S)
+    if result.timed_out:
+        raise CommandFailed(result)
+    output = result.out
     entries = re.findall(r"View Entry: *(\d+)\s+Host group *: (.*)\s+Target group *: (.*)\s+LUN *: (.*)", output, re.I)
     return {entry: ViewEntry(*view) for entry, *view in entries}
 
@@ -266,7 +269,10 @@ def remove_stale_views(host: Host, params: Params, own_units: Sequence[str]) -> 
 
 def create_views(host: Host, params: Params, unit: str, number: int) -> None:
     """Replace the unit's views with those of the configured initiators. Views that a crash left may be outdated."""
-    if host.run([STMFADM, "list-view", "-l", unit], timeout_s=comstar.QUERY_TIMEOUT_S).ok:
+    result = host.run([STMFADM, "list-view", "-l", unit], timeout_s=comstar.QUERY_TIMEOUT_S)
+    if result.timed_out:
+        raise CommandFailed(result)
+    if result.ok:
         run_change(host.run, STMFADM, "remove-view", "-l", unit, "-a")
     for initiator in ("",) if params.initiators is None else params.initiators:
         run_change(

@@ -46,6 +46,7 @@ STARTED_BY_OTHER_TYPES = (
     "svc:/system/stmf:default",
     "svc:/network/iscsi/target:default",
 )
+_NOT_CHECKED = "not-checked"
 
 
 class ServiceFailed(SundogError):
@@ -260,18 +261,21 @@ def wait_for_state(host: Host, params: Params, *states: str) -> None:
         if smf.ONLINE in states and is_settled(instance, smf.OFFLINE) and time.monotonic() >= check_at:
             check_at = time.monotonic() + DEPENDENCY_CHECK_S * host.stretch
             for problem in find_dependency_problems(host, params):
-                raise ConfigProblem(*problem)
+                if problem.code != _NOT_CHECKED:
+                    raise ConfigProblem(*problem)
         time.sleep(POLL_INTERVALS_S[min(polls, len(POLL_INTERVALS_S) - 1)])
         polls += 1
         instance = read_state(host, params)
 
 
-def find_dependency_problems(host: Host, params: Params, enables_them: bool = False) -> Iterator[Problem]:
+def find_dependency_problems(host: Host, params: Params, enables_them: bool = False) -> Iterator[CodedProblem]:
     """Yield a problem for each required service that neither SMF nor another resource will start."""
     try:
         graph = DependencyGraph(_smf_of(host, params), [params.service])
         managed = smf.read_property_of_instances(host.run, "sundog/fmri", SERVICE_INSTANCES).values()
-    except CommandFailed:
+    except CommandFailed as failed:
+        if failed.done.timed_out:
+            yield CodedProblem(_NOT_CHECKED, failed.what, failed.remedy, is_doubtful=True)
         return
     expected = {name for fmri in (*managed, *STARTED_BY_OTHER_TYPES) for name in (fmri, fmri.rpartition(":")[0])}
     for blocker in graph.list_blockers(params.service) if params.service in graph.instances else ():

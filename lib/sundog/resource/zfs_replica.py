@@ -5,7 +5,6 @@ final round follows the stop and cannot fail it. A dataset of the same name that
 alone, unless the permit names it as the original.
 """
 
-import contextlib
 import time
 from typing import Annotated, Any, Mapping, NamedTuple, Optional
 
@@ -14,6 +13,7 @@ from sundog.config.replica_fields import MaxLoss, ReplicatedDataset, Replication
 from sundog.errors import ConfigProblem, NotPermitted
 from sundog.kinds import RESET, Activity, Condition, Permit, Problem, State, own_group
 from sundog.messages import join, msg
+from sundog.platforms.problems import CodedProblem
 from sundog.replication.receive_guard import ReceiveGuard
 from sundog.resource import zpool as zpool_type
 from sundog.resource.parts import (
@@ -264,8 +264,11 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     if not problems:
         problems += replica_inheritance.inheritance_problems(host, params.dataset, known)
     # The listing fails if the copy does not exist yet, and may fail while a round renames datasets.
-    with contextlib.suppress(CommandFailed):
+    try:
         problems += replica_pool.mountpoint_problems(host, params.dataset)
+    except CommandFailed as failed:
+        if failed.done.timed_out:
+            problems.append(CodedProblem("not-checked", failed.what, failed.remedy, is_doubtful=True))
     return problems
 
 

@@ -6,7 +6,7 @@ The zone's zonecfg file is distributed with the cluster's configuration.
 import contextlib
 import os
 import time
-from typing import Annotated, ContextManager, Mapping, NamedTuple, Optional
+from typing import Annotated, ContextManager, Mapping, NamedTuple, Optional, Sequence
 
 from sundog import polling
 from sundog.config.fields import ZoneName
@@ -31,7 +31,7 @@ from sundog.solaris.zone.brands import Brand, get_brand
 from sundog.solaris.zone.zones import ZoneFailed
 from sundog.system import lock
 from sundog.system.prefetch import Query
-from sundog.system.run import CommandFailed
+from sundog.system.run import CommandFailed, CommandNotRun, CommandResult
 
 TITLE = "zone"
 DRILL_ROLE = "zone"
@@ -422,7 +422,15 @@ def probe(host: Host, params: Params) -> State:
         return State(Condition.UNKNOWN, msg("zone {zone} is {state}", zone=params.zone, state=existing.state))
     if existing.state != "running":
         return State(Condition.FAILED, msg("zone {zone} is {state}", zone=params.zone, state=existing.state))
-    if get_brand(existing.brand).smf and is_below_multi_user(host, params.zone):
+    try:
+        is_without_services = get_brand(existing.brand).smf and is_below_multi_user(host, params.zone)
+    except CommandFailed:
+        # One command serves all zones, so its timeout is no reason to restart this one.
+        unchecked = msg(
+            "the services of zone {zone} could not be checked in time: zlogin {zone} svcs", zone=params.zone
+        )
+        return State(Condition.ONLINE, existing.state, warning=unchecked)
+    if is_without_services:
         return State(
             Condition.FAILED,
             msg(
@@ -453,17 +461,22 @@ def manual_edit_warning(host: Host, params: Params) -> str:
 def is_below_multi_user(host: Host, zone: str) -> bool:
     """Return whether the zone was taken below multi-user, as by `init s`.
 
-    A configured boot milestone does not count.
+    A configured boot milestone does not count. Raises CommandFailed after a timeout.
     """
     from sundog.solaris import smf
     from sundog.solaris.zone import services
 
+    def run(argv: Sequence[str], *, timeout_s: float) -> CommandResult:
+        result = host.run(argv, timeout_s=timeout_s)
+        if result.timed_out:
+            raise CommandFailed(result)
+        return result
+
     try:
-        return services.read_state(host.run, zone, MULTI_USER) == smf.DISABLED and services.temporary_milestone(
-            host.run, zone
-        ) not in ("", "all")
-    except SundogError:
-        return False  # one zone that does not respond is no evidence against the others
+        is_disabled = services.read_state(run, zone, MULTI_USER) == smf.DISABLED
+        return is_disabled and services.temporary_milestone(run, zone) not in ("", "all")
+    except CommandNotRun:
+        return False
 
 
 def second_look(host: Host, params: Params) -> State:

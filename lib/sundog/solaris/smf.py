@@ -75,7 +75,7 @@ def read_restarter_properties(run: Run, fmris: Sequence[str]) -> dict[str, Resta
     Raises CommandFailed.
     """
     result = run([SVCPROP, "-f", "-p", "restarter", *fmris], timeout_s=host_speed.scale(COMMAND_TIMEOUT_S))
-    if not result.ok and not result.out:
+    if result.timed_out or (not result.ok and not result.out):
         raise CommandFailed(result)
     properties: dict[str, dict[str, str]] = {}
     for row in (line.split(None, 2) for line in result.out.splitlines()):
@@ -171,7 +171,7 @@ def read_property_of_instances(run: Run, prop: str, pattern: str, *, current: bo
         [SVCPROP, *(["-c"] if current else []), "-f", "-p", prop, pattern],
         timeout_s=host_speed.scale(COMMAND_TIMEOUT_S),
     )
-    if not result.ok and not result.out and "doesn't match any entities" not in result.err:
+    if result.timed_out or (not result.ok and not result.out and "doesn't match any entities" not in result.err):
         raise CommandFailed(result)
     return dict(_parse_properties(result.out))
 

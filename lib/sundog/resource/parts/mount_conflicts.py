@@ -47,5 +47,7 @@ def _list_host_file_systems(run: Run) -> list[zfs.ZfsFileSystem]:
         suspended = zpool.list_suspended(run) if working else ()
         pools = [name for name in working if name not in suspended]
         return zfs.list_file_systems(run, *pools) if pools else []
-    except CommandFailed:
+    except CommandFailed as failed:
+        if failed.done.timed_out:
+            raise
         return []

@@ -11,6 +11,7 @@ from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
 from sundog.solaris import smf
 from sundog.solaris.host import Host
+from sundog.system.run import CommandFailed
 
 NETADM = "/usr/sbin/netadm"
 FIXED_PROFILE = "DefaultFixed"
@@ -31,6 +32,8 @@ def profile_problems(host: Host) -> list[Problem]:
             )
         ]
     result = host.run([NETADM, "list", "-p", "ncp"], timeout_s=QUERY_TIMEOUT_S)
+    if result.timed_out:
+        raise CommandFailed(result)
     rows = [line.split() for line in result.out.splitlines()]
     active = [
         row[1] for row in rows if len(row) > 2 and row[0] == "ncp" and row[2] == "online" and row[1] != FIXED_PROFILE

@@ -20,11 +20,13 @@ TRANSIENT_ERRORS = (BUSY, "Configuration changed during processing", "Waiting fo
 
 def logical_units_of_pool(run: Run, pool: str) -> dict[str, str]:
     """Like `list_logical_units`, for the volumes of one pool or dataset tree. The result is empty if the host has no
-    COMSTAR.
+    COMSTAR. Raises CommandFailed after a timeout.
     """
     if not os.path.exists(STMFADM):
         return {}
     result = run([STMFADM, "list-lu", "-v"], timeout_s=QUERY_TIMEOUT_S)
+    if result.timed_out:
+        raise CommandFailed(result)
     return {
         volume: unit for volume, unit in _parse_logical_units(result).items() if f"{volume}/".startswith(f"{pool}/")
     }

@@ -304,6 +304,8 @@ def check_votes_sync(host: Host) -> str:
     result = (
         host.run([zfs.ZFS, "get", "-H", "-o", "value", "sync", dataset], timeout_s=CHECK_TIMEOUT_S) if dataset else None
     )
+    if result is not None and result.timed_out:
+        raise CommandFailed(result)
     return (
         msg("sync of {dataset} is disabled", dataset=dataset)
         if result is not None and result.out.strip() == "disabled"
