@@ -7,12 +7,12 @@ from typing import Any, Collection, Mapping
 from sundog.messages import msg
 from sundog.resource.parts.application.facts import ServerFacts
 from sundog.resource.parts.application.hooks import ApplicationHooks
+from sundog.resource.parts.application.log_rotation import read_rotated_end
 from sundog.resource.parts.application.processes import list_processes
 from sundog.resource.parts.application.server import ReplyKind, ServerReply, ServerSetup, StopStage
 from sundog.resource.parts.application.server_log import explain_from_output
 from sundog.resource.parts.application.shell import SH
 from sundog.resource.parts.application.web_server import WebServer, WebServerParams, parse_address
-from sundog.resource.parts.log_rotation import read_rotated_end
 
 TITLE = "Apache HTTP Server"
 DRILL_ROLE = "web-server"

@@ -90,7 +90,7 @@ def end(host: Host, params: Params, fmri: str) -> None:
 
 
 def probe(host: Host, params: Params) -> State:
-    from sundog.resource.parts.log_rotation import ensure_rotation
+    from sundog.resource.parts.application.log_rotation import ensure_rotation
 
     uncached = host.uncached()  # this also dates the result, so it comes first
     deadline = time.monotonic() + host.check_timeout_s

@@ -12,8 +12,7 @@ import pytest
 from sundog.config.ocf_fields import OcfAgentName
 from sundog.kinds import Condition
 from sundog.resource import apache, ocf
-from sundog.resource.parts import log_rotation
-from sundog.resource.parts.application import server, server_log
+from sundog.resource.parts.application import log_rotation, server, server_log
 from sundog.resource.parts.application.shell import ServerShell
 from sundog.resource.parts.ocf import agent
 from sundog.solaris.host import Host

@@ -18,8 +18,7 @@ import pytest
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition
 from sundog.monitor.parts import zone_shell
-from sundog.resource.parts import log_rotation
-from sundog.resource.parts.application import discovery, shell, start
+from sundog.resource.parts.application import discovery, log_rotation, shell, start
 from sundog.resource.parts.application.server_log import ServerStartFailed
 from sundog.system.run import CommandFailed
 from unit.ports import free_port

@@ -12,10 +12,10 @@ from sundog.kinds import Condition, State
 from sundog.messages import join, msg
 from sundog.platforms.processes import StoppedProcesses
 from sundog.resource.parts.application import discovery
+from sundog.resource.parts.application.log_rotation import ensure_rotation
 from sundog.resource.parts.application.processes import ProcessTracker, ServerProcess
 from sundog.resource.parts.application.server import Application, ReplyKind
 from sundog.resource.parts.application.survey.schedule import update_survey
-from sundog.resource.parts.log_rotation import ensure_rotation
 from sundog.solaris.host import Host
 from sundog.solaris.process_contracts import STOPPED
 
