@@ -2,9 +2,10 @@
 
 from typing import Optional, Sequence
 
+from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.lead import cluster_stop
-from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry
 from sundog.core.placement import manual_standbys
 from sundog.health import service_state
 from sundog.health.evidence import Evidence, NodeReport
@@ -128,18 +129,30 @@ def _list_waiting_groups(problems: Sequence[Problem], evidence: Evidence) -> lis
     return sorted(names, key=lambda name: (not names.isdisjoint(evidence.cluster.groups[name].rules.after), name))
 
 
+def _needs_accepted_loss(group: Group, entry: GroupEntry, evidence: Evidence) -> bool:
+    """Return whether the newest data may be on a dead node, and an automatic standby is left with an outdated copy."""
+    record = entry.replica
+    if record is None or entry.failures:
+        return False
+    holders = [record.source] if record.source else [one for one in group.nodes if one in evidence.ledger.written_off]
+    survivors = [node for node in group.nodes if evidence.is_up(node)]
+    if set(holders) <= set(survivors) or any(one in record.in_step or record.has_every_write(one) for one in survivors):
+        return False
+    return any(node in survivors for node in manual_standbys.automatic_nodes(group, entry))
+
+
 def _advise_start(root: Problem, evidence: Evidence) -> str:
     entry = evidence.ledger.groups.get(root.name, NEW_ENTRY)
     if root.code != "group-down" or entry.state != OFFLINE or entry.cause.code != codes.NO_NODE:
         return ""
     group = evidence.cluster.groups[root.name]
-    if entry.replica and not entry.replica.source:
-        has_survivor = any(map(evidence.is_up, manual_standbys.automatic_nodes(group, entry)))
-        if not has_survivor or set(group.nodes).isdisjoint(evidence.ledger.written_off):
-            return ""  # a manual standby may have the oldest copy, or none; `explain` compares them
+    if _needs_accepted_loss(group, entry, evidence):
+        # Without a node, the command compares the copies, and names a manual standby only if that has the newest.
         return msg(
             "to give up any newer writes on the nodes that are down, run 'sundog group online {group} --accept-loss'",
             group=root.name,
         )
+    if entry.replica and not entry.replica.source:
+        return ""  # the standby may have the oldest copy, or none; `explain` compares them
     up = [node for node in evidence.cluster.nodes if evidence.is_up(node)]
     return manual_standbys.takeover_remedy(group, entry, up)

@@ -128,6 +128,19 @@ def test_the_remedies_lead_from_a_lost_quorum_to_running_groups(tmp_path):
     two_sites.run_on_sites(tmp_path, scene)
 
 
+@pytest.mark.full
+def test_the_remedy_for_equally_outdated_copies_keeps_the_group_at_its_site(tmp_path):
+    async def scene(cluster):
+        cluster.stalled.update(("n2", "n3"))
+        await asyncio.sleep(36)
+        cluster["n1"].power_off()
+        await asyncio.sleep(12)
+        await follow_remedy(cluster["n3"], (await list_roots(cluster["n3"]))[0]["remedy"])
+        assert cluster.owner("db") == "n2"
+
+    two_sites.run_on_sites(tmp_path, scene)
+
+
 @pytest.mark.parametrize("silent_site", ["wait", pytest.param("ignore", marks=pytest.mark.full)])
 def test_the_commands_at_the_surviving_site_agree_with_its_status(tmp_path, silent_site):
     async def scene(cluster):
