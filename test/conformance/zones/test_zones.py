@@ -249,10 +249,11 @@ def test_pgrep_takes_a_list_of_zones_that_need_not_run(host: Target, zone: Zone)
     assert host.do(f"pgrep -z {zone.name}; echo $?").split() == ["1"]
     assert host.do("pgrep -z global,nosuchzone 2>/dev/null; echo $?").split() == ["2"]
     zone.adm("boot")
-    daemons = set(host.do(f"pgrep -f 'zoneadmd -z (nosuchzone|{zone.name})$'").split())
-    inside = set(host.do(f"pgrep -z {zone.name}").split())
-    both = set(host.do(f"pgrep -z global,{zone.name}").split())
-    assert both & inside and both & (daemons - inside)
+    host.do(f"zlogin -S {zone.name} '/usr/bin/tail -f /etc/passwd </dev/null >/dev/null 2>&1 &'")
+    host.until(f"pgrep -z {zone.name} -x tail")
+    pid = host.do(f"pgrep -z {zone.name} -x tail").strip()
+    assert {"1", pid} <= set(host.do(f"pgrep -z global,{zone.name}").split())
+    assert pid in host.do("pgrep -f 'tail -f /etc/(group|passwd)$'").split()
 
 
 @illumos

@@ -1,6 +1,7 @@
 """A planned move stops nothing until its target has been checked, however long that takes."""
 
 import asyncio
+from unittest.mock import Mock
 
 import pytest
 
@@ -65,3 +66,24 @@ def test_group_runs_until_the_check_has_passed(tmp_path, command, outcome):
             assert (await moving).status == int(outcome != "passes")
 
     run_with_slow_target(tmp_path, scene)
+
+
+def test_groups_that_move_together_share_the_checks_of_their_target(tmp_path):
+    names = [f"g{number}" for number in range(8)]
+    groups = [f"  {name}: {{nodes: [n1, n2], resources: {{app: {{type: exec, start: /opt/a}}}}}}\n" for name in names]
+
+    async def scene(cluster):
+        await cluster.until(lambda: all(cluster.is_online(name, "n1") for name in names))
+        await asyncio.sleep(5)
+        host = cluster["n2"].smf
+        host.check_readiness = Mock(wraps=host.check_readiness)
+        host.pools_answer.clear()
+        moves = asyncio.gather(*(cluster["n1"].sundog("group", "move", name) for name in names))
+        await asyncio.sleep(2)
+        host.pools_answer.set()
+        assert {ran.status for ran in await moves} == {0}
+        # One check serves the first request, and one all others. A periodic check may be due too.
+        assert len([call for call in host.check_readiness.mock_calls if call.kwargs.get("reads_disks", True)]) <= 3
+
+    source = shapes.SHAPES["two nodes and a witness"].replace("groups:\n", "groups:\n" + "".join(groups))
+    run_cluster(tmp_path, source, scene)

@@ -1,5 +1,6 @@
 """Groups that stop together share their queries, and each still gets its own, fresh answer."""
 
+import asyncio
 import queue
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -7,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from sundog import polling
+from sundog.daemon.tasks import SharedCheck
 from sundog.errors import SundogError
 from sundog.system import shared_queries
 from sundog.system.shared_queries import SharedQueries
@@ -73,3 +75,25 @@ def test_a_query_that_hangs_does_not_hold_up_the_next(monkeypatch):
     monkeypatch.setattr(shared_queries, "MAX_DELAY_S", 0.01)
     shared = SharedQueries(None)
     assert shared.ask("key", lambda _: shared.ask("key", lambda _: "next")) == "next"
+
+
+def test_coroutines_share_the_next_check_even_if_one_gives_up():
+    async def scene():
+        begun = asyncio.Queue()
+        may_end = asyncio.Event()
+
+        async def check(subjects):
+            begun.put_nowait(subjects)
+            await may_end.wait()
+            return subjects
+
+        shared = SharedCheck(check)
+        first = shared.join("a")
+        await begun.get()
+        impatient, *later = map(shared.join, "abc")
+        impatient.cancel()
+        may_end.set()
+        assert await asyncio.gather(first, *later) == [["a"], ["a", "b", "c"], ["a", "b", "c"]]
+        assert begun.qsize() == 1
+
+    asyncio.run(scene())
