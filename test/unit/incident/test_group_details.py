@@ -18,6 +18,7 @@ from sundog.messages import msg
 from sundog.platforms.service_manager import FailedRun, UnitLog
 from sundog.support import bundle
 from unit.incident.history_cluster import Cluster
+from unit.incident.test_checkpoint_cuts import find_differences
 from unit.scenarios.test_apply_rollback import CHANGED, SERVER, Operator
 from unit.scenarios.test_tie_breakers import QUORUM
 from unit.untranslated import also_in_japanese
@@ -100,6 +101,7 @@ def test_a_double_run_after_a_forced_quorum_is_a_critical_incident(tmp_path, che
     incidents = list_incidents(site, "n3")
     twice = [one for one in incidents if one["double_run"]]
     assert len(twice) == (main_site != "stays off")
+    assert list(find_differences((tmp_path / "n3/var/history").read_bytes().splitlines(), cuts=50)) == []
     (failover,) = [one for one in incidents if one["groups"]]
     assert failover["cause"].startswith("n1 is down" if main_site == "never stopped" else "n3 lost quorum")
     assert failover["groups"][0]["double_runs"] == [one["double_run"] for one in twice]
