@@ -9,9 +9,9 @@ from dataclasses import replace
 from typing import Collection
 
 from sundog.config.model import Cluster, ZooKeeperHolder
-from sundog.config.site_loss import depends_on_other_site
+from sundog.config.site_loss import depends_on_other_site, with_voters
 from sundog.core.ledger import formats
-from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, Ledger
 from sundog.core.vote import voters
 
 
@@ -20,6 +20,8 @@ def wanted_names(cluster: Cluster, ledger: Ledger, departing: Collection[str] = 
     nodes = voting_nodes(cluster, ledger.vote_site, departing) if ledger.vote_site else []
     if not nodes:
         return tuple(name for name in voters.configured_names(cluster) if name not in departing)
+    if _awaits_first_group(cluster, ledger):
+        return tuple(name for name in ledger.next_voters or ledger.voters if name not in departing)
     devices = [
         name
         for name, device in sorted(cluster.holders.items())
@@ -32,6 +34,20 @@ def wanted_names(cluster: Cluster, ledger: Ledger, departing: Collection[str] = 
     devices.sort(key=lambda name: cluster.device_sites.get(name) in cluster.sites)
     others = [name for name in (*devices, *sorted(cluster.nodes)) if name not in local and name not in departing]
     return (*local, *others[:1])
+
+
+def _awaits_first_group(cluster: Cluster, ledger: Ledger) -> bool:
+    """Return whether groups are on their way to the site, and none has arrived.
+
+    If the WAN fails now, the groups return to their old site, which needs its quorum for that.
+    """
+    here = cluster.sites[ledger.vote_site]
+    entries = [(group, ledger.groups.get(name, NEW_ENTRY)) for name, group in cluster.groups.items()]
+    return (
+        any(entry.target in here or (entry.owner in here and entry.state == STARTING) for _, entry in entries)
+        and not any(one.owner in here and one.state == ONLINE and group.nodes[0] not in here for group, one in entries)
+        and depends_on_other_site(with_voters(cluster, ledger.next_voters or ledger.voters), ledger.vote_site)
+    )
 
 
 def voting_nodes(cluster: Cluster, site: str, departing: Collection[str] = ()) -> list[str]:
