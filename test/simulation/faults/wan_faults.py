@@ -3,9 +3,10 @@
 from typing import Callable
 
 from simulation.faults.fault_mixin import FaultKind, FaultMixin
+from simulation.hardware.machine import Machine
 from simulation.hardware.network import LinkQuality
 from simulation.world import World
-from sundog.core.messages.requests import OnlineGroups
+from sundog.core.messages.requests import MoveVotes, OnlineGroups
 
 
 def wan_ways(world: World, site: str) -> set[tuple[str, str, str]]:
@@ -61,6 +62,7 @@ class WanFaults(FaultMixin):
                 ("WAN cut", 6, self.wan_cut),
                 ("WAN slow", 6, self.wan_slow),
                 ("site power cut", 3, self.site_power_cut),
+                ("votes moved", 4, self.move_votes),
             ]
         if cluster.sites or any(group.manual_nodes for group in cluster.groups.values()):
             kinds += [
@@ -97,6 +99,24 @@ class WanFaults(FaultMixin):
         node = self.random.choice(sorted(self.world.cluster.nodes))
         request = OnlineGroups(dict.fromkeys(self.world.cluster.groups, node), "")
         return self._on_a_machine(lambda machine: self.world.submit(request, machine.key))
+
+    def move_votes(self) -> bool:
+        """Send the two requests of `site switchover --move-votes`. Half of the time, the WAN fails meanwhile."""
+        world = self.world
+        site = self._pick_site()
+        nodes = world.cluster.sites[site]
+        if not all(map(world.joined, nodes)):
+            return False
+        groups = world.cluster.groups
+        targets = {name: node for name, group in groups.items() for node in reversed(group.nodes) if node in nodes}
+
+        def request(machine: Machine) -> None:
+            world.submit(OnlineGroups(targets, ""), machine.key)
+            world.submit(MoveVotes(site), machine.key)
+
+        if self.random.random() < 0.5:
+            self.later(self.random.uniform(0.0, 3.0), self.wan_cut)
+        return self._on_a_machine(request)
 
     def disturb_takeover(self) -> bool:
         """Request a group on a node. Then its start fails there, or that node or the owner loses power."""
