@@ -56,8 +56,8 @@ def _announce(session: Session, plan: AbandonPlan) -> None:
     ]
     risks += [
         msg(
-            "The DNS name of {group} still points here. "
-            "At the other site, run 'sundog resource restart {group}.{resource}'.",
+            "The DNS name of {group} points here until the other site reaches the name server. "
+            "The health check of {group}.{resource} then points it back.",
             group=row["group"],
             resource=resource,
         )
