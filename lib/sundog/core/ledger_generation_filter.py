@@ -126,14 +126,14 @@ class GenerationFilter:
     def screen_blocks(self, now: float, event: events.DiskReplied) -> events.DiskReplied:
         """Return the result of a device read, with blocks of other generations reduced to their disk heartbeat."""
         if event.blocks is not None:
-            self._state.former.note_contact(event.device, self._state.ledger)
+            self._state.former.note_device_read(self._state.cluster, event.device, event.blocks, self._state.ledger)
         if not event.blocks:
             return event
         writers = self._find_abandoned_writers(event.blocks) if self._state.former.abandoned else []
         if writers:
             # Each of these slots may have held a vote. The device has none until their writers have restored them.
             if self._state.name in writers and self._claim_reply_slot(now, event.device):
-                self._voting.restore_slot(now, event.device)
+                self._voting.restore_slot(event.device)
             error = msg("it holds a vote that {node} cast in an abandoned takeover", node=writers[0])
             return replace(event, blocks=None, error=error)
         latest = forced_quorum_generations.ballot_generation(max(block.mbal for block in event.blocks))

@@ -109,7 +109,8 @@ class SimulatedQuorumDevice:
             return
         if machine.run == at[1] or machine.node is None:
             self._landed[machine.name] = count
-            self.slots[machine.name] = paxos.merge_blocks(self.slots.get(machine.name), order.block)
+            kept = None if order.replaces else self.slots.get(machine.name)
+            self.slots[machine.name] = paxos.merge_blocks(kept, order.block)
 
     def _read(self, machine: "Machine", at: tuple[str, int], order: WriteDisk, fails: bool) -> None:
         waiting = self._busy.pop(at, None)

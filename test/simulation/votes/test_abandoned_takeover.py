@@ -106,3 +106,12 @@ def test_a_second_forced_quorum_cannot_be_abandoned() -> None:
     machine = world.run(2 * L).machines["n3"]
     report = machine.node.build_survivor_report(machine.clock.read())
     assert abandoned_takeover.check_abandon(machine.node.ledger, [report]).cause == abandoned_takeover.FORCED_TWICE
+
+
+def test_a_witness_that_holds_abandoned_votes_counts_again() -> None:
+    world = forced_in_the_west(is_east_off=True)
+    world.partitions["w1"].unreachable.clear()
+    abandon(world.run(5 * L)).run(3 * L)
+    reconnect(world.boot("n1").boot("n2"))
+    owner = world.online("db")
+    world.run(5 * L).power_off(owner).run(until=lambda: world.online("db") in {"n1", "n2"} - {owner})

@@ -300,10 +300,10 @@ class Ledger:
 
     @property
     def rejoined(self) -> list[str]:
-        """The members and voters that have been admitted since quorum was forced without them."""
+        """The nodes that have been admitted since quorum was forced without them."""
         if self.forced is None:
             return []
-        return sorted({*self.members, *self.voter_names}.difference(self.forced.survivors, self.written_off))
+        return sorted(set(self.members).difference(self.forced.survivors, self.written_off))
 
     def timing(self, configured: Cluster) -> Timing:
         """Return the timing for a node that has this configuration."""

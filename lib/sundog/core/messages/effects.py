@@ -27,6 +27,8 @@ class FormerVote:
     distrust: str
     config: str  # the digest of the node's configuration at that time
     contact: str = ""  # the first node or quorum device, other than a survivor, that may have seen the later generation
+    # For each device at the survivors' site: the sum of the other nodes' write counters, when it was first read.
+    foreign_writes: Mapping[str, int] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
@@ -88,6 +90,7 @@ class WriteDisk:
     device: str
     request: int
     block: Optional[Block]
+    replaces: bool = False  # the slot's ballot was abandoned, so it is not preserved although it is higher
 
 
 @dataclass(frozen=True)

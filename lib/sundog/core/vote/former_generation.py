@@ -5,14 +5,21 @@ voters see no more than a node that was cut off and has restarted.
 """
 
 from dataclasses import replace
-from typing import Iterable
+from typing import Container, Iterable
 
+from sundog.config.model import Cluster
 from sundog.core.ledger import formats
 from sundog.core.ledger.forced_quorum_generations import MAX_ABANDONED, Abandonment
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.effects import FormerVote, VoteState
+from sundog.core.messages.frames import Block
 from sundog.core.vote import paxos
 from sundog.core.vote.voting import Voting
+
+
+def is_own_device(cluster: Cluster, device: str, survivors: Container[str]) -> bool:
+    """Return whether the device is at a site of these nodes, and so is cut off together with them."""
+    return any(node in survivors for node in cluster.sites.get(cluster.device_sites.get(device, ""), ()))
 
 
 class FormerGeneration:
@@ -38,6 +45,17 @@ class FormerGeneration:
         """Record that a node or a quorum device has been heard, and so may have heard this node."""
         if self.vote is not None and not self.vote.contact and ledger.forced and name not in ledger.forced.survivors:
             self.vote = replace(self.vote, contact=name)
+
+    def note_device_read(self, cluster: Cluster, device: str, blocks: Iterable[Block], ledger: Ledger) -> None:
+        """Record a contact. A device at the survivors' own site counts only once another node has written to it."""
+        if self.vote is None or self.vote.contact or ledger.forced is None:
+            return
+        survivors = ledger.forced.survivors
+        writes = sum(block.counter for block in blocks if block.writer not in survivors)
+        if not is_own_device(cluster, device, survivors) or self.vote.foreign_writes.get(device, writes) != writes:
+            self.note_contact(device, ledger)
+        elif device not in self.vote.foreign_writes:
+            self.vote = replace(self.vote, foreign_writes={**self.vote.foreign_writes, device: writes})
 
     def follow_ledger(self, ledger: Ledger, generation: int) -> None:
         """Learn from a chosen ledger. `generation` is the latest that this node has heard of."""

@@ -518,11 +518,14 @@ class Voting:
         if survives or self.alone.has_yielded:
             self.alone.restore_vote()  # any writes that this store has lost belonged to another generation
 
-    def restore_slot(self, now: float, device: str) -> None:
-        """Replace our block of an abandoned generation on a quorum device. A candidate or leader does so anyway."""
-        if self.writer.phase == IDLE and device in self.disks.by_name:
+    def restore_slot(self, device: str) -> None:
+        """Replace our block of an abandoned generation on a quorum device. The write counts for no ballot.
+
+        Only a complete vote file is sure to have everything that the slot held before that generation.
+        """
+        if self.roll.has_complete_history and device in self.disks.by_name:
             block = self.writer.next_block(self.leads, self.sends_disk_heartbeat)
-            self._out.append(WriteDisk(device, self.writer.register_write(now, block), block))
+            self._out.append(WriteDisk(device, 0, block, replaces=True))
 
     # ---- with a ping tie-breaker
 

@@ -14,6 +14,7 @@ from sundog.core.lead.forced_quorum import Survivor
 from sundog.core.ledger.forced_quorum_generations import Abandonment
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, STOP_FAILED
 from sundog.core.messages.requests import AbandonTakeover, StartCluster, StopCluster
+from sundog.core.vote.former_generation import is_own_device
 from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.operations.sites import require_site
@@ -40,7 +41,7 @@ _REFUSALS = {
     ),
     abandoned_takeover.SURVIVOR_SILENT: (
         msg("{name} took part in the takeover, and does not answer"),
-        msg("start that node while the sites are still apart, and repeat the command"),
+        msg("start it while the sites are still apart, and repeat the command"),
     ),
     abandoned_takeover.NO_FORMER_VOTE: (
         msg("the takeover cannot be abandoned: {name} does not have its ledger from before"),
@@ -111,6 +112,8 @@ async def _make_plan(daemon: Daemon, site: str, takeover: str) -> AbandonPlan:
         generation = decided.generation
         reports = await _query_nodes(daemon, decided.survivors)
         pending = set(decided.survivors) - {one.node for one in reports if one.generation != generation}
+        # A device answers only once its abandoned votes, which would reset the other site, have been replaced.
+        pending.update(_list_silent_devices(daemon, decided.survivors, reports))
     else:
         forced = daemon.node.ledger.forced
         if forced is None or forced.survivors.keys().isdisjoint(daemon.cluster.sites[site]):
@@ -119,6 +122,8 @@ async def _make_plan(daemon: Daemon, site: str, takeover: str) -> AbandonPlan:
         pending = set(forced.survivors)
         reports = await _query_nodes(daemon, pending)
         refusal = abandoned_takeover.check_abandon(daemon.node.ledger, reports)
+        if refusal is None and (silent := _list_silent_devices(daemon, pending, reports)):
+            refusal = AbandonRefusal(abandoned_takeover.SURVIVOR_SILENT, silent[0])
         if refusal is not None:
             raise _refusal_error(refusal, site)
         if takeover not in ("", str(generation)):
@@ -131,6 +136,15 @@ async def _make_plan(daemon: Daemon, site: str, takeover: str) -> AbandonPlan:
         "groups": [] if decided else _describe_groups(daemon, pending),
         "wait_s": daemon.cluster.timing.timeout_s,
     }
+
+
+def _list_silent_devices(daemon: Daemon, survivors: Collection[str], reports: Collection[Survivor]) -> list[str]:
+    """Return the devices at the survivors' site that none of them can read."""
+    return [
+        device
+        for device in sorted(daemon.node.voting.disks.by_name)
+        if is_own_device(daemon.cluster, device, survivors) and not any(device in one.answering for one in reports)
+    ]
 
 
 def _find_decision(daemon: Daemon, site: str, takeover: str) -> Optional[Abandonment]:

@@ -6,7 +6,7 @@ exceeds its timeout is reported as failed, and its late result is dropped. The t
 exiting, unless the kernel holds one in a read or write of a hung raw disk.
 
 The worker reads this node's existing block from the device before its first write, and never replaces that block with
-an older one (paxos.merge_blocks).
+an older one (paxos.merge_blocks), unless it is from an abandoned takeover.
 """
 
 import asyncio
@@ -101,7 +101,7 @@ class QuorumDeviceWorker:
         while order is not None:
             outcome: ExchangeOutcome
             try:
-                outcome = self._exchange(order.block), None
+                outcome = self._exchange(order.block, order.replaces), None
             except SundogError as error:
                 outcome = None, error
             except Exception as defect:  # noqa: BLE001 (handed to the loop, where it ends the daemon)
@@ -113,17 +113,18 @@ class QuorumDeviceWorker:
         self.client.close()
         self.duplicates.forget(self.device)
 
-    def _exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
+    def _exchange(self, block: Optional[Block], replaces: bool) -> tuple[Block, ...]:
         blocks: tuple[Block, ...] = ()
         if block is None or not self._has_read:
             blocks = self._remember_own_block(self.client.exchange(None))
         self._has_read = False  # a worker that is refused now must read again before it writes
         with self.duplicates.using(self.device, self.client.store_id):
             self._has_read = True
+            kept = None if replaces else self._own_block
             return (
                 blocks
                 if block is None
-                else self._remember_own_block(self.client.exchange(paxos.merge_blocks(self._own_block, block)))
+                else self._remember_own_block(self.client.exchange(paxos.merge_blocks(kept, block)))
             )
 
     def _remember_own_block(self, blocks: tuple[Block, ...]) -> tuple[Block, ...]:
