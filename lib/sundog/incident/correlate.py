@@ -102,6 +102,8 @@ def build_incidents(
         elif loss is None and record.position not in effects:
             correlator.add_entry(*record)
             of_nodes.add_entry(*record)
+    if ids.skip_rotated():
+        return build_incidents(entries, now, warnings, ids)
     correlator.add_presumed_outages([outage for outage in outages if outage.is_presumed])
     of_groups = [(one.place, one.snapshot()) for one in correlator.incidents if one.is_reportable()]
     others = [

@@ -4,6 +4,9 @@ from typing import Mapping, Optional
 
 from sundog.incident.history_merge import BEFORE_ALL, Entry, Mark, record_key, record_mark
 
+#: A checkpoint remembers this many names that earlier versions have used repeatedly.
+_MAX_REPEATED_NAMES = 500
+
 
 class IncidentIds:
     """`counts` says how often each name was used up to `cut`.
@@ -30,15 +33,32 @@ class IncidentIds:
         self._allocated.append((entry, name, number))
         return _format_id(name, number)
 
+    def skip_rotated(self) -> bool:
+        """Begin again after the numbers of the incidents that rotation has dropped. Return False if there are none."""
+        found = self._count_up_to(self._cut)
+        dropped = {name: self._counts_at_cut.get(name, 0) - count for name, count in found.items()}
+        if all(count <= 0 for count in dropped.values()):
+            return False
+        self._counts = {name: max(count, 0) for name, count in dropped.items()}
+        self._allocated = []
+        return True
+
     def count_names(self, cut: Mark) -> dict[str, int]:
-        """Return `counts` for a later cut. Only the names of its own version can be used again."""
-        counts = dict(self._counts_at_cut) if cut[:2] == self._cut[:2] else {}
-        counts.update({name: number + 1 for one, name, number in self._allocated if cut[:2] <= record_mark(one) <= cut})
-        return counts
+        """Return `counts` for a later cut: the names of its version, and those that `skip_rotated` may need."""
+        counts = {**self._counts_at_cut, **self._count_up_to(cut)}
+        needed = sorted(name for name, count in counts.items() if count > 1 or _parse_version(name) == cut[1])
+        return {name: counts[name] for name in sorted(needed, key=_parse_version)[-_MAX_REPEATED_NAMES:]}
+
+    def _count_up_to(self, cut: Mark) -> dict[str, int]:
+        return {name: number + 1 for entry, name, number in self._allocated if record_mark(entry) <= cut}
 
     def list_given(self) -> dict[str, str]:
         allocated = {_identify(entry): _format_id(name, number) for entry, name, number in self._allocated}
         return {**allocated, **(self._given or {})}
+
+
+def _parse_version(name: str) -> int:
+    return int(name.partition("-")[0] or 0)
 
 
 def _identify(entry: Entry) -> str:

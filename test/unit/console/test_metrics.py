@@ -120,6 +120,9 @@ def test_the_state_of_a_monitor_never_vanishes():
 def test_a_group_without_an_incident_has_zeros():
     assert values(make_replies(), "group_failovers") == {("web", "1d"): 0, ("web", "30d"): 0}
     assert list(values(make_replies(), "group_away_seconds").values()) == [0] * 4
+    parts = make_replies()
+    parts["availability"] = dict.fromkeys([*parts["status"]["groups"], "removed"], 99.5)
+    assert list(values(parts, "group_availability_ratio").values()) == [0.995]
 
 
 def test_only_an_unplanned_change_of_node_is_a_failover():
