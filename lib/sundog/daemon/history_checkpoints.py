@@ -131,11 +131,13 @@ class RecentCheckpoint:
         """Move the cut, and return the checkpoint's records. The lock is free while records are parsed."""
         with self._renewing, contextlib.ExitStack() as stack:
             with lock:
+                # Readers skip what precedes a bookmark, so the index must be the newer of the two.
+                bookmarks = {FILE: make_bookmark(os.path.join(self._directory, FILE))}
                 index = get_index()
                 start = self._read_start()
                 rows = index.list_after(start.cut)
                 read = stack.enter_context(index.open_reader())
-                bookmarks = {name: make_bookmark(os.path.join(self._directory, name)) for name in (HISTORY, FILE)}
+                bookmarks[HISTORY] = make_bookmark(os.path.join(self._directory, HISTORY))
                 is_needed = len(index) >= MIN_RECORDS or start.cut != BEFORE_ALL
                 count = _count_settled(rows, read) if is_needed else 0
                 self._cut = mark_of(rows[count - 1]) if count else start.cut

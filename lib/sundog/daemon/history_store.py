@@ -22,7 +22,7 @@ from sundog.incident import history_files, history_merge
 from sundog.incident.checkpoint import decode_checkpoint, encode_checkpoint
 from sundog.incident.entry_messages import encode_entry
 from sundog.incident.history_merge import Entry, Order
-from sundog.incident.recent_history import parse_records
+from sundog.incident.recent_history import make_bookmark, parse_records, read_local_lines
 from sundog.messages import msg, strerror
 
 #: The size of the records in one reply to another node.
@@ -50,6 +50,8 @@ class HistoryStore:
         self._directory = directory
         self._cluster = cluster
         self._path = os.path.join(directory, history_files.HISTORY)
+        self._local_path = os.path.join(directory, history_files.FILE)
+        self._local_bookmark = (0, 0)  # all entries up to there have been inserted
         self._lock = threading.Lock()
         self._index = HistoryIndex(self._path)
         self._sealed = SealedCheckpoint(directory)
@@ -102,7 +104,7 @@ class HistoryStore:
         """Move the recent checkpoint forward, and return its records."""
         self._has_moved = False
         with self._converting_errors():
-            records = self._recent.renew(self._checked_index, self._lock)
+            records = self._recent.renew(self._complete_index, self._lock)
         self._notify_alertd()
         return records
 
@@ -127,7 +129,7 @@ class HistoryStore:
 
     def _notify_alertd(self) -> None:
         with contextlib.suppress(OSError):
-            os.utime(os.path.join(self._directory, history_files.FILE))
+            os.utime(self._local_path)
 
     def _is_foreign(self, record: Entry) -> bool:
         return str(record.get("cluster", self._cluster)) != self._cluster
@@ -136,6 +138,17 @@ class HistoryStore:
         if self._index.is_outdated():
             self._scan(None)
         return self._index
+
+    def _complete_index(self) -> HistoryIndex:
+        """Insert the entries that are in this node's own file, but have not reached `add` yet."""
+        index = self._checked_index()
+        bookmark = make_bookmark(self._local_path)
+        entries = parse_records(read_local_lines(self._directory, self._local_bookmark))
+        inserted = [entry for entry in entries if self._insert(entry)]
+        if inserted:
+            self._rotate_and_write()
+        self._local_bookmark = bookmark
+        return index
 
     def _scan(self, new_ledger_at: Optional[tuple[int, int]]) -> None:
         self._index = HistoryIndex(self._path)
@@ -151,6 +164,7 @@ class HistoryStore:
             self._index = HistoryIndex(self._path)
             self.newest_entries = {}
         self._recent.load()
+        self._local_bookmark = make_bookmark(self._local_path)
         start = history_merge.find_current_ledger(history_files.iter_local_history(self._directory, []))
         local = islice(history_files.iter_local_history(self._directory, []), start, None)
         for record in history_merge.records_from_local_history(local):
@@ -192,6 +206,9 @@ class HistoryStore:
         for generation in list(filter(self._is_abandoned, self._generations)):
             self._index.drop_generation(generation)
             self._generations.remove(generation)
+            self._recent.is_stale = True
+        if self._sealed.digest and self._is_abandoned(self._sealed.cut[0]):
+            self._sealed.set_aside()  # all further records would lie before its cut
             self._recent.is_stale = True
         self._sealed.advance(self._index)
         self._index.drop_oldest(len(self._index) - history_merge.MAX_RECORDS)

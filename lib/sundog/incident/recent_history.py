@@ -79,11 +79,17 @@ def read_added_records(folder: str, checkpoint: Checkpoint) -> Optional[list[dic
     shared = _read_after(os.path.join(folder, HISTORY), checkpoint.bookmarks.get(HISTORY))
     if shared is None:
         return None
-    path = os.path.join(folder, FILE)
-    own = _read_after(path, checkpoint.bookmarks.get(FILE))
-    if own is None:  # it has been rotated
-        own = (_read_after(f"{path}.1", checkpoint.bookmarks.get(FILE)) or []) + (_read_after(path, (0, 0)) or [])
+    own = read_local_lines(folder, checkpoint.bookmarks.get(FILE))
     return list(parse_records(dict.fromkeys([*shared, *own])))
+
+
+def read_local_lines(folder: str, bookmark: Optional[Sequence[int]]) -> list[bytes]:
+    """Return the lines of this node's own file after a bookmark."""
+    path = os.path.join(folder, FILE)
+    lines = _read_after(path, bookmark)
+    if lines is None:  # it has been rotated
+        return (_read_after(f"{path}.1", bookmark) or []) + (_read_after(path, (0, 0)) or [])
+    return lines
 
 
 def parse_records(lines: Iterable[bytes]) -> Iterator[dict[str, Any]]:

@@ -229,3 +229,31 @@ def test_a_crash_that_no_check_has_dated_gives_a_bound(tmp_path, past):
     past.now = BEGAN + 8000
     row = {"group": "db", "standbys": None, **read_figures(tmp_path)}
     assert row["percent"] is None and "at most 99.987 %" in render_availability([row])
+
+
+@pytest.mark.parametrize("rotates", [False, True])
+def test_a_checkpoint_hides_no_entry_that_is_still_on_its_way_to_the_store(tmp_path, past, rotates):
+    chronicle = tmp_path / "chronicle"
+    chronicle.write_text("".join(json.dumps(one) + "\n" for one in past.start("db")))
+    store = open_store(tmp_path, past.flap("web", 60))
+    (failure,) = past.report("SERVICE-DOWN", "db")
+    with chronicle.open("a") as file:
+        file.write(json.dumps(failure) + "\n")
+    if rotates:
+        chronicle.rename(f"{chronicle}.1")
+        chronicle.touch()
+    store.renew_checkpoint()
+    incidents, _ = IncidentReader(str(tmp_path)).read(past.now, ())
+    assert [one.groups[0].group for one in incidents if one.is_open] == ["db"]
+    store.add([failure, *past.report("SERVICE-UP", "db")])
+    assert read_downtimes(tmp_path) == (0, 60) and read_figures(tmp_path)["unplanned_s"] == 1
+
+
+def test_the_totals_of_an_abandoned_takeover_hide_no_later_incident(tmp_path, past):
+    open_store(tmp_path, [{**record, "generation": 1} for record in rotate(past)])
+    store = HistoryStore(str(tmp_path), "shop", lambda generation: generation == 1)
+    store.load()
+    store.add(past.start("db") + past.report("SERVICE-DOWN", "db"))
+    incidents, _ = IncidentReader(str(tmp_path)).read(past.now, ())
+    assert [one.groups[0].group for one in incidents if one.is_open] == ["db"]
+    assert read_downtimes(tmp_path) == (0, 0)
