@@ -44,3 +44,15 @@ def test_unread_dependencies_are_a_doubt():
 def test_zone_whose_services_are_unread_has_a_warning():
     host, _ = scripted.host(zoneadm=(0, "1:web1:running:/tank/web1:u:sparse:shared\n", ""), svcs=TIMEOUT)
     assert "could not be checked" in zone.probe(host, zone.Params("web1", "web1.cfg")).warning
+
+
+@pytest.mark.parametrize("before", ["", "/tank: \n"])
+def test_fuser_that_gives_up_before_the_last_path_is_an_error(before):
+    host, _ = scripted.host(fuser=(1, "", f"{before}fuser: could not allocate buffer\n"))
+    with pytest.raises(CommandFailed):
+        fuser.find_processes(host.run, ["/tank", "/tank/home"])
+
+
+def test_fuser_may_fail_for_a_path_that_is_no_longer_mounted():
+    host, _ = scripted.host(fuser=(1, " 312", "/tank: c(ann)\n/tank/home: fuser: Invalid argument\n"))
+    assert [user.pid for user in fuser.find_processes(host.run, ["/tank", "/tank/home"])] == [312]

@@ -49,10 +49,17 @@ def find_unstoppable(host: Host, group: Group) -> str:
             argv, timeout_s=min(timeout_s, host_speed.scale(QUERY_TIMEOUT_S)), **more
         )
     )
+    errors = []
     for resource in group.resources:
-        reason = _call_hook(limited_host, resource, "lost")
+        try:
+            reason = _call_hook(limited_host, resource, "lost")
+        except SundogError as error:
+            errors.append(error)  # a later resource may be the pool that makes all queries hang
+            continue
         if reason:
             return msg("{resource}: {reason}", resource=resource.name, reason=reason)
+    if errors:
+        raise errors[0]
     return ""
 
 

@@ -32,12 +32,14 @@ class FileSystemUser(NamedTuple):
 def find_processes(run: Run, mountpoints: Sequence[str]) -> list[FileSystemUser]:
     """Return the processes that use any of these mounted file systems, each with the first mount point that it uses.
 
-    Raises CommandFailed if fuser does not finish. Its exit status only says that a path is no longer mounted.
+    Raises CommandFailed if fuser does not finish. A path that is no longer mounted is no error.
     """
     if not mountpoints:
         return []
     result = run([FUSER, "-cu", *mountpoints], timeout_s=host_speed.scale(QUERY_TIMEOUT_S))
-    if result.timed_out or result.rc < 0:
+    # The status is 1 for such a path, but also if fuser runs out of memory before it prints the next (fuser.c, main).
+    has_given_up = result.rc != 0 and bool(result.err) and f"{mountpoints[-1]}:" not in result.err
+    if result.timed_out or result.rc < 0 or has_given_up:
         raise CommandFailed(result)
     pids = [int(word) for word in result.out.split() if word.isdigit()]
     entries = [

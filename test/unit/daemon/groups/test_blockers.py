@@ -97,3 +97,13 @@ def test_failed_process_query_raises_an_error() -> None:
         group_stop_blockers.find_lingering_processes(
             Host(lambda argv, **_: CommandResult(tuple(argv), 1, "", "ctstat: no", False, 0.0)), GROUP
         )
+
+
+def test_pool_that_cannot_be_checked_does_not_hide_a_lost_one(monkeypatch: pytest.MonkeyPatch) -> None:
+    states = {"tank": State(Condition.UNKNOWN, "unknown"), "logs": State(Condition.FAILED, "no disks", "reset")}
+    monkeypatch.setattr(zpool, "second_look", lambda _, params: states[params.pool])
+    host, _ = scripted.host(zpool=(-9, "", ""))
+    group = Group("web", ("n1",), (DATA, Resource("logs", "zpool", (), zpool.Params(pool="logs"))))
+    assert group_stop_blockers.find_unstoppable(host, group) == "logs: no disks"
+    with pytest.raises(SundogError):
+        group_stop_blockers.find_unstoppable(host, GROUP)
