@@ -48,14 +48,38 @@ class SealedCheckpoint:
         self.digest = ""
         self._directory = directory
         self._unsaved = b""
+        self._size = 0
+        self._lacks_past = False  # records have left the history that this checkpoint has not seen
+
+    def is_lost(self) -> bool:
+        """Return whether something else has removed or truncated the file."""
+        path = os.path.join(self._directory, SEALED)
+        is_saved = bool(self.digest) and not self._unsaved
+        return is_saved and (not os.path.isfile(path) or os.path.getsize(path) < self._size)
+
+    def resume(self, index: HistoryIndex) -> None:
+        """Handle a stored history that begins after the cut: the file was lost, or an earlier release has run since.
+
+        An outage that was open at the cut may have ended in between, so it is not continued.
+        """
+        checkpoint = self.read()
+        rows = index.list_after(self.cut)
+        self._lacks_past = len(rows) == len(index) >= history_merge.MAX_RECORDS
+        if self._lacks_past and self.digest:
+            with index.open_reader() as read:
+                gap_at = parse_timestamp((parse_bare_record(read(rows[0])) or {}).get("time", ""))
+            self._unsaved = self._describe(checkpoint._replace(records=(), live=(), given_ids={}, gap_at=gap_at))
 
     def read(self) -> Checkpoint:
         """Return the checkpoint. A damaged one is set aside, and the other nodes will supply theirs. Raises OSError."""
-        checkpoint = decode_checkpoint(self._unsaved or read_checkpoint_file(self._directory, SEALED))
+        data = self._unsaved or read_checkpoint_file(self._directory, SEALED)
+        checkpoint = decode_checkpoint(data)
         if checkpoint is None:
+            self._lacks_past = self._lacks_past or bool(self.digest)
             self.set_aside()
             return Checkpoint()
         self._describe(checkpoint)
+        self._size = len(data)  # another release may encode it differently
         return checkpoint
 
     def set_aside(self) -> None:
@@ -67,9 +91,13 @@ class SealedCheckpoint:
             rename(path, f"{path}.old", sync=False)
 
     def advance(self, index: HistoryIndex) -> None:
-        """Seal a tenth of the history at a time, so that all nodes choose the same cuts."""
+        """Seal a tenth of the history at a time, so that all nodes choose the same cuts.
+
+        The later cut wins a merge, so a checkpoint that lacks the past stays one step behind those of the other nodes.
+        """
         step = history_merge.MAX_RECORDS // 10
-        while len(index) > 9 * step and len(index.list_after(self.cut)) > 9 * step:
+        limit = history_merge.MAX_RECORDS - 1 if self._lacks_past else 9 * step
+        while len(index) > limit and len(index.list_after(self.cut)) > limit:
             checkpoint = self.read()
             with index.open_reader() as read:
                 checkpoint = _advance(checkpoint, index.list_after(self.cut), step, read, lambda time: False)
@@ -77,6 +105,7 @@ class SealedCheckpoint:
 
     def merge(self, theirs: Checkpoint) -> None:
         self._unsaved = self._describe(merge_checkpoints(self.read(), theirs))
+        self._lacks_past = False
 
     def save(self) -> bool:
         """Return whether the file is up to date."""
@@ -89,6 +118,7 @@ class SealedCheckpoint:
     def _describe(self, checkpoint: Checkpoint) -> bytes:
         data = encode_checkpoint(checkpoint)
         self.cut = checkpoint.cut
+        self._size = len(data)
         self.digest = hashlib.sha256(data).hexdigest()[:16]
         return data
 

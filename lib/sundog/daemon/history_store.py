@@ -135,7 +135,7 @@ class HistoryStore:
         return str(record.get("cluster", self._cluster)) != self._cluster
 
     def _checked_index(self) -> HistoryIndex:
-        if self._index.is_outdated():
+        if self._index.is_outdated() or self._sealed.is_lost():
             self._scan(None)
         return self._index
 
@@ -163,6 +163,7 @@ class HistoryStore:
                 rename(self._path, f"{self._path}.old", sync=False)
             self._index = HistoryIndex(self._path)
             self.newest_entries = {}
+        self._sealed.resume(self._index)
         self._recent.load()
         self._local_bookmark = make_bookmark(self._local_path)
         start = history_merge.find_current_ledger(history_files.iter_local_history(self._directory, []))

@@ -20,7 +20,7 @@ def read_availability(folder: str, groups: Sequence[str], days: int = PERIOD_DAY
     """Return the figures of these groups from the history in a directory. Raises ConfigProblem."""
     now = runtime.current().time()
     recent = read_recent_history(folder, with_totals=True)
-    figures = tally_outages(groups, recent.records, recent.find_outages(now), now, recent.checkpoint, days)
+    figures = tally_outages(groups, (), (), now, recent.sum_up(now), days)
     return {"groups": figures, "skipped": recent.records.skipped}
 
 

@@ -23,6 +23,8 @@ class Checkpoint(NamedTuple):
     cut: Mark = BEFORE_ALL
     first_seen: dict[str, float] = {}  # see `find_first_seen`
     gap_at: float = 0.0  # the time of the last change that no node saw
+    cut_at: float = 0.0  # the time of the last record up to the cut
+    set_back_at: float = 0.0  # see `RecentHistory.find_clock_correction`
     live: Sequence[str] = ()  # the IDs of the incidents that `records` has in full
     id_counts: dict[str, int] = {}  # this and the next are for `IncidentIds`
     given_ids: dict[str, str] = {}

@@ -49,6 +49,8 @@ def advance_checkpoint(
         cut=cut,
         first_seen=find_first_seen(checkpoint.first_seen, history[:end]),
         gap_at=recent.find_last_gap(),
+        cut_at=cut_at,
+        set_back_at=recent.find_clock_correction(end),
         live=sorted(live_ids),
         id_counts=ids.count_names(cut),
         given_ids={record: name for record, name in ids.list_given().items() if name in live_ids},

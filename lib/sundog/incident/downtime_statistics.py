@@ -62,15 +62,15 @@ def read_outages(folder: str) -> Answer:
     longest window the history covers for each group.
     """
     now = runtime.current().time()
-    recent = read_recent_history(folder, with_totals=True)
-    totals = downtime_totals.add_outages(recent.checkpoint.totals, recent.find_outages(now), now)
+    summary = read_recent_history(folder, with_totals=True).sum_up(now)
+    totals = summary.totals
     longest_s = max(WINDOWS_S.values())
     return {
         "outages": _sum_totals(totals, now),
-        "gaps": now - recent.find_last_gap() <= longest_s,
+        "gaps": now - summary.gap_at <= longest_s,
         "covered_s": {
             group: now - downtime_totals.find_period_start(totals.get(group, ()), at, now, longest_s)
-            for group, at in downtime_totals.find_first_seen(recent.checkpoint.first_seen, recent.records).items()
+            for group, at in summary.first_seen.items()
             if group
         },
     }

@@ -33,6 +33,9 @@ class Span(NamedTuple):
     def day(self) -> int:
         return int(self.began_at // DAY_S)
 
+    def move_to(self, ended_at: float) -> "Span":
+        return self._replace(began_at=self.began_at + (ended_at - self.ended_at), ended_at=ended_at)
+
 
 Totals = dict[str, list[Span]]
 

@@ -6,12 +6,13 @@ from typing import Any, BinaryIO, Iterable, Iterator, NamedTuple, Optional, Sequ
 
 from sundog.incident import entry_parser, history_files, history_merge
 from sundog.incident.checkpoint import RECENT, SEALED, Checkpoint, read_checkpoint
+from sundog.incident.downtime_totals import DAY_S, add_outages, find_first_seen
 from sundog.incident.history_files import FILE, HISTORY, History
 from sundog.incident.history_merge import record_mark
 from sundog.incident.incident_ids import IncidentIds
 from sundog.incident.model import Incident
 from sundog.incident.outage_record import Outage, find_outages
-from sundog.incident.timestamps import parse_timestamp
+from sundog.incident.timestamps import format_timestamp, parse_timestamp
 from sundog.messages import msg
 
 _BOOKMARK_BYTES = 512
@@ -39,6 +40,39 @@ class RecentHistory(NamedTuple):
         """Return the time of the last change of a group that no node saw, or 0."""
         late = (parse_timestamp(entry["time"]) for entry in self.records if entry.get("late") and entry["group"])
         return max([self.checkpoint.gap_at, *late])
+
+    def find_clock_correction(self, end: int) -> float:
+        """Return the time of the last record before position `end` that is a day older than its predecessor, or 0."""
+        later = (record for record in self.records[:end] if record_mark(record) > self.checkpoint.cut)
+        times = [self.checkpoint.cut_at, *(parse_timestamp(record["time"]) for record in later)]
+        corrections = [at for previous, at in zip(times, times[1:]) if at < previous - DAY_S]
+        return corrections[-1] if corrections else self.checkpoint.set_back_at
+
+    def sum_up(self, now: float) -> Checkpoint:
+        """Return `totals`, `first_seen` and `gap_at` up to now.
+
+        A time far in the future is replaced by that of the clock's correction, or it would stay in every period.
+        """
+        is_corrected = bool(self.records) and parse_timestamp(self.records[-1]["time"]) <= now + DAY_S
+        corrected_at = min(self.find_clock_correction(len(self.records)) or now, now) if is_corrected else now
+
+        def correct(at: float) -> float:
+            return corrected_at if at > now + DAY_S else at
+
+        totals = {
+            group: [span.move_to(corrected_at) if span.ended_at > now + DAY_S else span for span in spans]
+            for group, spans in self.checkpoint.totals.items()
+        }
+        outages = [
+            one._replace(ended=one.ended and format_timestamp(correct(parse_timestamp(one.ended))))
+            for one in self.find_outages(now)
+        ]
+        first_seen = find_first_seen(self.checkpoint.first_seen, self.records)
+        return Checkpoint(
+            first_seen={group: correct(at) for group, at in first_seen.items()},
+            gap_at=correct(self.find_last_gap()),
+            totals=add_outages(totals, outages, now),
+        )
 
 
 def read_recent_history(folder: str, with_totals: bool = False) -> RecentHistory:

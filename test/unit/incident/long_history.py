@@ -21,6 +21,9 @@ class LongHistory:
         self.now += seconds
         return [stop, *(self._change(code, group, "n2", codes.MOVE_REQUESTED) for code in ("ASSIGNED", "GROUP-ONLINE"))]
 
+    def remove(self, group):
+        return [self._change("OFFLINE", group, "n1", codes.REMOVED, was="n1")]
+
     def report(self, code, group, **more):
         self.now += 1
         return [self._make(code, group, "n1", codes.RESOURCE_FAILED, was="n1", own=1, order=self.now, **more)]
