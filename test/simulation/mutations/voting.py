@@ -219,8 +219,8 @@ MUTATIONS: tuple[Mutation, ...] = (
             "equivalent: the highest ballot seen is never below the highest ballot begun",
         ),
         (
-            "block = self.writer.next_block(self.leads, self.sends_disk_heartbeat)",
-            "block = self.writer.next_block(self.leads)",
+            "self.leads, self.sends_disk_heartbeat) self._send_to_device(",
+            "self.leads)\nself._send_to_device(",
             "speed: a node without a lease keeps sending disk heartbeats, so the failover waits until its host "
             "is reset",
         ),
