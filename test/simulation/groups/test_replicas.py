@@ -271,6 +271,45 @@ def test_a_switchover_catches_up_before_it_stops():
     assert world.stopped("n1", "db") > asked_at + 3 and not losses(world)
 
 
+def with_slow_rounds(monkeypatch, every_s, max_loss_s=90.0):
+    """A round takes 10 s, and the final round gets 8 s."""
+    monkeypatch.setattr("sundog.core.replica.catch_up._LONGEST_FINAL_S", 8.0)
+    monkeypatch.setattr("sundog.core.replica.catch_up._PATIENCE_TIMEOUTS", 1)
+    world = in_step(every_s=every_s, max_loss_s=max_loss_s).run(3)
+    world.replication.slow["n2"] = 10.0
+    return world
+
+
+@pytest.mark.parametrize("max_loss_s", [9.0, 90.0])
+def test_a_switchover_is_refused_while_rounds_are_too_slow_and_its_remedy_loses_nothing(monkeypatch, max_loss_s):
+    world = with_slow_rounds(monkeypatch, 1.0, max_loss_s).run(13)
+    reply = world.await_reply(world.ask("move", "db", "n2"))
+    assert not reply.ok and "sundog group offline db" in reply.text
+    assert world.await_reply(world.ask("offline", "db")).ok
+    assert not world.run(9).await_reply(world.ask("online", "db", "n2")).ok
+    world.run(until=lambda: "n2" in record(world).final, within_s=25)
+    assert world.await_reply(world.ask("online", "db", "n2")).ok
+    await_online(world, "n2")
+    assert not losses(world)
+
+
+def test_slow_rounds_do_not_prevent_a_failover(monkeypatch):
+    await_online(with_slow_rounds(monkeypatch, 1.0).run(13).power_off("n1"), "n2")
+
+
+@pytest.mark.parametrize("is_backlog", [False, True])
+def test_a_group_stops_only_after_a_round_that_was_short_enough_for_a_final_one(monkeypatch, is_backlog):
+    world = with_slow_rounds(monkeypatch, 30.0)
+    assert world.await_reply(world.ask("move", "db")).ok
+    if is_backlog:
+        world.run(3).replication.slow.clear()
+        world.run(until=lambda: world.online("db") == "n2", within_s=15)
+    else:
+        cause = world.run(24).entry("db").cause
+        assert (cause.code, world.stopped("n1", "db")) == (codes.STOP_ABORTED, float("-inf"))
+        assert "sundog group offline db" in cause.detail
+
+
 def test_a_switchover_that_cannot_catch_up_never_stops_the_group():
     world = in_step(every_s=30.0, max_loss_s=90.0).run(10)
     world.replication.cut.add("n2")

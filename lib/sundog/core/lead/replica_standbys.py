@@ -14,7 +14,7 @@ from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.member.membership import LastHeartbeat
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.replicas import COMPLETE, StandbyLag
-from sundog.core.replica import data_placement, lag_bound
+from sundog.core.replica import catch_up, data_placement, lag_bound
 from sundog.messages import join, msg
 
 #: A standby follows while its lag is within `max_loss`, or within two rounds and this many timeouts.
@@ -46,7 +46,7 @@ def update_standbys(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
 
 
 def find_failing_copies(view: LeaderView, ledger: Ledger) -> Iterator[tuple[str, str, str]]:
-    """Yield the group, node and reason for each standby that still follows, but could not catch up for a switchover.
+    """Yield the group, node and reason for each standby that could not catch up for a switchover.
 
     A catch-up outlasts a short fault, such as the one after each move. While rounds are paused, a fault may be old.
     """
@@ -63,6 +63,23 @@ def find_failing_copies(view: LeaderView, ledger: Ledger) -> Iterator[tuple[str,
             if lag and lag.fault and lag_bound.current_lag_s(entry, keeper, beat, None) > view.cluster.timing.timeout_s:
                 problem = msg("replication to {target} fails ({fault})", target=keeper, fault=lag.fault)
                 yield name, node, join("; ", [problem, msg("see 'sundog replica list'")])
+        for node in (*beat.lags, *record.sharers):
+            keeper = record.keeper_of(node)
+            objection = _slow_round_objection(view, name, record.source, keeper, beat.lags.get(keeper))
+            if objection:
+                yield name, node, objection
+
+
+def _slow_round_objection(view: LeaderView, name: str, source: str, node: str, lag: Optional[StandbyLag]) -> str:
+    """Judge only rounds that follow each other without a pause, because a catch-up may shorten the others."""
+    group = view.cluster.groups.get(name)
+    if group is None or group.replica is None or lag is None or lag.fault:
+        return ""
+    route = group.replica.route(source, node)
+    round_s = lag.peak_s / 2  # the lag then peaks at two rounds
+    if round_s <= route.every_s:
+        return ""
+    return catch_up.slow_round_objection(name, node, round_s, route, view.cluster.timing.timeout_s)
 
 
 def _judge_standbys(

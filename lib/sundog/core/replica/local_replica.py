@@ -26,10 +26,6 @@ from sundog.core.replica import catch_up, copy_order, data_placement
 from sundog.core.replica.final_round import FinalRound
 from sundog.messages import msg
 
-#: A catch-up or a final round gets as long as the lag that is normal for the group, and at least this many timeouts.
-_PATIENCE_TIMEOUTS = 5
-_LONGEST_FINAL_S = 60.0  # the group is down meanwhile
-_LONGEST_CATCH_UP_S = 600.0
 _NO_ROUND = AcknowledgedRound()
 
 
@@ -172,17 +168,20 @@ class LocalReplica:
 
     # ---- a switchover
 
-    def _patience_s(self, timeout_s: float, longest_s: float) -> float:
-        route = self._route(self._entry.target or "")
-        return max(_PATIENCE_TIMEOUTS * timeout_s, min(max(route.max_loss_s, route.every_s), longest_s))
+    def _slow_round_objection(self, timeout_s: float) -> str:
+        target = self._entry.target or ""
+        round_s = self._catch_up_rounds_s[-1] if self._catch_up_rounds_s else 0.0
+        return catch_up.slow_round_objection(self._group, target, round_s, self._route(target), timeout_s)
 
     def is_stop_held(self, now: float, timeout_s: float) -> bool:
         """Return whether the stop for a switchover waits until its target has a recent round (rule 19)."""
         since = self._catch_up_since
         if since is None:
             return False
+        if self._slow_round_objection(timeout_s):
+            return True
         target = self._entry.target or ""
-        has_time = now - since < self._patience_s(timeout_s, _LONGEST_CATCH_UP_S)
+        has_time = now - since < catch_up.catch_up_limit_s(self._route(target), timeout_s)
         if has_time and self._route(target).is_distant and catch_up.is_converging(self._catch_up_rounds_s, timeout_s):
             return True
         taken_at = self._acknowledged(target).taken_at
@@ -195,15 +194,19 @@ class LocalReplica:
         fault = self._acknowledged(target).fault
         if fault and waited_s >= timeout_s:
             return msg("replication to {target} fails ({fault})", target=target, fault=fault)
-        if waited_s >= self._patience_s(timeout_s, _LONGEST_CATCH_UP_S):
-            return msg("the replica on {target} did not catch up", target=target)
-        return ""
+        if waited_s >= catch_up.catch_up_limit_s(self._route(target), timeout_s):
+            return self._slow_round_objection(timeout_s) or msg(
+                "the replica on {target} did not catch up", target=target
+            )
+        if catch_up.is_converging(self._catch_up_rounds_s, timeout_s):
+            return ""
+        return self._slow_round_objection(timeout_s)
 
     def _continue_final(self, now: float, ledger: Ledger, timeout_s: float) -> None:
         record = self._record
         name = f"{self._run}.{self._term}.{record.repeats}"
         if self._final is None or self._final.name != name:
-            patience_s = self._patience_s(timeout_s, _LONGEST_FINAL_S)
+            patience_s = catch_up.final_limit_s(self._route(self._entry.target or ""), timeout_s)
             self._final = FinalRound(now, name, patience_s, timeout_s)
         final = self._final
         status = self._current_status
