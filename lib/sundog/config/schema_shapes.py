@@ -27,6 +27,8 @@ NULL = "tag:yaml.org,2002:null"
 TEXT = "tag:yaml.org,2002:str"
 #: The keys that name a file with a secret. An invalid value may be the secret itself, so no message repeats it.
 _SECRET_KEY = r"(?:(?:password|key|token|secret|community|privacy)_file|\.secrets(?:\.[^.]+)?)$"
+#: Keys that operators write by mistake, with the secret as their value.
+_INLINE_SECRET_KEY = r"(?i)pass?w|(?:pass|passphrase|key|token|secret|community|privacy)$"
 
 
 class LocatedValue(NamedTuple):
@@ -507,7 +509,9 @@ def _without_rests_of_secrets(node: MappingNode, report: ProblemCollector, path:
         if follows_secret and value in rests and not is_own_entry:
             report.say(mark_of(key), msg("unknown key {key} in {path}", key=quoted("…"), path=path), QUOTE_COMMAS)
             continue
-        follows_secret = bool(rests and re.search(_SECRET_KEY, join_key_path(path, name)))
+        follows_secret = bool(
+            rests and (re.search(_SECRET_KEY, join_key_path(path, name)) or re.search(_INLINE_SECRET_KEY, name))
+        )
         yield key, value
 
 
