@@ -14,7 +14,7 @@ from sundog.cli.parts.cause_codes import has_older_leader, require_supported
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut
 from sundog.control.client import Refused
 from sundog.messages import join, msg
-from sundog.procedures.group_outcome import GroupGoal, is_restarting
+from sundog.procedures.group_outcome import GroupGoal, advise_after_aborted_stop, is_restarting
 from sundog.procedures.group_wait import wait_for, wait_for_first_checks
 from sundog.procedures.session import continues_after_interrupt
 from sundog.terminal import formatting
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from sundog.control.replies.groups import GroupStatus
 
 STOP_NOTICE = msg("nothing starts until 'sundog cluster start', also after a reboot")
-_FORCE_HINT = msg("end the blocking processes, or force the stop: sundog cluster stop --force")
+_FORCE_HINT = advise_after_aborted_stop("sundog cluster stop --force")
 Groups = Mapping[str, "GroupStatus"]
 
 

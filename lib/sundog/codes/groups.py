@@ -223,9 +223,9 @@ GROUPS: dict[str, JournalCode] = {
         WARNING,
         "owner",
         "a graceful stop, requested by an operator or for a better placement, was aborted because the "
-        "group is in use; all its resources keep running",
+        "group is in use or a check did not pass; all its resources keep running",
         msg(
-            "end the blocking processes, or force the switchover with 'sundog group move {group} --force'",
+            "remove the cause in the message; 'sundog group move {group} --force' ignores blocking processes",
             group="GROUP",
         ),
     ),
@@ -233,10 +233,10 @@ GROUPS: dict[str, JournalCode] = {
         44,
         WARNING,
         "leader",
-        "an operator's switchover or stop was aborted because the group is in use; the entry names the "
-        "node where it stays",
+        "an operator's switchover or stop was aborted because the group is in use or a check did not pass; the "
+        "entry names the node where it stays",
         msg(
-            "end the blocking processes, or force the switchover with 'sundog group move {group} --force'",
+            "remove the cause in the message; 'sundog group move {group} --force' ignores blocking processes",
             group="GROUP",
         ),
     ),

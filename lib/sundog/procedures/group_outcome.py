@@ -163,6 +163,13 @@ def has_progressed(before: Optional[GroupStatus], now: Optional[GroupStatus]) ->
     return significant_fields(before) != significant_fields(now) or before.get("replica") != now.get("replica")
 
 
+def advise_after_aborted_stop(command: str) -> str:
+    """`command` forces the stop, which does not help if the cause is on the target."""
+    return msg(
+        "try again when that cause is gone; to skip the check for blocking processes, run: {command}", command=command
+    )
+
+
 def aborted_stop(goal: GroupGoal, now: Optional[GroupStatus]) -> Optional[GoalOutcome]:
     """Return a failure if the group's stop was aborted, else None.
 
@@ -173,7 +180,10 @@ def aborted_stop(goal: GroupGoal, now: Optional[GroupStatus]) -> Optional[GoalOu
     # A request to bring the group online on another node is a move.
     verb = "offline" if goal.request in ("offline", "restart") else "move"
     node = f" --node {goal.node}" if goal.node else ""
-    remedy = msg("remove that cause, or run: {command}", command=f"sundog group {verb} {goal.group}{node} --force")
+    command = f"sundog group {verb} {goal.group}{node} --force"
+    if goal.request == "restart":
+        command += f" && sundog group online {goal.group} --node {now['owner']}"
+    remedy = advise_after_aborted_stop(command)
     if cause_of(now).get("node"):
         remedy = msg("see 'sundog replica list', and repeat the command when the replica has caught up")
     return GoalOutcome(

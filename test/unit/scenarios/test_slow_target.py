@@ -5,6 +5,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from sundog.daemon.groups.stop_checks import StopChecker
 from sundog.monitord.health_state import BAD, ProbeResult
 from virtual import shapes
 from virtual.cluster import run_cluster
@@ -87,3 +88,20 @@ def test_groups_that_move_together_share_the_checks_of_their_target(tmp_path):
 
     source = shapes.SHAPES["two nodes and a witness"].replace("groups:\n", "groups:\n" + "".join(groups))
     run_cluster(tmp_path, source, scene)
+
+
+def test_the_remedy_for_an_unchecked_restart_leaves_the_group_running(tmp_path, monkeypatch):
+    async def scene(cluster):
+        await cluster.until(lambda: cluster.is_online("web", "n1"))
+        await asyncio.sleep(2)
+        monkeypatch.setattr(StopChecker, "_begin_check", lambda checker, check: checker.loop.create_future())
+        owner = cluster["n1"]
+        refusal = await owner.sundog("group", "restart", "web")
+        (web,) = (await owner.sundog("incident", "availability", "web", "--json")).json()["groups"]
+        assert web["planned_s"] == web["unplanned_s"] == 0
+        for command in refusal.err.partition("run: ")[2].split("&&"):
+            assert (await owner.sundog(*command.split()[1:])).status == 0
+        assert "GROUP-STOPPED" in owner.codes()
+        await cluster.until(lambda: cluster.is_online("web", "n1"), 5)
+
+    run_cluster(tmp_path, shapes.SHAPES["two nodes and a witness"], scene)

@@ -203,18 +203,15 @@ def check_switch_off(session: Session, node: str) -> tuple[list[str], dict[str, 
 
 def drain_remedy(status: ClusterStatus, node: str, remaining: Mapping[str, RemainingGroup]) -> str:
     """Return the remedy for a drain that has left groups behind."""
-    in_use = any(group.is_in_use for group in remaining.values())
-    return join(
-        "; ",
-        filter(
-            None,
-            (
-                resume_remedy(status, remaining),
-                msg("'sundog group move GROUP --force' moves a group that is in use") if in_use else "",
-                msg("'sundog group offline GROUP' stops it; 'sundog node resume {node}' ends the drain", node=node),
-            ),
-        ),
-    )
+    if any(group.is_in_use for group in remaining.values()):
+        advice = msg(
+            "'sundog group move GROUP --force' skips the check for blocking processes; 'sundog node resume {node}' "
+            "ends the drain",
+            node=node,
+        )
+    else:
+        advice = msg("'sundog group offline GROUP' stops it; 'sundog node resume {node}' ends the drain", node=node)
+    return join("; ", filter(None, (resume_remedy(status, remaining), advice)))
 
 
 def resume_remedy(status: ClusterStatus, groups: Iterable[str], node: str = "") -> str:
