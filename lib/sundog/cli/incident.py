@@ -15,7 +15,7 @@ from sundog.cli.parts.group_patterns import match_groups
 from sundog.control.client import Control
 from sundog.control.operation_table import UNSUPPORTED
 from sundog.errors import ConfigProblem, SundogError
-from sundog.incident import queries, render
+from sundog.incident import calendar_periods, queries, render
 from sundog.incident.downtime_totals import KEPT_DAYS
 from sundog.incident.entry_messages import is_from_earlier_release
 from sundog.incident.history_files import DIRECTORY
@@ -140,9 +140,12 @@ def show_incident(session: Session, incident: str, directory: str) -> None:
 @command.command("availability", epilog=EXITS)
 @click.argument("groups", metavar="[GROUP]...", nargs=-1, shell_complete=completion.complete_groups)
 @click.option("--days", type=click.IntRange(1, KEPT_DAYS), metavar="N", help="Show this many days instead of 30.")
+@click.option("--period", metavar="YYYY[-MM]", help="Show this calendar year or month, in UTC.")
 @json_option
 @pass_session
-def show_availability(session: Session, groups: tuple[str, ...], days: Optional[int] = None) -> None:
+def show_availability(
+    session: Session, groups: tuple[str, ...], days: Optional[int] = None, period: Optional[str] = None
+) -> None:
     """Show each group's downtime and failovers over 30 days.
 
     STANDBYS counts the other nodes that could take the group over now. The time during which a group is offline on
@@ -152,13 +155,29 @@ def show_availability(session: Session, groups: tuple[str, ...], days: Optional[
     Examples:
       sundog incident availability
       sundog incident availability web --json
+      sundog incident availability --period 2026-03
     """
+    calendar_period = None if period is None else calendar_periods.parse_period(period)
+    if calendar_period:
+        if days:
+            raise ConfigProblem(msg("--days and --period cannot be combined"))
+        days = KEPT_DAYS
     answer = session.control.ask(op="availability", **({"days": days} if days else {}))
     selected = set(match_groups(groups, [row["group"] for row in answer["groups"]], ()))
     rows = [row for row in answer["groups"] if not groups or row["group"] in selected]
     report_skipped(answer["skipped"])
+    if calendar_period and rows:
+        parts = (calendar_periods.restrict_to_period(row, answer["until"], calendar_period) for row in rows)
+        rows = [part for part in parts if part]
+        answer["until"] = min(answer["until"], calendar_period.ends_at)
+        if not rows:
+            raise ConfigProblem(
+                msg("there are no figures for {period}", period=calendar_period.name),
+                msg("'sundog incident availability --days {days}' shows since when they are kept", days=KEPT_DAYS),
+            )
     session.print_result(
-        render_availability(rows) if rows else msg("no groups are configured"), {**answer, "groups": rows}
+        render_availability(rows, is_utc=bool(period)) if rows else msg("no groups are configured"),
+        {**answer, "groups": rows},
     )
 
 

@@ -97,7 +97,11 @@ def _find_by_id(
         damage = join("", ("; " + one for one in history.skipped))
         raise ConfigProblem(
             msg("there is no incident {id}", id=quoted(wanted)),
-            msg("{latest}'sundog incident list' shows all incidents{damage}", latest=latest, damage=damage),
+            msg(
+                "{latest}'sundog incident list' shows the incidents that are still kept{damage}",
+                latest=latest,
+                damage=damage,
+            ),
         )
     return found
 

@@ -17,12 +17,12 @@ if TYPE_CHECKING:
 COLUMNS = ("GROUP", "SINCE", "AVAILABILITY", "UNPLANNED", "PLANNED", "FAILOVERS", "STANDBYS")
 
 
-def render_availability(groups: Sequence[GroupAvailability]) -> str:
+def render_availability(groups: Sequence[GroupAvailability], is_utc: bool = False) -> str:
     """Return the table, and below it a line for each standby that is not ready."""
     rows = [
         (
             group["group"],
-            time.strftime("%Y-%m-%d", time.localtime(group["since"])),
+            time.strftime("%Y-%m-%d", (time.gmtime if is_utc else time.localtime)(group["since"])),
             _format_availability(group),
             _format_downtime(group["unplanned_s"], group["unmeasured"] > 0),
             format_duration(group["planned_s"]),
