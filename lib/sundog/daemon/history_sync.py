@@ -238,6 +238,10 @@ class HistorySync:
             for _ in range(_MAX_PAGES):
                 request = {"op": "history-records", "buckets": [TOTALS_BUCKET], "start": len(lines)}
                 reply = await self._peers.ask(node, request, _REPLY_TIMEOUT_S)
+                if reply["totals"] != digest:  # they have changed, so the pages would not fit together
+                    digest = reply["totals"]
+                    lines = []
+                    continue
                 lines += reply["records"]
                 if not reply.get("more"):
                     break

@@ -1,11 +1,15 @@
 """The availability figures survive the accidents of years: wrong clocks, lost files, absent nodes and downgrades."""
 
+import asyncio
 import json
 import os
+from unittest.mock import Mock
 
 import pytest
 
+from sundog.daemon import history_store
 from sundog.daemon.history_store import TOTALS_BUCKET
+from sundog.daemon.history_sync import HistorySync
 from sundog.incident.availability import DAY_S
 from sundog.incident.checkpoint import RECENT, SEALED
 from sundog.incident.downtime_statistics import read_outages
@@ -126,3 +130,22 @@ def test_a_short_downgrade_loses_nothing(tmp_path, past):
     write_as_earlier_release(tmp_path, (records + past.flap("web", 5))[-LIMIT:])
     open_store(tmp_path)
     assert read_downtimes(tmp_path) == (10, LIMIT + 5)
+
+
+def test_totals_that_change_between_two_pages_are_fetched_again(tmp_path, past, monkeypatch):
+    monkeypatch.setattr(history_store, "PAGE_BYTES", 100)
+    one, two = open_store(tmp_path / "n1", rotate(past)), open_store(tmp_path / "n2")
+    more_records = past.flap("web", 20)
+
+    async def ask(_node, request, _timeout_s):
+        if request["start"]:
+            one.add(more_records)
+        lines, more = one.page(request["buckets"], request["start"])
+        return {"records": lines, "more": more, "totals": one.totals_digest}
+
+    async def fetch_totals():
+        sync = HistorySync(asyncio.get_running_loop(), two, Mock(), Mock(ask=ask), Mock(), Mock(), Mock(), Mock())
+        await sync._fetch_totals("n1", one.totals_digest)
+
+    asyncio.run(fetch_totals())
+    assert two.totals_digest == one.totals_digest
