@@ -36,7 +36,7 @@ def write_atomically(
         descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
         try:
             with open(descriptor, "wb") as file:
-                file.writelines(text if hasattr(text, "__next__") else [text])
+                file.writelines([text] if isinstance(text, (bytes, bytearray, memoryview)) else text)
                 file.flush()
                 _set_attributes(descriptor, mode, owner, times_ns)
                 if sync:

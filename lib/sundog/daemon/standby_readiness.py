@@ -180,7 +180,7 @@ class Readiness:
         due = [name for name in standing_by if not (reuses_recent and name in self._recent_checks)]
         if due:
             check = self._requested_check.join(due)
-            check.add_done_callback(partial(self.loop.call_later, _RECENT_S, self._forget_check))
+            check.add_done_callback(lambda ended: self.loop.call_later(_RECENT_S, self._forget_check, ended))
             self._recent_checks.update(dict.fromkeys(due, check))
         checks = {name: self._recent_checks[name] for name in standing_by}
         results = {name: await asyncio.shield(check) for name, check in checks.items()}
