@@ -38,7 +38,8 @@ def find_node_problems(node: str, replicas: Iterable[Replica], ledger: Ledger) -
 def list_last_rounds(node: str, replicas: Iterable[Replica], ledger: Ledger) -> dict[str, str]:
     """Return the time of each complete copy on `node` whose source is lost. Other times change with every round.
 
-    The time is "" if the service has no duty for the copy, as after a boot without quorum.
+    The time is "" if the service has no duty for the copy, as after a boot without quorum. So is that of a rejected
+    copy, whose time says nothing about the writes that it lacks.
     """
     rounds = {}
     for replica in replicas:
@@ -46,7 +47,9 @@ def list_last_rounds(node: str, replicas: Iterable[Replica], ledger: Ledger) -> 
         source = ledger.members.get(replica["source"])
         has_source = replica.get("has_quorum", True) and source is not None and source.joined
         if not has_source and "last_round" in copy and copy["state"] == "complete":
-            rounds[replica["group"]] = copy["last_round"]
+            record = ledger.groups.get(replica["group"], NEW_ENTRY).replica
+            is_rejected = record is not None and node in record.rejected
+            rounds[replica["group"]] = "" if is_rejected else copy["last_round"]
         elif not has_source and copy and copy["age_s"] is None:
             rounds[replica["group"]] = ""
     return rounds

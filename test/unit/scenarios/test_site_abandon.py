@@ -68,6 +68,7 @@ def test_a_second_takeover_before_the_reconnection_warns_of_the_first_ones_write
         await cluster.site("abandon", "west", "--yes")
         row = (await cluster.site("takeover", "west", "--dry-run"))["groups"][0]
         assert "abandoned takeover" in row["reason"] and row["loss"]["at_most_s"] is None
+        assert "is from" not in (await cluster["n3"].sundog("health")).out
         await take_over_by_mistake(cluster)
         await cluster.site("abandon", "west", "--yes")
         await reconnect_unnoticed(cluster)
@@ -142,6 +143,9 @@ def test_the_copy_with_the_abandoned_writes_is_not_in_step_before_its_next_round
         await asyncio.sleep(15)
         assert cluster["n3"].run.node.leader and cluster.entry("n1", "db").replica.in_step == ("n2",)
         cluster.lose_east()
+        await cluster.site("takeover", "west", "--dry-run")
+        shown = (await cluster["n3"].sundog("health")).out
+        assert "site east does not answer" in shown and "is from" not in shown, shown
         row = (await cluster.site("takeover", "west", "--yes"))["groups"][0]
         assert "abandoned takeover" in row["reason"] and row["loss"]["last_round"] is None
         await cluster.until(lambda: not cluster.entry("n3", "db").replica.rejected, 5)

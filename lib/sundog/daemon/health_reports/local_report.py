@@ -12,6 +12,7 @@ from sundog.config.hypervisors import VirtualMachine
 from sundog.control.replies.replicas import ReplicaInfo
 from sundog.core.cause import codes
 from sundog.core.group.service_verdict import FAILED, UNVERIFIED, Verdict
+from sundog.core.lead.abandoned_takeover import record_abandoned
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import ONLINE
 from sundog.core.vote import voters
@@ -109,7 +110,9 @@ class LocalReportBuilder:
             problems=self._limit_problems(problems),
             resources=resources,
             verdicts=verdicts,
-            last_rounds=replica_problems.list_last_rounds(self._name, replicas, daemon.node.ledger),
+            last_rounds=replica_problems.list_last_rounds(
+                self._name, replicas, record_abandoned(daemon.node.ledger, daemon.node.former.abandoned)
+            ),
             kept_datasets=replica_problems.list_kept_datasets(self._name, replicas),
             awaited_services={
                 name: tuple(awaited)
