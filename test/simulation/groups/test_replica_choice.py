@@ -7,11 +7,11 @@ from simulation.world import World
 from sundog.core.messages.requests import OnlineGroup
 
 
-def with_older_copy_on_n2():
+def with_older_copy_on_n2(older_s=20):
     world = World(1).nodes("n1", "n2", "n3").disk().witness().group("db").replicate("db", max_loss_s=300.0).settle()
     world.run(until=lambda: record(world).in_step == ("n2", "n3"))
     world.replication.cut.add("n2")
-    return world.run(20)
+    return world.run(older_s)
 
 
 def test_a_failover_passes_over_a_preferred_node_with_an_older_copy():
@@ -28,7 +28,7 @@ def test_the_older_copy_takes_over_if_the_newer_one_is_down():
 
 
 def test_a_switchover_whose_source_dies_ends_on_the_newest_copy():
-    world = with_older_copy_on_n2()
+    world = with_older_copy_on_n2(1.2)  # The leader chooses no target whose rounds have failed for long.
     world.ask("move", "db")
     world.run(until=lambda: world.entry("db").target == "n2")
     await_online(world.power_off("n1"), "n3")
