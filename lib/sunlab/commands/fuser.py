@@ -59,7 +59,7 @@ def name_user(uid: int) -> str:
     try:
         return pwd.getpwuid(uid).pw_name
     except KeyError:  # a user of a zone
-        return str(uid)
+        return ""
 
 
 def main(argv: list[str]) -> int:
@@ -85,10 +85,11 @@ def main(argv: list[str]) -> int:
             continue
         for pid_, (usage, uid) in users.items():
             if mount_point in usage:
+                login = name_user(uid) if "u" in argv[0] else ""
                 sys.stdout.write(f" {pid_:7d}")
                 sys.stderr.write(
                     "".join(letter for letter in LETTER_ORDER if letter in usage[mount_point])
-                    + (f"({name_user(uid)})" if "u" in argv[0] else "")
+                    + (f"({login})" if login else "")
                 )
         sys.stderr.write("\n")
     return status

@@ -1,7 +1,7 @@
 """Finds the processes that use a file system with fuser(8), and their command names with ps(1)."""
 
 import re
-from typing import NamedTuple, Sequence
+from typing import Mapping, NamedTuple, Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -13,6 +13,10 @@ PS = "/usr/bin/ps"
 QUERY_TIMEOUT_S = 20.0
 #: The usage letters and the user of a process, as in "co(ann)" (fuser.c, report_process).
 _PROCESS_ENTRY = re.compile(r"([a-z]*)\(([^)]*)\)")
+#: Nothing follows the letters if the user has no name, so only their fixed order shows where the next entry begins.
+_ORDERED_ENTRY = re.compile(r"(c?r?t?o?m?y?a?n?)(?:\(([^)]*)\))?")
+#: A kernel module, or an error.
+_NO_PROCESS = re.compile(r"\[[^]]*\]|fuser: .*")
 _USAGE_BY_LETTER = {
     "c": msg("sits in"),
     "o": msg("has a file open in"),
@@ -42,26 +46,38 @@ def find_processes(run: Run, mountpoints: Sequence[str]) -> list[FileSystemUser]
     if result.timed_out or result.rc < 0 or has_given_up:
         raise CommandFailed(result)
     pids = [int(word) for word in result.out.split() if word.isdigit()]
-    entries = [
-        (mountpoint, letters, login)
-        for line in result.err.splitlines()
-        for mountpoint, _, rest in [line.partition(": ")]
-        for letters, login in _PROCESS_ENTRY.findall(rest)
-    ]
-    if len(entries) != len(pids):  # a process belongs to a user without a name
-        entries = [(mountpoints[0], "", "")] * len(pids)
+    usage = {
+        mountpoint: text
+        for mountpoint, _, rest in (line.partition(": ") for line in result.err.splitlines())
+        if (text := _NO_PROCESS.sub("", rest).strip()) and mountpoint != "fuser"
+    }
+    users = _match_entries(pids, usage)
+    if users is None:
+        busy = [mountpoint for mountpoint in mountpoints if mountpoint in usage] or mountpoints[:1]
+        if len(busy) > 1:
+            users = [user for mountpoint in dict.fromkeys(busy) for user in find_processes(run, [mountpoint])]
+        else:
+            users = [FileSystemUser(pid, "", busy[0], _describe_usage("")) for pid in pids]
     processes: dict[int, FileSystemUser] = {}
-    for pid, (mountpoint, letters, login) in zip(pids, entries):
-        processes.setdefault(
-            pid,
-            FileSystemUser(
-                pid,
-                login,
-                mountpoint,
-                next((_USAGE_BY_LETTER[letter] for letter in _USAGE_BY_LETTER if letter in letters), msg("uses")),
-            ),
-        )
+    for user in users:
+        processes.setdefault(user.pid, user)
     return list(processes.values())
+
+
+def _match_entries(pids: Sequence[int], usage: Mapping[str, str]) -> Optional[list[FileSystemUser]]:
+    """Pair the pids with the entries of each mount point. Return None if the entries cannot be told apart."""
+    for pattern in (_PROCESS_ENTRY, _ORDERED_ENTRY):
+        entries = [(place, *entry) for place, text in usage.items() for entry in pattern.findall(text) if any(entry)]
+        if len(entries) == len(pids):
+            return [
+                FileSystemUser(pid, login, place, _describe_usage(letters))
+                for pid, (place, letters, login) in zip(pids, entries)
+            ]
+    return None
+
+
+def _describe_usage(letters: str) -> str:
+    return next((text for letter, text in _USAGE_BY_LETTER.items() if letter in letters), msg("uses"))
 
 
 def select_interactive(run: Run, pids: Sequence[int]) -> list[int]:
