@@ -75,6 +75,14 @@ GROUPS: dict[str, JournalCode] = {
             "host, or set 'watch: {standby: off}'"
         ),
     ),
+    "STRAY-UNCHECKED": JournalCode(
+        425,
+        WARNING,
+        "the node",
+        "the check for a resource that is active without a permit gave no result at the coordinator's start, after a "
+        "stop or before a restart; this alone blocks no start",
+        msg("make sure that the resource is not active outside the cluster on that host"),
+    ),
     "GROUP-STARTING": JournalCode(31, NOTICE, "owner", "the SMF instances of a group are being enabled"),
     "HOST-SERVICE-AWAITED": JournalCode(830, NOTICE, "owner", "the start of a group waits for a service of the host"),
     "GROUP-ONLINE": JournalCode(32, NOTICE, "owner", "all SMF instances of a group are online"),

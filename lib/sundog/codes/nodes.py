@@ -267,9 +267,12 @@ HOSTS: dict[str, JournalCode] = {
         103,
         WARNING,
         "the node",
-        "the coordinator was disabled on this node, but its shutdown waits for groups that are in use; the "
-        "entry lists the blocking processes. It checks again after 5 s to a minute",
-        msg("end the blocking processes, or force the stop with 'sundog group offline {group} --force'", group="GROUP"),
+        "the coordinator was disabled on this node, but its shutdown waits for groups that are in use or could not "
+        "be checked; the entry gives the cause. It checks again after 5 s to a minute",
+        msg(
+            "remove the cause in the message, or force the stop with 'sundog group offline {group} --force'",
+            group="GROUP",
+        ),
     ),
     "END-CALLED-OFF": JournalCode(
         104,

@@ -516,11 +516,14 @@ def _remove_reused_pidfile(host: Host, params: Params, fmri: str) -> None:
     if params.pidfile is not None and _is_exec_unit(fmri):
         from sundog.resource.parts import pidfile
 
-        with contextlib.suppress(OSError, SundogError):
+        try:
             if params.zone:
                 _in_zone(host, params, fmri).remove_stale_pidfile(params.pidfile)
             else:
                 pidfile.remove_if_reused(host.run, fmri, params.pidfile)
+        except (OSError, SundogError) as error:
+            # Without its pid file, a server that does run could be started a second time.
+            log(f"sundog: pid file {params.pidfile} could not be checked, and is kept: {error}")
 
 
 def _find_main_process(host: Host, params: Params, fmri: str, path: str) -> "PidFileContent":

@@ -17,8 +17,9 @@ from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.net.addresses import is_same_address, to_number
 from sundog.solaris.net.ipadm import AddressObject
+from sundog.system.log import log
 from sundog.system.prefetch import Query
-from sundog.system.run import Run
+from sundog.system.run import CommandFailed, Run
 
 TITLE = "floating IP address"
 DRILL_ROLE = "address"
@@ -143,7 +144,11 @@ def create_address_object(host: Host, params: Params, addresses: list[AddressObj
 
     For `run_group_query`, see `choose_interface`.
     """
-    interface, properties = choose_interface(params, addresses, run_group_query)
+    try:
+        interface, properties = choose_interface(params, addresses, run_group_query)
+    except CommandFailed as failed:
+        log(f"sundog: the IPMP groups could not be checked, and the start continues without them: {failed.what}")
+        interface, properties = _resolve_ipmp_group(params, find_interface(params, addresses), {})
     used_names = {entry.name for entry in addresses if not is_same_address(entry.address, params.address.address)}
     name = next(
         name
@@ -187,7 +192,10 @@ def choose_interface(
     `run_group_query` runs the command that lists the IPMP groups.
     """
     interface = find_interface(params, addresses)
-    groups = ipadm.ipmp_group_by_interface(run_group_query)
+    return _resolve_ipmp_group(params, interface, ipadm.ipmp_group_by_interface(run_group_query))
+
+
+def _resolve_ipmp_group(params: Params, interface: str, groups: Mapping[str, str]) -> tuple[str, dict[str, str]]:
     interface = groups.get(interface, interface)
     if params.zone is not None:
         return interface, {"zone": params.zone}
@@ -309,7 +317,10 @@ def duplicate_warning(host: Host, existing: AddressObject, params: Params) -> st
     def first_responder(interface: str, address: str) -> str:
         return "".join(address_conflicts.probe_interface(host.run, interface, address, most=1))
 
-    mac = address_conflicts.probe_with_cache(existing.interface, params.address.address, first_responder)
+    try:
+        mac = address_conflicts.probe_with_cache(existing.interface, params.address.address, first_responder)
+    except CommandFailed:
+        return msg("address {address} could not be checked for duplicates in time: ipmpstat -g", address=params.address)
     return (
         msg("duplicate address: another machine, {mac}, also uses {address}", mac=mac, address=params.address.address)
         if mac

@@ -25,7 +25,7 @@ from sundog.resource.parts import (
     pool_mounting,
 )
 from sundog.solaris.host import Host
-from sundog.solaris.storage import pool_disk_cache, zfs, zpool
+from sundog.solaris.storage import mnttab, pool_disk_cache, zfs, zpool
 from sundog.system import host_speed
 from sundog.system.run import CommandFailed, CommandNotRun
 
@@ -223,8 +223,14 @@ def wrong_guid_error(params: Params, guid: str, wanted: str) -> zpool.PoolForeig
 
 def came_up(host: Host, params: Params) -> bool:
     """Return whether the kernel imported the pool at boot, and keep it from doing so at the next boot."""
-    if zpool.read_health(host.run, params.pool) is None:
-        return False
+    try:
+        if zpool.read_health(host.run, params.pool) is None:
+            return False
+    except CommandFailed:
+        # The mount table can be read while ZFS hangs. It can prove an import, but cannot rule one out.
+        datasets = [mount.source for mount in mnttab.list_mounts(host.run) if mount.kind == "zfs"]
+        if not any(name.partition("/")[0] == params.pool for name in datasets):
+            raise
     with contextlib.suppress(SundogError):  # an export also removes the pool from the cache file
         zpool.uncache_pool(host.run, params.pool)
     return True
@@ -342,11 +348,16 @@ def check_working_pool(host: Host, params: Params, health: str, others_hang: boo
     Usage is reported in steps, so a pool that fills up causes three warnings instead of one for each percent.
     """
     percent = 0
-    if not others_hang:  # `zfs get` goes through all pools, and would wait for them
-        with contextlib.suppress(SundogError):
-            percent = zfs.pool_usage_percent(host.run).get(params.pool, 0)
-    level = next((level for level in FULL_WARNING_PERCENTS if percent >= level), 0)
     warnings = []
+    if not others_hang:  # `zfs get` goes through all pools, and would wait for them
+        try:
+            percent = zfs.pool_usage_percent(host.run).get(params.pool, 0)
+        except SundogError as error:
+            if isinstance(error, CommandFailed) and error.done.timed_out:
+                warnings.append(
+                    msg("the free space of pool {pool} could not be checked in time: zfs list {pool}", pool=params.pool)
+                )
+    level = next((level for level in FULL_WARNING_PERCENTS if percent >= level), 0)
     if health == "DEGRADED":
         warnings.append(msg("pool {pool} is DEGRADED, not all its disks work: zpool status {pool}", pool=params.pool))
     if level:

@@ -1,18 +1,26 @@
 """A command that times out never counts as a check that has passed, even if it has printed part of its output."""
 
+import os
+from unittest.mock import Mock
+
 import pytest
 
-from sundog.config.fields import Fmri
-from sundog.resource import iscsi_target, service, zone
+from sundog.config.fields import Cidr, Fmri
+from sundog.resource import exec as exec_type
+from sundog.resource import floating_ip, iscsi_target, service, zone, zpool
 from sundog.resource.parts import mount_conflicts, network_profile_check
 from sundog.solaris import smf
+from sundog.solaris.net import address_conflicts, ipadm
 from sundog.solaris.storage import comstar, fuser
 from sundog.support.host import system_checks
 from sundog.system.run import CommandFailed
+from sunlab.commands import fuser as lab_fuser
 from unit import scripted
 
 TIMEOUT = (-9, "\n", "")
+ADDRESS = floating_ip.Params(Cidr("10.0.0.9/24"), interface="net0")
 CHECKS = {
+    "IPMP groups": lambda host: ipadm.ipmp_members(host.run),
     "terminals": lambda host: fuser.select_interactive(host.run, [312]),
     "logical units": lambda host: comstar.logical_units_of_pool(host.run, "tank"),
     "views": lambda host: iscsi_target.list_views(host, "600144F0"),
@@ -30,7 +38,7 @@ def test_timeout_is_an_error(check, monkeypatch):
     monkeypatch.setattr(comstar, "STMFADM", "/bin/sh")
     monkeypatch.setattr(network_profile_check, "NETADM", "/bin/sh")
     monkeypatch.setattr(system_checks, "_votes_dataset", lambda host: "rpool/var")
-    host, _ = scripted.host(**dict.fromkeys(("sh", "ps", "stmfadm", "svcprop", "zpool", "zfs"), TIMEOUT))
+    host, _ = scripted.host(**dict.fromkeys(("ipmpstat", "sh", "ps", "stmfadm", "svcprop", "zpool", "zfs"), TIMEOUT))
     with pytest.raises(CommandFailed):
         CHECKS[check](host)
 
@@ -56,3 +64,63 @@ def test_fuser_that_gives_up_before_the_last_path_is_an_error(before):
 def test_fuser_may_fail_for_a_path_that_is_no_longer_mounted():
     host, _ = scripted.host(fuser=(1, " 312", "/tank: c(ann)\n/tank/home: fuser: Invalid argument\n"))
     assert [user.pid for user in fuser.find_processes(host.run, ["/tank", "/tank/home"])] == [312]
+
+
+def test_mount_table_proves_an_import_at_boot_but_rules_none_out():
+    host, _ = scripted.host(zpool=TIMEOUT, mount=(0, "tank/home - /home zfs - no rw\n", ""))
+    assert zpool.came_up(host, zpool.Params("tank"))
+    with pytest.raises(CommandFailed):
+        zpool.came_up(host, zpool.Params("tan"))
+
+
+def test_unread_pool_usage_is_a_warning():
+    host, _ = scripted.host(zfs=TIMEOUT)
+    state = zpool.check_working_pool(host, zpool.Params("tank"), "ONLINE", False)
+    assert state.condition is zpool.Condition.ONLINE and "could not be checked" in state.warning
+
+
+def test_unsent_duplicate_probe_is_a_warning_and_is_not_cached(tmp_path, monkeypatch):
+    monkeypatch.setattr(address_conflicts, "CACHE_DIRECTORY", str(tmp_path))
+    monkeypatch.setattr(address_conflicts, "open_datalink", Mock(side_effect=OSError))
+    host, _ = scripted.host(ipmpstat=TIMEOUT)
+    assert "could not be checked" in floating_ip.duplicate_warning(host, Mock(interface="ipmp0"), ADDRESS)
+    assert not os.listdir(tmp_path)
+
+
+def test_address_starts_although_the_ipmp_groups_are_unread(monkeypatch, capfd):
+    monkeypatch.setattr(floating_ip, "wait_until_usable", Mock())
+    host, script = scripted.host(ipmpstat=TIMEOUT, ipadm=(0, "", ""))
+    floating_ip.start(host, ADDRESS, None)
+    assert "create-addr" in script.asked[-1] and "could not be checked" in "".join(capfd.readouterr())
+
+
+def test_pid_file_of_unknown_age_is_kept_and_logged(tmp_path, capfd):
+    path = tmp_path / "pid"
+    path.write_text(str(os.getpid()))
+    host, _ = scripted.host(ps=TIMEOUT)
+    params = exec_type.Params(start="true", pidfile=str(path))
+    exec_type._remove_reused_pidfile(host, params, "svc:/system/sundog/resource/exec:web,app")
+    assert path.exists() and "could not be checked" in "".join(capfd.readouterr())
+
+
+def test_user_without_a_name_hides_no_other_user():
+    host, _ = scripted.host(fuser=(1, " 7 8 9", "/a: fuser: Invalid argument\n/b: tomc(ann) [nfssrv]\n/c: o\n"))
+    users = fuser.find_processes(host.run, ["/a", "/b", "/c"])
+    assert [user[:3] for user in users] == [(7, "", "/b"), (8, "ann", "/b"), (9, "", "/c")]
+
+
+def test_ambiguous_entries_are_read_again_for_each_mount_point():
+    first, second = "/b: co(ann)\n", "/c: c(bob)\n"
+    host, _ = scripted.host(fuser=[(0, " 7 8 9", f"/a: \n{first}{second}"), (0, " 7 8", first), (0, " 9", second)])
+    users = fuser.find_processes(host.run, ["/a", "/b", "/c"])
+    assert [user[:3] for user in users] == [(7, "", "/b"), (8, "", "/b"), (9, "bob", "/c")]
+
+
+def test_lab_prints_nothing_for_a_user_without_a_name(monkeypatch, capsys):
+    monkeypatch.setattr(lab_fuser, "os", Mock(listdir=lambda path: ["7"]))
+    monkeypatch.setattr(lab_fuser, "pwd", Mock(getpwuid=Mock(side_effect=KeyError)))
+    monkeypatch.setattr(lab_fuser.registry, "index", dict)
+    monkeypatch.setattr(lab_fuser, "read_mount_points", lambda: ["/a"])
+    monkeypatch.setattr(lab_fuser, "mounts_used_by", lambda *_: {"/a": {"c"}})
+    lab_fuser.main(["-cu", "/a"])
+    assert capsys.readouterr().err == "/a: c\n"

@@ -167,11 +167,14 @@ class ConfigChange:
             if blockers:
                 raise SundogError(
                     msg(
-                        "nothing was applied: group {name} is in use: {blockers}",
+                        "nothing was applied: group {name} may be in use: {blockers}",
                         name=name,
                         blockers=join("; ", blockers),
                     ),
-                    msg("end the blocking processes, or first run 'sundog group offline {name} --force'", name=name),
+                    msg(
+                        "try again when that cause is gone, or first run 'sundog group offline {name} --force'",
+                        name=name,
+                    ),
                 )
 
     async def _wait_for_owners(self, version: int, groups: Collection[str]) -> dict[str, str]:

@@ -46,7 +46,7 @@ class DataErrorMonitor:
                 self._damaged = {}
                 continue
             with contextlib.suppress(SundogError, OSError, MemoryError):
-                find = partial(_examine_pools, run, self._local_replicas())
+                find = partial(_examine_pools, run, self._local_replicas(), self._damaged)
                 self._damaged, self._degraded = await in_thread(asyncio.get_running_loop(), find)
 
     def _groups_by_pool(self) -> dict[str, str]:
@@ -87,27 +87,31 @@ class DataErrorMonitor:
 
 def find_damage(run: Run, replicas: Mapping[str, str]) -> dict[str, DamagedStandbys]:
     """Return each pool with data errors. `replicas` has the dataset of each group. Raises CommandFailed."""
-    return _examine_pools(run, replicas)[0]
+    return _examine_pools(run, replicas, {})[0]
 
 
-def _examine_pools(run: Run, replicas: Mapping[str, str]) -> tuple[dict[str, DamagedStandbys], set[str]]:
+def _examine_pools(
+    run: Run, replicas: Mapping[str, str], last: Mapping[str, DamagedStandbys]
+) -> tuple[dict[str, DamagedStandbys], set[str]]:
     """Return the result of `find_damage`, and the pools with a disk that does not work."""
     pools = read_unhealthy_pools(run, QUERY_TIMEOUT_S)
     degraded = {pool for pool, status in pools.items() if any(row.state != "ONLINE" for row in status.devices)}
-    return _select_damaged(run, pools, replicas), degraded
+    return _select_damaged(run, pools, replicas, last), degraded
 
 
 def _select_damaged(
-    run: Run, pools: Mapping[str, PoolStatus], replicas: Mapping[str, str]
+    run: Run, pools: Mapping[str, PoolStatus], replicas: Mapping[str, str], last: Mapping[str, DamagedStandbys]
 ) -> dict[str, DamagedStandbys]:
     return {
-        pool: _find_standbys(run, pool, {group: top for group, top in replicas.items() if top.startswith(f"{pool}/")})
+        pool: _find_standbys(
+            run, pool, {group: top for group, top in replicas.items() if top.startswith(f"{pool}/")}, last.get(pool, {})
+        )
         for pool, status in pools.items()
         if status.has_data_errors
     }
 
 
-def _find_standbys(run: Run, pool: str, replicas: Mapping[str, str]) -> DamagedStandbys:
+def _find_standbys(run: Run, pool: str, replicas: Mapping[str, str], last: DamagedStandbys) -> DamagedStandbys:
     try:
         errors = list_errors(run, pool) if replicas else []
         return {
@@ -116,7 +120,8 @@ def _find_standbys(run: Run, pool: str, replicas: Mapping[str, str]) -> DamagedS
             if is_damaged_standby(run, top, errors)
         }
     except SundogError:
-        return {}  # the pool's errors are still reported, with the general advice
+        # Without a last result, the pool's errors are still reported, with the general advice.
+        return {group: is_accepted for group, is_accepted in last.items() if group in replicas}
 
 
 def describe_damage(node: str, pool: str, group: str, standby_groups: Collection[str]) -> Problem:

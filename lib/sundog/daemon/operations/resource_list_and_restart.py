@@ -108,12 +108,12 @@ async def restart_resource(call: ClientCall, group: str, resource: str, wait_s: 
     if blockers:
         raise NotPermitted(
             msg(
-                "{group}.{resource} is in use, and was not restarted: {blockers}",
+                "{group}.{resource} may be in use, and was not restarted: {blockers}",
                 group=group,
                 resource=resource,
                 blockers=join("; ", blockers),
             ),
-            msg("end the blocking processes, then repeat the command"),
+            msg("try again when that cause is gone"),
         )
     _require_idle_here(daemon, group, resource)  # The search for blocking processes has taken time.
     call.log_request(by, msg("restart resource {group}.{resource}", group=group, resource=resource), group)

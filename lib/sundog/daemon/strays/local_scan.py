@@ -29,7 +29,7 @@ from sundog.daemon.tasks import in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.kinds import Activity
 from sundog.messages import msg
-from sundog.resource import trait
+from sundog.resource import hook, trait
 from sundog.resource.parts.activity_checks import has_activity_check, probe_command
 from sundog.system import host_speed
 
@@ -120,6 +120,19 @@ class StrayScanner:
         )
         self.register.record(self._daemon.loop.time(), (group, one.name), activity if runs else None)
 
+    def has_result(self, key: Key) -> bool:
+        """Return whether the newest check has finished with a result."""
+        return key not in self._checking and key not in self.failed
+
+    def warn_unchecked(self, group: str, name: str) -> None:
+        text = msg(
+            "{name} of group {group} could not be checked on {node}, and may be active there outside the cluster",
+            name=name,
+            group=group,
+            node=self._daemon.name,
+        )
+        self._daemon.log("STRAY-UNCHECKED", "warning", text, group)
+
     # ---- what is due
 
     def _due_groups(self, tick: int) -> set[str]:
@@ -196,6 +209,10 @@ class StrayScanner:
             answered: Collection[int] = ()
             with contextlib.suppress(SundogError):  # no thread can be created
                 answered = await work
+            for position, (key, (_, one)) in enumerate(zip(keys, batch)):
+                is_first = key not in self._answered_at and key not in self.failed
+                if is_first and position not in answered and hook(one.type, "came_up") is not None:
+                    self.warn_unchecked(*key)  # the host may have activated it at boot
             self.failed.update(keys)
             self.failed.difference_update(keys[position] for position in answered)
             self._checking.difference_update(key for key in keys if self._began_at[key] == began_at)

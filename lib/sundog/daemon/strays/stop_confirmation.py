@@ -68,12 +68,8 @@ class StopConfirmer:
         one = next((one for one in configured.resources if one.name == name), None) if configured else None
         runs = False
         if one is not None and self._is_online_here(group) and self._probes.is_trusted(group, one):
-            try:
-                is_positive = await wait_for(self._stays_positive(one), _BEFORE_START_S)
-                runs = self._probes.evaluate_after_stop(group, one, is_positive)
-            except asyncio.TimeoutError:
-                runs = (group, name) in self._scanner.refused
-            self._scanner.record_probe(group, one, runs)
+            result = await self._probe(group, one, _BEFORE_START_S)
+            runs = (group, name) in self._scanner.refused if result is None else result
         if runs:
             self._scanner.refused.add((group, name))
         else:
@@ -98,6 +94,9 @@ class StopConfirmer:
         checked = self._scanner.check([(group, one) for one in missed], _CHECK_S)
         confirmed = asyncio.gather(*(self._await_negative_probe(group, one, gentle) for one in probed))
         _, failures = await asyncio.gather(checked, confirmed)
+        for one in missed:
+            if one not in probed and not self._scanner.has_result((group, one.name)):
+                self._scanner.warn_unchecked(group, one.name)
         return join("; ", (failure for failure in failures if failure))
 
     async def _await_negative_probe(self, group: str, one: Resource, gentle: bool) -> str:
@@ -108,14 +107,9 @@ class StopConfirmer:
         loop = self._daemon.loop
         key = (group, one.name)
         began_at = loop.time()
-        try:
-            # A probe of the floating address may hang now that the address is gone, so only a proven one is awaited.
-            within_s = None if self._probes.is_proven(group, one) else GRACE_S + _UNPROVEN_S
-            is_positive = await wait_for(self._stays_positive(one), within_s)
-            runs = self._probes.evaluate_after_stop(group, one, is_positive, gentle)
-        except asyncio.TimeoutError:
-            runs = False
-        self._scanner.record_probe(group, one, runs)
+        # A probe of the floating address may hang now that the address is gone, so only a proven one is awaited.
+        within_s = None if self._probes.is_proven(group, one) else GRACE_S + _UNPROVEN_S
+        await self._probe(group, one, within_s, gentle)
         self._scanner.report()
         while key in self._scanner.register.sightings:  # the scanner keeps probing
             if loop.time() >= began_at + self._limit_s(group, one, gentle):
@@ -125,6 +119,21 @@ class StopConfirmer:
                 )
             await asyncio.sleep(_RETRY_S)
         return ""
+
+    async def _probe(
+        self, group: str, one: Resource, within_s: Optional[float], gentle: bool = False
+    ) -> Optional[bool]:
+        """Record and return whether another copy runs. An unknown result neither withdraws nor renews a report."""
+        try:
+            is_positive = await wait_for(self._stays_positive(one), within_s)
+        except asyncio.TimeoutError:
+            is_positive = None
+        if is_positive is None:
+            self._scanner.warn_unchecked(group, one.name)
+            return None
+        runs = self._probes.evaluate_after_stop(group, one, is_positive, gentle)
+        self._scanner.record_probe(group, one, runs)
+        return runs
 
     def _limit_s(self, group: str, one: Resource, gentle: bool) -> float:
         """Return how long to wait.

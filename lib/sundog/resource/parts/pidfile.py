@@ -18,7 +18,7 @@ from sundog.messages import msg
 from sundog.platforms.processes import is_process_alive
 from sundog.resource.parts import unit_processes
 from sundog.solaris import process_contracts
-from sundog.system.run import Run
+from sundog.system.run import CommandFailed, Run
 
 _MAX_BYTES = 64  # bytes that are read
 _POLL_INTERVAL_S = 0.05
@@ -93,11 +93,12 @@ def remove_if_reused(run: Run, fmri: str, path: str) -> None:
     if not content.pid or content.has_more or content.version is None or not is_process_alive(content.pid):
         return
     asked_at = time.time()
-    elapsed = _ELAPSED.fullmatch(
-        run(
-            [process_contracts.PS, "-o", "etime=", "-p", str(content.pid)], timeout_s=process_contracts.QUERY_TIMEOUT_S
-        ).out.strip()
+    result = run(
+        [process_contracts.PS, "-o", "etime=", "-p", str(content.pid)], timeout_s=process_contracts.QUERY_TIMEOUT_S
     )
+    if result.timed_out:
+        raise CommandFailed(result)
+    elapsed = _ELAPSED.fullmatch(result.out.strip())
     if elapsed is None:
         return
     age_s = sum(int(number or 0) * unit_s for number, unit_s in zip(elapsed.groups(), (86400, 3600, 60, 1)))

@@ -17,7 +17,7 @@ from sundog.directories import make_directory
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.solaris.net import ipadm
-from sundog.system.run import Run
+from sundog.system.run import CommandFailed, Run
 
 ARP = 0x0806
 IPV6 = 0x86DD
@@ -200,7 +200,7 @@ def probe_with_cache(
 ) -> str:
     """Return the result of the probe `ask`, from the cache while that is recent, or "" if the probe fails.
 
-    `mark` is a prefix that separates the cache files of different kinds of probe.
+    `mark` is a prefix that separates the cache files of different kinds of probe. Raises CommandFailed after a timeout.
     """
     path = f"{CACHE_DIRECTORY}/{mark}{address.replace(':', '.')}"
     try:
@@ -217,6 +217,8 @@ def probe_with_cache(
         make_directory(CACHE_DIRECTORY, 0o700)
         with open(path, "w", encoding="ascii") as file:
             file.write(result)
-    except (OSError, SundogError):
+    except (OSError, SundogError) as error:
+        if isinstance(error, CommandFailed) and error.done.timed_out:
+            raise
         return ""
     return result

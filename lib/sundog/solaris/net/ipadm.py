@@ -148,8 +148,13 @@ def ipmp_group_by_interface(run: Run) -> dict[str, str]:
 
 
 def ipmp_members(run: Run) -> dict[str, list[str]]:
-    """Map each IPMP group to its interfaces: first the active, then the inactive, then the unusable (ipmpstat(8))."""
+    """Map each IPMP group to its interfaces: first the active, then the inactive, then the unusable (ipmpstat(8)).
+
+    Raises CommandFailed after a timeout.
+    """
     result = run(IPMP_GROUPS_COMMAND, timeout_s=COMMAND_TIMEOUT_S)
+    if result.timed_out:
+        raise CommandFailed(result)
     rows = [split_fields(line) for line in result.out.splitlines() if line] if result.ok else []
     # All except the active interfaces are in brackets.
     return {row[0]: [name.strip("()[]") for name in row[1].split()] for row in rows if len(row) == 2}
