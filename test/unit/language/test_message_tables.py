@@ -17,5 +17,5 @@ def test_retries_and_tolerated_timeouts_are_translated():
 
 @pytest.mark.translation
 def test_the_importers_table_of_unsupported_settings_is_translated():
-    texts = {text for pair in settings._UNSUPPORTED.values() for text in pair}
+    texts = {text for pair in settings._UNSUPPORTED.values() for text in pair if text}  # an action may be empty
     assert {text for text in texts if translate(text, "ja").isascii()} == set()
