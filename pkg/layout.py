@@ -62,6 +62,7 @@ def lay_out(
     items = [*stamped(from_tree(source), release.version), release_file(release), *manuals(release)]
     for wheel in wheels:
         items += from_wheel(wheel)
+    discard_outdated_byte_code(source, proto)
     actions = write(items, proto)
     tags = sorted({compile_with(python, proto) for python in pythons})
     return [*actions, *byte_code(actions, tags, proto), *write([tags_file(tags)], proto)]
@@ -154,11 +155,19 @@ def write(items: Sequence[Item], proto: Path) -> list[Action]:
     return [action for action, _ in items]
 
 
+def discard_outdated_byte_code(source: Source, proto: Path) -> None:
+    """Remove the byte code that another version of bytecode.py has left in `proto`."""
+    compiler = proto / LIBRARY / "sundog/bytecode.py"
+    if compiler.exists() and compiler.read_bytes() != source.read("lib/sundog/bytecode.py"):
+        for compiled in list((proto / LIBRARY).rglob("*.pyc")):
+            compiled.unlink()
+
+
 def compile_with(python: str, proto: Path) -> str:
     """Compile the library, and return that Python's tag, such as cpython-313."""
     library = proto / LIBRARY
     result = subprocess.run(
-        [python, "-IS", str(library / "sundog/bytecode.py"), "compile", str(library)],
+        [python, "-IS", "-X", "no_debug_ranges", str(library / "sundog/bytecode.py"), "compile", str(library)],
         stdout=subprocess.PIPE,
         text=True,
         check=True,

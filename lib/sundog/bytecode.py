@@ -1,4 +1,4 @@
-"""Compiles the installed library: python -I -S bytecode.py compile|remove LIBRARY [DELIVERED_TAG…]
+"""Compiles the installed library: python -IS -X no_debug_ranges bytecode.py compile|remove LIBRARY [DELIVERED_TAG…]
 
 A coordinator that restarts must be back before its lease ends, so it must not have to compile. The package delivers
 byte code for every Python of the build host. For any other Python, svc:/system/sundog/upgrade compiles on the host
@@ -6,14 +6,18 @@ before it restarts the daemons, and removes that byte code again when the packag
 
 Every file holds the hash of its source (PEP 552), which Python checks on import. Stale byte code is therefore never
 used, whatever the times of the files are. Standard library only: this file runs as a script, also on the build host.
+
+The daemons keep their byte code in memory, so it omits the docstrings and annotations that no code reads. Unlike with
+-OO, assertions and the commands' help remain. The -X option omits the columns of tracebacks, but not their lines.
 """
 
+import ast
 import importlib.util
+import marshal
 import os
-import py_compile
 import sys
 from pathlib import Path
-from typing import Collection
+from typing import Collection, Union
 
 INSTALLED = Path("/usr/lib/sundog/lib")
 #: Compiled last: /usr/lib/sundog/python prefers a Python that has byte code for this file.
@@ -22,8 +26,47 @@ _CHECKED_HASH = (0b11).to_bytes(4, "little")
 USAGE = "usage: bytecode.py compile|remove LIBRARY [DELIVERED_TAG…]"
 
 
+def _build_header(text: bytes) -> bytes:
+    return importlib.util.MAGIC_NUMBER + _CHECKED_HASH + importlib.util.source_hash(text)
+
+
+def _remove_documentation(node: ast.AST) -> None:
+    """Remove the docstrings and annotations of modules and of functions without a decorator.
+
+    A decorator may read them, as click does. Those of classes define the schemas and the message formats.
+    """
+    if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) and not node.decorator_list:
+        _remove_docstring(node)
+        node.returns = None
+        for parameter in ast.iter_child_nodes(node.args):
+            if isinstance(parameter, ast.arg):
+                parameter.annotation = None
+    elif isinstance(node, ast.Module):
+        _remove_docstring(node)
+    for statement in getattr(node, "body", ()):
+        _remove_documentation(statement)
+
+
+def _remove_docstring(node: Union[ast.Module, ast.FunctionDef, ast.AsyncFunctionDef]) -> None:
+    if ast.get_docstring(node, clean=False) is not None:
+        node.body = node.body[1:] or [ast.copy_location(ast.Pass(), node.body[0])]
+
+
+def _compile_file(library: Path, name: Path) -> bytes:
+    """Return the content of the compiled file. Bundled libraries are compiled unchanged. Raises SyntaxError."""
+    text = (library / name).read_bytes()
+    path = str(INSTALLED / name)
+    if name.parts[0] == "sundog":
+        tree = ast.parse(text, path)
+        _remove_documentation(tree)
+        code = compile(tree, path, "exec", dont_inherit=True)
+    else:
+        code = compile(text, path, "exec", dont_inherit=True)
+    return _build_header(text) + marshal.dumps(code)
+
+
 def is_current(source: Path, compiled: Path) -> bool:
-    header = importlib.util.MAGIC_NUMBER + _CHECKED_HASH + importlib.util.source_hash(source.read_bytes())
+    header = _build_header(source.read_bytes())
     try:
         with compiled.open("rb") as file:
             return file.read(len(header)) == header
@@ -38,14 +81,14 @@ def compile_library(library: Path) -> int:
         compiled = Path(importlib.util.cache_from_source(str(source)))
         if is_current(source, compiled):
             continue
-        # quiet=2 skips a file with a syntax error: a bundled library may have a module for later Pythons only.
-        py_compile.compile(
-            str(source),
-            str(compiled),
-            str(INSTALLED / source.relative_to(library)),
-            quiet=2,
-            invalidation_mode=py_compile.PycInvalidationMode.CHECKED_HASH,
-        )
+        try:
+            content = _compile_file(library, source.relative_to(library))
+        except (SyntaxError, ValueError):
+            continue  # a bundled library may have a module for later Pythons only
+        compiled.parent.mkdir(exist_ok=True)
+        partial = compiled.with_name(f"{compiled.name}.{os.getpid()}")
+        partial.write_bytes(content)
+        partial.replace(compiled)
         count += 1
     return count
 

@@ -37,6 +37,41 @@ def test_a_file_for_a_later_python_does_not_stop_the_rest(library: Path) -> None
     assert sorted(path.name for path in library.rglob("*.pyc")) == [f"launch.{TAG}.pyc", f"thing.{TAG}.pyc"]
 
 
+DOCUMENTED = '''"Module."
+from __future__ import annotations
+class Params:
+    "Class."
+    port: int
+    async def method(self, *values: int) -> None:
+        "Method."
+@(lambda function: function)
+def command(name: str):
+    "Help."
+def check(value: int = 0):
+    "Function."
+    assert value
+print(__doc__, Params.__doc__, Params.method.__doc__, command.__doc__, check.__doc__)
+print(*Params.__annotations__, *Params.method.__annotations__, *command.__annotations__, *check.__annotations__)
+check()
+'''
+
+
+@pytest.mark.parametrize(
+    ("module", "kept"),
+    [
+        ("sundog.sample", "None Class. None Help. None port name"),
+        ("bundled", "Module. Class. Method. Help. Function. port values return name value"),
+    ],
+)
+def test_only_unread_documentation_is_omitted(library: Path, module: str, kept: str) -> None:
+    (library / f"{module.replace('.', '/')}.py").write_text(DOCUMENTED)
+    bytecode.compile_library(library)
+    command = [sys.executable, "-ESB", "-c", f"import {module}"]
+    done = subprocess.run(command, cwd=library, capture_output=True, text=True, check=False)
+    assert done.stdout.split() == kept.split()
+    assert "line 13, in check" in done.stderr and "AssertionError" in done.stderr
+
+
 def test_only_byte_code_that_belongs_to_no_package_is_removed(library: Path) -> None:
     bytecode.compile_library(library)
     for name in ("thing.cpython-38.pyc", f"gone.{TAG}.pyc", f"thing.{TAG}.pyc.1234"):
