@@ -26,13 +26,16 @@ UNWANTED = {
     "sundog.failfast.main": "typing re threading enum collections sundog.kinds",
     "sundog.monitord.main": "typing re threading socket enum",
     "sundog.monitord.loop sundog.resource.exec sundog.resource.floating_ip sundog.monitor.tcp": (
-        "_hashlib ssl yaml asyncio subprocess sundog.config.model"
+        "_hashlib ssl yaml asyncio subprocess dataclasses inspect sundog.config.model"
     ),
     "sundog.resource.parts.exec_legacy": "_hashlib",
+    "sundog.resource.parts.exec_program_checks": "sundog.resource.parts.stop_blockers sundog.solaris.zone",
     "sundog.alertd.main sundog.alert.mail": (
         "_hashlib ssl smtplib email asyncio subprocess sundog.core.node sundog.config.schema sundog.resource"
     ),
-    "sundog.daemon.main": "click email http.client sundog.resource.zone sundog.monitor.http sundog.fence.redfish",
+    "sundog.daemon.main": (
+        "click difflib email http.client sundog.resource.zone sundog.monitor.http sundog.fence.redfish"
+    ),
     "sundog.cli.main sundog.cli.status sundog.cli.group": "yaml ssl asyncio sundog.config.model",
 }
 
@@ -51,6 +54,11 @@ def test_process_does_not_load_what_it_does_not_use(modules):
     )
     assert set(modules.split()) <= set(loaded)
     assert set(UNWANTED[modules].split()) & set(loaded) == set()
+
+
+def test_check_of_an_address_does_not_load_the_tables_for_host_names():
+    program = "from sundog.monitor.parts import connection; connection._resolve('127.0.0.1', 80); print(*sys.modules)"
+    assert "encodings.idna" not in run_python(program)
 
 
 def test_coordinator_defines_its_frozen_classes_through_records():

@@ -37,7 +37,7 @@ def test_a_file_for_a_later_python_does_not_stop_the_rest(library: Path) -> None
     assert sorted(path.name for path in library.rglob("*.pyc")) == [f"launch.{TAG}.pyc", f"thing.{TAG}.pyc"]
 
 
-DOCUMENTED = '''"Module."
+DOCUMENTED = """"Module."
 from __future__ import annotations
 class Params:
     "Class."
@@ -53,7 +53,7 @@ def check(value: int = 0):
 print(__doc__, Params.__doc__, Params.method.__doc__, command.__doc__, check.__doc__)
 print(*Params.__annotations__, *Params.method.__annotations__, *command.__annotations__, *check.__annotations__)
 check()
-'''
+"""
 
 
 @pytest.mark.parametrize(

@@ -4,11 +4,9 @@ monitord sends it as the control socket's `found` request. The two programs may 
 upgrade, so the keys of that request are fixed.
 """
 
-from dataclasses import field
-from typing import Any, Mapping, Optional
+from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.kinds import RESTART, RecoveryAction
-from sundog.records import dataclass
 from sundog.unavailability import Unavailability
 
 GOOD = "good"
@@ -16,15 +14,14 @@ BAD = "bad"
 UNKNOWN = "unknown"
 
 
-@dataclass(frozen=True)
-class CheckResult:
+class CheckResult(NamedTuple):
     """The result of a resource's own health check, or of a monitor."""
 
     state: str
     message: str  # the check's message
     action: str = RESTART  # a RecoveryAction; a third-party type may give its plain string
     warning: str = ""
-    identities: Mapping[str, str] = field(default_factory=dict)  # the resource's identity: "pool tank" -> GUID
+    identities: Mapping[str, str] = {}  # the resource's identity: "pool tank" -> GUID
     definition_key: str = ""  # the key of the monitor's definition (monitord/check_fingerprints.py)
     unverified: bool = False  # a new monitor that has had no good result, and so starts no recovery yet
     unavailable: Optional[Unavailability] = None  # clients cannot work, although the state is good or unknown

@@ -5,7 +5,6 @@ from typing import Collection, Iterator, Mapping, NamedTuple, Optional
 
 from sundog.config.diff import ConfigDiff, resources_to_stop
 from sundog.config.model import Cluster, Group, Resource
-from sundog.config.text_diff import unified_diff
 from sundog.core.lead import cluster_stop, failback, maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.placement import pending_restart_marks
@@ -256,6 +255,8 @@ def has_monitoring_changed(before: Group, after: Group) -> bool:
 
 def unified_diff_lines(old: Cluster, new: Cluster) -> list[str]:
     """Return the unified diff of cluster.yaml and of the files that it names."""
+    from sundog.config.text_diff import unified_diff  # imported late: only an operator's request needs difflib
+
     before, after = ({"cluster.yaml": config.source, **config.files} for config in (old, new))
     return [
         line

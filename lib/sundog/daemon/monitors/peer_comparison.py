@@ -5,7 +5,6 @@ COMPARED. Standbys are not marked as not ready, so the group still fails over if
 """
 
 import asyncio
-from dataclasses import replace
 from typing import Awaitable, Callable, Mapping, Sequence
 
 from sundog.config.model import Monitor
@@ -50,7 +49,7 @@ async def compare_with_peers(
 
     `report` returns whether to continue.
     """
-    interim = replace(failure, state=UNKNOWN)
+    interim = failure._replace(state=UNKNOWN)
     # Where a timeout counts, a repeated check that hangs would delay recovery beyond the configured time.
     is_confirmed = _counts_timeouts(monitor)
     while report(interim):
@@ -60,8 +59,7 @@ async def compare_with_peers(
                 report(failure)
                 return
         else:
-            interim = replace(
-                interim,
+            interim = interim._replace(
                 warning=msg(
                     "{failure}; no other node has a better result, so there is no failover", failure=failure.message
                 ),

@@ -225,7 +225,7 @@ def _resolve(host: str, port: int, left_s: float = 60.0) -> list[Any]:
     try:
         if name_lookup.is_name(host):
             return name_lookup.look_up(host, port, left_s)
-        return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+        return socket.getaddrinfo(host.encode(), port, type=socket.SOCK_STREAM)  # a str would load the IDNA tables
     except (OSError, UnicodeError) as error:
         raise CheckInconclusive(
             msg("{host} cannot be resolved: {error}", host=host, error=strerror(error)),

@@ -14,7 +14,7 @@ from sundog.errors import ConfigProblem
 from sundog.kinds import Problem
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
-from sundog.resource.parts import zone_requirements
+from sundog.resource.parts import local_storage
 from sundog.scripts.shell_line import clusterpro_search_path
 from sundog.solaris.host import Host
 
@@ -58,7 +58,7 @@ def program_locations(host: Host, commands: Iterable[Optional[str]]) -> dict[str
     Raises CommandFailed.
     """
     programs = [program for program in find_programs(commands) if not program.startswith(SYSTEM_DIRECTORIES)]
-    local = zone_requirements.local_paths(host, [os.path.realpath(program) for program in programs])
+    local = local_storage.local_paths(host, [os.path.realpath(program) for program in programs])
     return {
         identity_key(program): ON_HOST if os.path.realpath(program) in local else ON_SHARED_STORAGE
         for program in programs

@@ -3,22 +3,20 @@
 import os
 from typing import Iterator, Mapping, Optional, Sequence
 
-from sundog import platforms
 from sundog.kinds import Problem, accept
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
-from sundog.resource.parts import stop_blockers, zone_file, zonepath_parent
+from sundog.resource.parts import zone_file, zonepath_parent
+from sundog.resource.parts.local_storage import local_paths as local_paths
 from sundog.resource.parts.zone_attach import has_files
 from sundog.solaris import os_release
 from sundog.solaris.host import Host
 from sundog.solaris.net import dladm, ipadm
 from sundog.solaris.storage import mnttab, zfs
-from sundog.solaris.storage.pool_disk_cache import is_below
 from sundog.solaris.zone.brands import get_brand
 from sundog.solaris.zone.zones import Zone
 
 ANY_RELEASE = "-"  # the zone's packages do not depend on the host's release
-LOCAL_FSTYPES = ("ufs", "tmpfs", "dev", "devfs")
 MAX_PATHS = 8  # limited because the paths are stored in the ledger
 
 
@@ -32,39 +30,6 @@ def describe_requirements(host: Host, zone: Zone, text: str) -> str:
     parent = [zonepath_parent.parent_directory(zone.path)] if has_own_parent else []
     needs = dict.fromkeys([*parent, *local_paths(host, paths), *local_datasets(host, zone_file.datasets(text))])
     return " ".join([version, *list(needs)[:MAX_PATHS]])
-
-
-def local_paths(host: Host, paths: Sequence[str]) -> list[str]:
-    """Return the paths that are on the host's own storage. Raises CommandFailed.
-
-    This excludes paths on a pool other than the root pool, which may move too, on a file server, or on a file system
-    that a resource mounts.
-    """
-    if not paths:
-        return []
-    if platforms.current() is platforms.LINUX:
-        from sundog.linux.system_mounts import select_system_paths
-
-        return select_system_paths(paths)
-    mounts = mnttab.list_mounts(host.run)
-
-    def containing_mount(path: str) -> tuple[str, str, str]:
-        """Return the mount point, type and pool of the file system that contains the path."""
-        ancestors = [mount for mount in mounts if mount.place == "/" or is_below(path, mount.place)]
-        top = max(reversed(ancestors), key=lambda mount: len(mount.place), default=mnttab.Mount("", "/", ""))
-        return top.place, top.kind, top.source.partition("/")[0] if top.kind == "zfs" else ""
-
-    local = [
-        path
-        for path in paths
-        if containing_mount(path)[1:] == containing_mount("/")[1:] or containing_mount(path)[1] in LOCAL_FSTYPES
-    ]
-    moving = (
-        stop_blockers.configured_values(host, "mountpoint")
-        if any(containing_mount(path)[0] != "/" for path in local)
-        else ()
-    )
-    return [path for path in local if containing_mount(path)[0] not in moving]
 
 
 def local_datasets(host: Host, names: Sequence[str]) -> list[str]:
