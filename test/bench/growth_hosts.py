@@ -1,6 +1,11 @@
 """The rows of growth.py about many groups that stop at once. They need the lab, and therefore root."""
 
-from floor_parts.many_groups import count_check_commands, measure_stop
+import sys
+from pathlib import Path
+
+sys.path[:0] = [str(Path(__file__).resolve().parents[2] / folder) for folder in ("lib", "test")]
+
+from floor_parts.many_groups import count_check_commands, measure_stop  # noqa: E402
 
 ROUNDS = 1
 
