@@ -4,7 +4,7 @@ import contextlib
 import copy
 import threading
 from functools import cache, partial
-from typing import Callable, Iterator, Mapping, Optional, Sequence
+from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from sundog import platforms, resource, runtime
 from sundog.config.fields import PoolName
@@ -164,6 +164,15 @@ class LocalHostOperations(HostOperations):
 
     def lost(self, group: Group) -> str:
         return stop_blockers.find_unstoppable(self._shared, group)
+
+    def share_lost(self) -> Callable[[Group], str]:
+        run_once = cache_commands(self._shared.run)
+
+        def run_query(argv: Sequence[str], **options: Any) -> CommandResult:
+            # A read of a disk, and the test of the host's speed after it, must run each time.
+            return (run_once if argv[0] == zpool.ZPOOL else self._shared.run)(argv, **options)
+
+        return partial(stop_blockers.find_unstoppable, Host(run_query))
 
     def lingering(self, group: Group) -> dict[str, str]:
         return stop_blockers.find_lingering_processes(Host(cache_commands(self._shared.run)), group, self.manager)

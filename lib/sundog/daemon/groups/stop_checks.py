@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any, Callable, NamedTuple, Optional
 
 from sundog.config.model import Group
-from sundog.daemon.tasks import in_thread, sleep_aligned
+from sundog.daemon.tasks import SharedCheck, in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.system import host_speed
@@ -30,6 +30,10 @@ class StopQueries:
     def lost(self, group: Group) -> str:
         """Return the reason why the group can no longer stop on this host, or "" if it can stop."""
         return ""
+
+    def share_lost(self) -> Callable[[Group], str]:
+        """Return `lost` for one round of checks, whose groups may share their answers. This call does not block."""
+        return self.lost
 
     def lingering(self, group: Group) -> dict[str, str]:
         """Return, by resource, the processes that its stop is waiting for."""
@@ -55,6 +59,7 @@ class StopChecker:
         self.loop = loop
         self.queries = queries
         self.lingering: dict[str, dict[str, str]] = {}
+        self._rounds = SharedCheck(self._begin_round)
 
     async def check_before_stop(self, group: Group) -> StopObstacles:
         """Return the obstacles to a stop. A check that fails or times out has not passed."""
@@ -82,8 +87,9 @@ class StopChecker:
         await asyncio.sleep(FIRST_CHECK_DELAY_S)
         try:
             while is_stopping():
+                find_lost = await self._rounds.join()
                 checks = [
-                    self._begin_check(partial(self.queries.lost, group)),
+                    self._begin_check(partial(find_lost, group)),
                     self._begin_check(partial(self.queries.lingering, group)),
                 ]
                 while is_stopping() and not all(one.done() for one in checks):
@@ -95,6 +101,10 @@ class StopChecker:
                 await sleep_aligned(host_speed.scale(CHECK_INTERVAL_S))  # all groups then share their queries
         finally:
             self.lingering.pop(group.name, None)
+
+    async def _begin_round(self, _: list[None]) -> Callable[[Group], str]:
+        """Begin a round for the groups that have just woken. No group can join it after its first command."""
+        return self.queries.share_lost()
 
     def _begin_check(self, check: Callable[[], Any]) -> "asyncio.Future[Any]":
         return in_thread(self.loop, check)

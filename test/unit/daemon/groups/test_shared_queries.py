@@ -8,11 +8,14 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from sundog import polling
+from sundog.daemon.groups import stop_checks
+from sundog.daemon.groups.host_operations import LocalHostOperations
 from sundog.daemon.tasks import SharedCheck
 from sundog.errors import SundogError
+from sundog.solaris.host import Host
 from sundog.system import shared_queries
 from sundog.system.shared_queries import SharedQueries
-from unit.daemon.groups.zone_host import SHELL_PID, ZoneHost
+from unit.daemon.groups.zone_host import SHELL_PID, ZoneHost, make_group
 
 
 def list_blocked(host):
@@ -23,6 +26,39 @@ def test_fifty_groups_need_no_more_commands_each_than_two():
     few, many = ZoneHost(2), ZoneHost(50)
     assert list_blocked(few) == list_blocked(many) == {}
     assert len(many.script.asked) / 50 <= len(few.script.asked) / 2
+
+
+def test_each_round_of_checks_during_stops_lists_the_pools_once_and_anew(monkeypatch):
+    monkeypatch.setattr(stop_checks, "FIRST_CHECK_DELAY_S", 0)
+    host = ZoneHost(20)
+    operations = LocalHostOperations()
+    operations.host = Host(host)
+    hopeless = []
+
+    async def watch_two_rounds():
+        sleepers = asyncio.Queue()
+
+        async def sleep(_):
+            alarm = asyncio.Event()
+            sleepers.put_nowait(alarm)
+            await alarm.wait()
+
+        monkeypatch.setattr(stop_checks, "sleep_aligned", sleep)
+        checker = stop_checks.StopChecker(asyncio.get_running_loop(), operations)
+        watches = [
+            asyncio.create_task(checker.watch_stop(make_group(name), lambda: True, hopeless.append))
+            for name in host.names
+        ]
+        alarms = [await sleepers.get() for _ in watches]
+        host.script.answers["zpool list"] = (0, "z7\tSUSPENDED\t1", "")
+        for alarm in alarms:
+            alarm.set()
+        for _ in watches:
+            await sleepers.get()
+
+    asyncio.run(asyncio.wait_for(watch_two_rounds(), 60))
+    assert hopeless == ["pool: pool z7 is SUSPENDED on this host"]
+    assert host.script.asked == ["zpool list -H -o name,health,guid", "zpool status -x"] * 2
 
 
 def test_a_shell_blocks_only_the_group_whose_pool_it_uses():
