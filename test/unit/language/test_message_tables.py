@@ -2,6 +2,7 @@
 
 import pytest
 
+from sundog.clusterpro.importer.elements import NOTHING_TO_DO
 from sundog.clusterpro.importer.sections import settings
 from sundog.language.translation import translate
 from sundog.monitord.health_state import BAD, GOOD, PROBE, HealthState, ProbeResult
@@ -17,5 +18,5 @@ def test_retries_and_tolerated_timeouts_are_translated():
 
 @pytest.mark.translation
 def test_the_importers_table_of_unsupported_settings_is_translated():
-    texts = {text for pair in settings._UNSUPPORTED.values() for text in pair if text}  # an action may be empty
+    texts = {text or NOTHING_TO_DO for pair in settings._UNSUPPORTED.values() for text in pair}
     assert {text for text in texts if translate(text, "ja").isascii()} == set()
