@@ -61,7 +61,7 @@ def test_stop_methods_that_run_at_once_share_a_query_and_a_later_one_does_not(mo
         stage.smf.set("disabled", GROUP)
         stage.smf.going_down = True
         assert set(await asyncio.gather(*(ask_cause(stage) for _ in range(100)))) == {("shutdown", "SERVERSHUTDOWN")}
-        assert len(queries) == 3  # the first of the hundred had begun its query before the others asked
+        assert len(queries) == 2  # the hundred have all asked before their query begins
 
     run_scenario(scene, CLUSTER)
 
