@@ -77,8 +77,10 @@ def test_restarted_coordinator_does_not_stop_a_partly_active_group(tmp_path, own
 
 def test_host_whose_group_had_stopped_joins_again_without_a_reset(tmp_path):
     async def scene(cluster, host):
+        host.resource("web", "app").stop_s = 0.5
         move = asyncio.ensure_future(cluster["n1"].sundog("group", "move", "web"))
         await cluster.until(lambda: "GROUP-STOPPING" in host.codes())
+        await asyncio.sleep(ROUND_TRIP_S)  # The stop begins only after the target has answered its check.
         cluster.isolate(host.name)
         await cluster.until(lambda: "GROUP-STOPPED" in host.codes())
         host.kill()
