@@ -3,6 +3,7 @@
 import asyncio
 
 from sundog.console.metrics import ScrapeCollector
+from sundog.core.cause.utc_times import format_iso_time
 from sundog.incident.timestamps import parse_timestamp
 from virtual.cluster import run_cluster
 from virtual.shapes import SHAPES
@@ -37,7 +38,7 @@ def test_a_copy_is_unknown_while_its_site_is_cut_off(tmp_path):
         assert metric_of(status, "sundog_replica_in_step", "n3") == 0
         assert metric_of(status, "sundog_replica_last_round_timestamp_seconds", "n3") == cluster.copies["n3"].created
         (problem,) = (one for one in status["problems"] if one["code"].startswith("replica"))
-        assert problem["code"] == "replica-unknown" and copy["last_round"] in problem["message"]
+        assert problem["code"] == "replica-unknown" and format_iso_time(copy["last_round"]) in problem["message"]
         for command in ("status", "replica list", "explain db"):
             assert "unknown (was in step); last round " in await row_of(remote, command, "db tank/db n3")
 
