@@ -48,7 +48,7 @@ def test_each_site_uses_only_its_own_devices_and_still_fails_over(tmp_path):
         assert set(cluster.device("q1").blocks) == set(cluster.device("pulse").blocks) == set(EAST)
         status = cluster["n3"].run.daemon.status()
         assert status["nodes"]["n1"]["site"] == "east" and status["leader"] in EAST
-        assert (status["health"], status["problems"]) == ("ok", [])
+        assert [problem["code"] for problem in status["problems"]] == ["wan-dependent"]  # all votes are in the east
         assert {row["state"] for row in (await cluster["n3"].ask(op="links"))["links"]["links"]} == {"up"}
 
         stale = {"op": "fence-for-leader", "node": "n3", "boot_id": status["nodes"]["n3"]["boot_id"], "reason": "test"}
@@ -63,10 +63,10 @@ def test_each_site_uses_only_its_own_devices_and_still_fails_over(tmp_path):
 
 
 @pytest.mark.parametrize("device", ["disk, device: /dev/rdsk/c0t5d0s6", "witness, address: 192.0.2.9"])
-def test_the_main_site_leads_and_votes_again_after_its_return(tmp_path, device):
+def test_the_main_site_leads_and_votes_again_after_the_failback(tmp_path, device):
     async def scene(cluster):
         cluster.partition(WEST, ["q1"] if "disk" in device else [])
-        await cluster.until(lambda: cluster.is_online("web", "n3"))
+        await cluster.until(lambda: cluster.is_online("web", "n3") and cluster.is_online("db", "n3"))
         for name in EAST:
             cluster[name].power_off()
         cluster.device("q1").error = "no power"
@@ -78,11 +78,16 @@ def test_the_main_site_leads_and_votes_again_after_its_return(tmp_path, device):
         for name in EAST:
             cluster[name].boot()
         node = cluster["n3"].run.daemon.node
+        await cluster.until(lambda: all(node.ledger.members[name].joined for name in EAST))
+        await asyncio.sleep(4)
+        assert set(WEST) <= set(node.ledger.voters)
+        assert (await cluster["n3"].sundog("group", "move", "db", "--node", "n1")).status == 0
         await cluster.until(lambda: node.leader in EAST and set(node.ledger.voters) == {*EAST, "q1"})
         await asyncio.sleep(4)
         assert cluster.is_online("web") and [len(cluster[name].resets) for name in WEST] == resets
 
-    run_cluster(tmp_path, SOURCE.replace("disk, device: /dev/rdsk/c0t5d0s6", device), scene)
+    movable = "  db: {nodes: [n3, n1], resources: {app: {type: exec, start: /opt/db, stop: /opt/db stop}}}\n"
+    run_cluster(tmp_path, SOURCE.replace("disk, device: /dev/rdsk/c0t5d0s6", device) + movable, scene)
 
 
 def test_a_site_is_added_while_the_groups_keep_running(tmp_path, monkeypatch):
