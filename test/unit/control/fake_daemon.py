@@ -70,6 +70,9 @@ class FakeDaemon:
         self.requests.append((request_codec.name_of(request), group))
         return {"ok": True, "text": "accepted"}
 
+    async def query_verdicts(self, query):
+        return (await self.request(query))["verdicts"]
+
     async def check_strays_before(self, request, group):
         return ""
 
