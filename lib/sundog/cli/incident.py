@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Callable, Optional, Sequence, cast
 
 import click
 
-from sundog.cli.parts import completion
+from sundog.cli.parts import calendar_periods, completion
 from sundog.cli.parts.availability_table import render_availability
 from sundog.cli.parts.cause_codes import require_supported
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
@@ -15,7 +15,7 @@ from sundog.cli.parts.group_patterns import match_groups
 from sundog.control.client import Control
 from sundog.control.operation_table import UNSUPPORTED
 from sundog.errors import ConfigProblem, SundogError
-from sundog.incident import calendar_periods, queries, render
+from sundog.incident import queries, render
 from sundog.incident.downtime_totals import KEPT_DAYS
 from sundog.incident.entry_messages import is_from_earlier_release
 from sundog.incident.history_files import DIRECTORY

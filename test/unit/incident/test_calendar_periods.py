@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
+from sundog.cli.parts.calendar_periods import parse_period
 from sundog.errors import ConfigProblem
 from sundog.incident import history_merge
 from sundog.incident.availability import DAY_S
-from sundog.incident.calendar_periods import parse_period
 from unit.incident.long_history import LongHistory
 from virtual import shapes
 from virtual.cluster import run_cluster
