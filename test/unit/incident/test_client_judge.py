@@ -257,8 +257,13 @@ def test_client_notices_a_refused_stop_that_is_recorded(tmp_path, monkeypatch):
 
 
 def test_client_notices_an_output_with_its_own_figure(tmp_path, monkeypatch):
-    split = availability._split_by_day
-    monkeypatch.setattr(availability, "_split_by_day", lambda began_at, ended_at: split(began_at + 0.1, ended_at))
+    describe = availability._describe
+
+    def understate(spans):
+        figures = describe(spans)
+        return {**figures, "planned_s": max(figures["planned_s"] - 0.1, 0.0)}
+
+    monkeypatch.setattr(availability, "_describe", understate)
     expect_violation(tmp_path, move, "disagreement")
 
 
