@@ -10,6 +10,7 @@ from sundog.kinds import RESET, RESTART, Condition, Permit
 from sundog.resource import zpool
 from sundog.solaris.storage import pool_disk_cache, shares, zfs
 from sundog.solaris.storage.zpool import PoolSuspended
+from sundog.system.run import CommandFailed
 from unit.scripted import host
 
 POOL = zpool.Params(PoolName("tank"))
@@ -167,4 +168,8 @@ def test_a_silent_disk_is_lost_only_on_a_responsive_host(disk: Any, empty_comman
         script.answers["true"] = list(empty_commands)
         assert check(here, POOL).condition is condition
     script.answers.update({"true": list(empty_commands), "zpool list": TIMEOUT})
-    assert bool(zpool.lost(here, POOL)) is (condition is Condition.FAILED)
+    if condition is Condition.UNKNOWN:
+        with pytest.raises(CommandFailed):  # The pool is not lost, and has not passed either.
+            zpool.lost(here, POOL)
+    else:
+        assert bool(zpool.lost(here, POOL)) is (condition is Condition.FAILED)
