@@ -41,7 +41,7 @@ class SiteWait:
             return ledger
         beats = {node: peer.beat for node, peer in peers.peers.items() if peer.beat is not None}
         if self._inherited is not None and any(beat.saw_succession for beat in beats.values()):
-            # Only this leader was away, and not the cluster.
+            # The cluster kept its quorum; only this leader had lost contact with it.
             ledger = _withdraw_break(ledger, self._inherited)
             self._inherited = None
         return _end_waits(cluster, _pass_on_waits(cluster, ledger), beats)
