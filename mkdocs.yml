@@ -59,6 +59,7 @@ nav:
       - troubleshooting.md
       - upgrade.md
       - known-problems.md
+      - tested.md
   - Examples and migration:
       - examples/index.md
       - examples/five-zones.md
