@@ -215,7 +215,7 @@ def command(
     is_pair = replicate is not None or standby is not None or bool(standby_addresses or standby_site)
     disk = (vote_disk or "-").strip("-")
     if is_interactive and not is_pair and vote_disk is None:
-        disk = ask_for_disk(candidates) if candidates and witness is None else ""
+        disk = ask_for_disk(candidates) if witness is None else ""
         is_pair = not disk and dialogue.confirm(replicated_pair.OFFER)
     settings = replicated_pair.PairSettings(node, selected, is_interactive, standby_site not in ("", site))
     pair = settings.choose_pair(replicate, standby, standby_addresses) if is_pair else None
@@ -337,6 +337,14 @@ def _with_routed_subnets(own: host_discovery.HostAddress, subnets: Sequence[str]
 
 def ask_for_disk(candidates: list[str]) -> str:
     """Ask which of the blank partitions, if any, becomes the quorum disk."""
+    if not candidates:
+        dialogue.echo(
+            msg(
+                "Found no blank partition for a quorum disk. A two-node cluster can get one later with "
+                "'sundog quorum add'."
+            )
+        )
+        return ""
     dialogue.echo(
         msg(
             "A two-node cluster needs a tie-breaker. Blank partitions here: {candidates}",

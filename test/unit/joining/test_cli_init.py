@@ -360,3 +360,13 @@ def test_init_writes_a_routed_link_and_a_standby_at_another_site(tmp_path: Path,
     cluster = validate_file(places.file, parameters()).cluster
     assert cluster is not None and cluster.sites == {"east": ("n1",), "west": ("n2",)}
     assert cluster.subnets["lan1"] == ("10.0.0.0/24", "172.16.1.0/24")
+
+
+def test_a_host_without_a_blank_partition_can_leave_disk_and_replicas_for_later(tmp_path, places, monkeypatch):
+    monkeypatch.setattr(init, "is_terminal", lambda: True)
+    monkeypatch.setattr(host_discovery, "find_quorum_disk_candidates", list)
+    arguments = ["--control", str(tmp_path / "control"), "init", "--site", "east"]
+    done = CliRunner().invoke(sundog, arguments, input="shop\ny\ny\nn\n")
+    assert done.exit_code == 0, done.output
+    assert "'sundog quorum add'" in done.output and "sites can be added later" in done.output
+    assert validate_file(places.file, parameters()).cluster.sites == {"east": ("n1",)}

@@ -15,7 +15,7 @@ from sundog.joining.host_discovery import HostAddress
 from sundog.joining.initial_config import WITNESS_NAME, InitialConfig, ReplicatedPair
 from sundog.messages import join, msg
 
-OFFER = msg("Is this one of two hosts without a shared disk, which replicate their data?")
+OFFER = msg("Set up replication to a standby on these networks now? Replicas and sites can be added later.")
 
 
 def parse_field(kind: type[Field], text: str) -> str:
