@@ -30,6 +30,7 @@ validation:
 not_in_nav: |
   /choose-votes.md
   /configuration.md
+  /reference/ocf.md
   /witness.md
 
 nav:
@@ -86,9 +87,6 @@ nav:
       - from-clusterpro.ja.md
   - Configuration reference:
       - reference/configuration.md
-      - reference/resources.md
-      - reference/applications.md
-      - reference/ocf.md
       - reference/scripts.md
       - reference/placement.md
       - reference/sites.md
@@ -109,6 +107,29 @@ nav:
       - reference/cluster-links.md
       - reference/pacemaker.md
       - reference/secrets.md
+  - Resource types:
+      - reference/resources.md
+      - reference/applications.md
+      - reference/resources/apache.md
+      - reference/resources/dataset.md
+      - reference/resources/exec.md
+      - reference/resources/filesystem.md
+      - reference/resources/floating-ip.md
+      - reference/resources/hostname.md
+      - reference/resources/iscsi-target.md
+      - reference/resources/mysql.md
+      - reference/resources/nas.md
+      - reference/resources/nfs-share.md
+      - reference/resources/nginx.md
+      - reference/resources/ocf.md
+      - reference/resources/oracle.md
+      - reference/resources/postgresql.md
+      - reference/resources/service.md
+      - reference/resources/smb-share.md
+      - reference/resources/vnic.md
+      - reference/resources/zfs-replica.md
+      - reference/resources/zone.md
+      - reference/resources/zpool.md
   - Operation reference:
       - reference/commands.md
       - reference/clusterpro-commands.md

@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- Resource type apache (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
+<!-- Written by pkg/generate; see docs/reference/resources/apache.md. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-apache'>
 <service name='system/sundog/resource/apache' type='service' version='1'>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource apache start group=%{sundog/group} resource=%{sundog/resource} config=%{sundog/config} zone=%{sundog/zone} user=%{sundog/user} bin=%{sundog/bin} listen=%{sundog/listen} timeout=%{sundog/timeout} stop_timeout=%{sundog/stop_timeout}' timeout_seconds='600'/>

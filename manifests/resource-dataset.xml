@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- Resource type dataset (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
+<!-- Written by pkg/generate; see docs/reference/resources/dataset.md. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-dataset'>
 <service name='system/sundog/resource/dataset' type='service' version='1'>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource dataset start group=%{sundog/group} resource=%{sundog/resource} dataset=%{sundog/dataset} mountpoint=%{sundog/mountpoint} quota=%{sundog/quota}' timeout_seconds='600'/>

@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- Resource type exec (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
+<!-- Written by pkg/generate; see docs/reference/resources/exec.md. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-exec'>
 <service name='system/sundog/resource/exec' type='service' version='1'>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource exec start group=%{sundog/group} resource=%{sundog/resource} start=%{sundog/start} stop=%{sundog/stop} probe=%{sundog/probe} timeout=%{sundog/timeout} user=%{sundog/user} stop_timeout=%{sundog/stop_timeout} pidfile=%{sundog/pidfile} oneshot=%{sundog/oneshot} background=%{sundog/background} environment=%{sundog/environment} zone=%{sundog/zone} drill=%{sundog/drill}' timeout_seconds='600'/>

@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- Resource type filesystem (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
+<!-- Written by pkg/generate; see docs/reference/resources/filesystem.md. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-filesystem'>
 <service name='system/sundog/resource/filesystem' type='service' version='1'>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource filesystem start group=%{sundog/group} resource=%{sundog/resource} device=%{sundog/device} mountpoint=%{sundog/mountpoint} fstype=%{sundog/fstype} options=%{sundog/options} repair=%{sundog/repair}' timeout_seconds='7200'/>

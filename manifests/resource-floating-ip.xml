@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- Resource type floating-ip (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
+<!-- Written by pkg/generate; see docs/reference/resources/floating-ip.md. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-floating-ip'>
 <service name='system/sundog/resource/floating-ip' type='service' version='1'>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource floating-ip start group=%{sundog/group} resource=%{sundog/resource} address=%{sundog/address} interface=%{sundog/interface} zone=%{sundog/zone}' timeout_seconds='120'/>

@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- Resource type hostname (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
+<!-- Written by pkg/generate; see docs/reference/resources/hostname.md. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-hostname'>
 <service name='system/sundog/resource/hostname' type='service' version='1'>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource hostname start group=%{sundog/group} resource=%{sundog/resource} name=%{sundog/name} server=%{sundog/server} address=%{sundog/address} key_file=%{sundog/key_file} ttl=%{sundog/ttl}' timeout_seconds='120'/>

@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- Resource type iscsi-target (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
+<!-- Written by pkg/generate; see docs/reference/resources/iscsi-target.md. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-iscsi-target'>
 <service name='system/sundog/resource/iscsi-target' type='service' version='1'>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource iscsi-target start group=%{sundog/group} resource=%{sundog/resource} target=%{sundog/target} volumes=%{sundog/volumes,} initiators=%{sundog/initiators} sync=%{sundog/sync} volumes_below=%{sundog/volumes_below} host_groups=%{sundog/host_groups} chap_secret_file=%{sundog/chap_secret_file} chap_user=%{sundog/chap_user}' timeout_seconds='300'/>

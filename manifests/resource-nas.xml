@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- Resource type nas (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
+<!-- Written by pkg/generate; see docs/reference/resources/nas.md. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-nas'>
 <service name='system/sundog/resource/nas' type='service' version='1'>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource nas start group=%{sundog/group} resource=%{sundog/resource} source=%{sundog/source} mountpoint=%{sundog/mountpoint} options=%{sundog/options}' timeout_seconds='120'/>

@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- Resource type nfs-share (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
+<!-- Written by pkg/generate; see docs/reference/resources/nfs-share.md. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-nfs-share'>
 <service name='system/sundog/resource/nfs-share' type='service' version='1'>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource nfs-share start group=%{sundog/group} resource=%{sundog/resource} path=%{sundog/path} options=%{sundog/options} clients=%{sundog/clients} dataset=%{sundog/dataset}' timeout_seconds='600'/>

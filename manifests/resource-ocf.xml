@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- Resource type ocf (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
+<!-- Written by pkg/generate; see docs/reference/resources/ocf.md. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-ocf'>
 <service name='system/sundog/resource/ocf' type='service' version='1'>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource ocf start group=%{sundog/group} resource=%{sundog/resource} agent=%{sundog/agent} params=%{sundog/params} secrets=%{sundog/secrets} zone=%{sundog/zone} depth=%{sundog/depth} timeout=%{sundog/timeout} stop_timeout=%{sundog/stop_timeout} instance=%{sundog/instance} validate=%{sundog/validate} promotable=%{sundog/promotable} shell=%{sundog/shell}' timeout_seconds='600'/>

@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- Resource type oracle (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
+<!-- Written by pkg/generate; see docs/reference/resources/oracle.md. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-oracle'>
 <service name='system/sundog/resource/oracle' type='service' version='1'>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource oracle start group=%{sundog/group} resource=%{sundog/resource} home=%{sundog/home} sid=%{sundog/sid} listener=%{sundog/listener} zone=%{sundog/zone} user=%{sundog/user} tns_admin=%{sundog/tns_admin} end_backup=%{sundog/end_backup} timeout=%{sundog/timeout} stop_timeout=%{sundog/stop_timeout}' timeout_seconds='600'/>

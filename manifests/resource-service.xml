@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- Resource type service (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
+<!-- Written by pkg/generate; see docs/reference/resources/service.md. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-service'>
 <service name='system/sundog/resource/service' type='service' version='1'>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource service start group=%{sundog/group} resource=%{sundog/resource} fmri=%{sundog/fmri} unit=%{sundog/unit} zone=%{sundog/zone}' timeout_seconds='900'/>

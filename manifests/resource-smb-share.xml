@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- Resource type smb-share (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
+<!-- Written by pkg/generate; see docs/reference/resources/smb-share.md. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-smb-share'>
 <service name='system/sundog/resource/smb-share' type='service' version='1'>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource smb-share start group=%{sundog/group} resource=%{sundog/resource} path=%{sundog/path} name=%{sundog/name} options=%{sundog/options}' timeout_seconds='600'/>

@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- Resource type vnic (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
+<!-- Written by pkg/generate; see docs/reference/resources/vnic.md. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-vnic'>
 <service name='system/sundog/resource/vnic' type='service' version='1'>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource vnic start group=%{sundog/group} resource=%{sundog/resource} vnic=%{sundog/vnic} over=%{sundog/over} mac=%{sundog/mac} vlan=%{sundog/vlan}' timeout_seconds='120'/>

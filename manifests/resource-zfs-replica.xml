@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- Resource type zfs-replica (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
+<!-- Written by pkg/generate; see docs/reference/resources/zfs-replica.md. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-zfs-replica'>
 <service name='system/sundog/resource/zfs-replica' type='service' version='1'>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource zfs-replica start group=%{sundog/group} resource=%{sundog/resource} dataset=%{sundog/dataset} every=%{sundog/every} max_loss=%{sundog/max_loss} link=%{sundog/link} limit=%{sundog/limit}' timeout_seconds='1800'/>

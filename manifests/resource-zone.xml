@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- Resource type zone (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
+<!-- Written by pkg/generate; see docs/reference/resources/zone.md. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-zone'>
 <service name='system/sundog/resource/zone' type='service' version='1'>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource zone start group=%{sundog/group} resource=%{sundog/resource} zone=%{sundog/zone} config=%{sundog/config}' timeout_seconds='2400'/>

@@ -1,6 +1,6 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- Resource type zpool (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
+<!-- Written by pkg/generate; see docs/reference/resources/zpool.md. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-zpool'>
 <service name='system/sundog/resource/zpool' type='service' version='1'>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource zpool start group=%{sundog/group} resource=%{sundog/resource} pool=%{sundog/pool}' timeout_seconds='1800'/>

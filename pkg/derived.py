@@ -23,11 +23,12 @@ from sundog.resource.parts.smf_instances import method_line  # noqa: E402
 
 #: Each reference page, and the plugin category whose table it has between `BEGIN` and `END`.
 PAGES = {
-    "docs/reference/resources.md": RESOURCES,
     "docs/reference/monitors.md": MONITORS,
     "docs/reference/alerts.md": ALERTS,
     "docs/reference/fencing.md": FENCES,
 }
+#: The directory with a page for each resource type, which has its table between the same marks.
+RESOURCE_PAGES = TOP / "docs/reference/resources"
 BEGIN = "<!-- written by pkg/generate from the files of the types -->\n"
 END = "<!-- end -->\n"
 CONTROL = TOP / "docs/reference/control.md"
@@ -38,7 +39,7 @@ COMMANDS = "# Commands\n\n<!-- written by pkg/generate from the help of the comm
 MANIFEST = """\
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- Resource type {name} (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
+<!-- Written by pkg/generate; see docs/reference/resources/{name}.md. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-{name}'>
 <service name='system/sundog/resource/{name}' type='service' version='1'>
 {methods}	<property_group name='general' type='framework'>
@@ -67,6 +68,7 @@ def files() -> dict[Path, str]:
     return {
         **manifests,
         **pages,
+        **{RESOURCE_PAGES / f"{name}.md": render_resource_page(name) for name in RESOURCES.names()},
         EVENTS: replace_section(EVENTS, BEGIN_EVENTS, render_codes()),
         CONTROL: replace_section(CONTROL, BEGIN_OPERATIONS, render_operations()),
         TOP / "docs/reference/replies.md": render_page(),
@@ -204,17 +206,30 @@ def render_default(option: click.Option) -> str:
     return str(option.default)
 
 
+def render_resource_page(name: str) -> str:
+    """Return the page of a resource type with its current table of keys. A new type gets a page with only that."""
+    page = RESOURCE_PAGES / f"{name}.md"
+    table = ["| key | meaning | value | default |", "| --- | --- | --- | --- |", *render_keys(RESOURCES, name)]
+    if page.exists():
+        return replace_section(page, BEGIN, iter(table))
+    return f"# {name}\n\n" + BEGIN + "".join(line + "\n" for line in table) + END
+
+
 def render_type_table(family: Family) -> Iterator[str]:
     yield "| type | key | meaning | value | default |"
     yield "| --- | --- | --- | --- | --- |"
-    for name, section in PluginSections(family, lambda _: {}).items():
-        defaults = family.module(name).Params._field_defaults
-        label = name
-        for key, field in section.keys.items():
-            if key != "type":
-                default = field.without or ("required" if field.required else f"`{defaults[key]}`")
-                yield f"| {label} | `{key}` | {field.what} | {describe_value(field.shape)} | {default} |"
-                label = ""
+    for name in family.names():
+        for index, row in enumerate(render_keys(family, name)):
+            yield f"| {'' if index else name} {row}"
+
+
+def render_keys(family: Family, name: str) -> Iterator[str]:
+    """Yield a table row for each key of a type."""
+    defaults = family.module(name).Params._field_defaults
+    for key, field in PluginSections(family, lambda _: {})[name].keys.items():
+        if key != "type":
+            default = field.without or ("required" if field.required else f"`{defaults[key]}`")
+            yield f"| `{key}` | {field.what} | {describe_value(field.shape)} | {default} |"
 
 
 def describe_value(shape: Any) -> str:

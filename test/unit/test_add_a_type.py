@@ -43,5 +43,5 @@ def test_documented_example_type_needs_only_its_module_and_its_test(tmp_path: Pa
     assert re.search(r"^[4-9] passed", tests, re.MULTILINE), tests
     written = run("-c", "import derived; print(*derived.files().values())")
     assert "exec='/lib/svc/method/sundog-resource flag start group=%{sundog/group}" in written
-    assert "| flag | `path` | the file | /full/path | required |" in written
+    assert re.search(r"# flag\n\n(.+\n){3}" + re.escape("| `path` | the file | /full/path | required |"), written)
     assert '"const": "flag"' in run("-c", "from sundog.cli.main import run; run(['schema'])")

@@ -144,8 +144,8 @@ def test_a_group_is_built_from_pick_lists_without_a_cluster_and_downloaded(alone
 
     with window.page.expect_popup() as popup:
         window.main.get_by_role("link", name="Manual: Pool", exact=True).click()
-    expect(popup.value.locator(":target")).to_have_text("zpool")
-    popup.value.goto(popup.value.url.replace("resources.html#zpool", "cluster-links.html"))
+    expect(popup.value.get_by_role("heading", level=1)).to_have_text("zpool")
+    popup.value.goto(popup.value.url.replace("resources/zpool.html", "cluster-links.html"))
     popup.value.set_viewport_size(PHONE)
     assert Window(popup.value).findings() == []
 

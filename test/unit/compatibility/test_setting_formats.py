@@ -165,7 +165,7 @@ def test_a_type_may_still_use_the_released_hooks(family, type_name, hook, value,
 def find_undocumented_keys(top):
     """Return the keys that no reference page names as code, together with their section or type."""
     pages = []
-    for path in (TOP / "docs/reference").glob("*.md"):
+    for path in (TOP / "docs/reference").rglob("*.md"):
         if path.name not in NOT_ABOUT_KEYS:
             text = path.read_text(encoding="utf-8")
             code = " ".join(re.findall(r"`([^`\n]+)`", text))

@@ -344,26 +344,26 @@ groups.monitors:
   manual: reference/monitors.html#monitors
 
 # Resources
-resource<apache>: {title: Apache web server, manual: reference/applications.html#apache-and-nginx}
-resource<dataset>: {title: ZFS dataset, manual: reference/resources.html#dataset}
-resource<exec>: {title: Start and stop commands, manual: reference/resources.html#exec}
-resource<filesystem>: {title: File system on a shared disk, manual: reference/resources.html#filesystem-and-nas}
-resource<floating-ip>: {title: Floating IP address, manual: reference/resources.html#floating-ip}
-resource<hostname>: {title: Dynamic DNS name, manual: reference/resources.html#hostname}
-resource<iscsi-target>: {title: iSCSI target, manual: reference/resources.html#iscsi-target}
-resource<mysql>: {title: MySQL or MariaDB, manual: reference/applications.html#mysql}
-resource<nas>: {title: NFS mount, manual: reference/resources.html#filesystem-and-nas}
-resource<nfs-share>: {title: NFS share, manual: reference/resources.html#shares}
-resource<nginx>: {title: nginx web server, manual: reference/applications.html#apache-and-nginx}
-resource<ocf>: {title: OCF resource agent, manual: reference/ocf.html}
-resource<oracle>: {title: Oracle Database, manual: reference/applications.html#oracle}
-resource<postgresql>: {title: PostgreSQL, manual: reference/applications.html#postgresql}
-resource<service>: {title: SMF service or systemd unit, manual: reference/resources.html#service}
-resource<smb-share>: {title: SMB share, manual: reference/resources.html#shares}
-resource<vnic>: {title: Virtual network interface, manual: reference/resources.html#vnic}
-resource<zfs-replica>: {title: Replicated ZFS dataset, manual: reference/resources.html#zfs-replica}
-resource<zone>: {title: Zone, manual: reference/resources.html#zone}
-resource<zpool>: {title: ZFS pool, manual: reference/resources.html#zpool}
+resource<apache>: {title: Apache web server, manual: reference/resources/apache.html}
+resource<dataset>: {title: ZFS dataset, manual: reference/resources/dataset.html}
+resource<exec>: {title: Start and stop commands, manual: reference/resources/exec.html}
+resource<filesystem>: {title: File system on a shared disk, manual: reference/resources/filesystem.html}
+resource<floating-ip>: {title: Floating IP address, manual: reference/resources/floating-ip.html}
+resource<hostname>: {title: Dynamic DNS name, manual: reference/resources/hostname.html}
+resource<iscsi-target>: {title: iSCSI target, manual: reference/resources/iscsi-target.html}
+resource<mysql>: {title: MySQL or MariaDB, manual: reference/resources/mysql.html}
+resource<nas>: {title: NFS mount, manual: reference/resources/nas.html}
+resource<nfs-share>: {title: NFS share, manual: reference/resources/nfs-share.html}
+resource<nginx>: {title: nginx web server, manual: reference/resources/nginx.html}
+resource<ocf>: {title: OCF resource agent, manual: reference/resources/ocf.html}
+resource<oracle>: {title: Oracle Database, manual: reference/resources/oracle.html}
+resource<postgresql>: {title: PostgreSQL, manual: reference/resources/postgresql.html}
+resource<service>: {title: SMF service or systemd unit, manual: reference/resources/service.html}
+resource<smb-share>: {title: SMB share, manual: reference/resources/smb-share.html}
+resource<vnic>: {title: Virtual network interface, manual: reference/resources/vnic.html}
+resource<zfs-replica>: {title: Replicated ZFS dataset, manual: reference/resources/zfs-replica.html}
+resource<zone>: {title: Zone, manual: reference/resources/zone.html}
+resource<zpool>: {title: ZFS pool, manual: reference/resources/zpool.html}
 resource.needs:
   title: Depends on
   meaning: the resources of the same group that must be online first

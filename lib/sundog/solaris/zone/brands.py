@@ -1,7 +1,7 @@
 """The table of what each zone brand requires when a zone moves between hosts.
 
 Sources: omniosorg/pkg5, src/brand; illumos-gate, zoneadmd.c and lib/brand; and Oracle's manuals for 11.4, which show
-how Solaris Cluster attaches zones (Updating Solaris Branded Failover Zones). docs/reference/resources.md states which
+how Solaris Cluster attaches zones (Updating Solaris Branded Failover Zones). docs/tested.md states which
 brands were tested where.
 """
 

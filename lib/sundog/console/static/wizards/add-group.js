@@ -149,7 +149,7 @@ function stepsOf(wizard) {
       title: t("How do clients reach it?"),
       fields: /^(network|address|clients)$/,
       isListed: true,
-      manual: "reference/resources.html#floating-ip",
+      manual: "reference/resources/floating-ip.html",
       draw: () => networkStep(wizard),
     },
     {
