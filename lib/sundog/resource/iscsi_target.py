@@ -188,7 +188,7 @@ def keep(host: Host, params: Params) -> None:
             target = TargetUnits(host, params, state)
             found = target.findings
             target.retire_deleted()
-            target.record_views(is_thorough=False)
+            target.record_views()
             target.release_removed()
             wanted = target.import_units(target.select_unserved(), accepts_guids=False)
             target.update_sync(wanted)
@@ -254,7 +254,7 @@ def _record_at_stop(
         if state is not None and state.is_started:
             if was_online:
                 target.retire_deleted()
-            target.record_views(is_thorough=True)
+            target.record_views()
         elif state is None or params.volumes_below:
             target.record_unrecorded()
         return target.list_unrecorded() if params.volumes_below else []

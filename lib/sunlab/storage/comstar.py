@@ -11,6 +11,7 @@ import fcntl
 import marshal  # Every pool move runs stmfadm, and json would take longer to import than all the rest.
 import os
 
+SERVICE = "svc:/system/stmf"
 STORE = "/etc/svc/stmf.store"
 RUN = "/run/stmf"
 #: This file exists while the kernel has a volume open. If it is missing, zpool and zfs skip all other COMSTAR checks.
@@ -142,6 +143,24 @@ def open_volumes_in(dataset: str) -> list[str]:
     """Return the volumes at or below a pool or file system that are registered as logical units."""
     names = [device.split("/", 4)[4] for device in _read(OPEN).decode().splitlines()]
     return [name for name in names if f"{name}/".startswith(f"{dataset}/")]
+
+
+def read_property_groups() -> dict[str, dict[str, tuple[str, str]]]:
+    """Return the stored views as libstmf writes them to its service (store.c), with each property's type and value."""
+    content = _read(STORE)
+    if not content:
+        return {}
+    groups = {"stmf_data": {"version_name": ("count", "1"), "persist_method": ("astring", "smf")}}
+    for guid, views in marshal.loads(content)["views"].items():
+        for entry, (hosts, targets, number) in views.items():
+            groups[f"view_entry-{entry}-{guid}"] = {
+                "all_hosts": ("boolean", str(hosts == ALL).lower()),
+                "all_targets": ("boolean", str(targets == ALL).lower()),
+                "host_group": ("ustring", "" if hosts == ALL else hosts),
+                "lu_nbr": ("opaque", f"{number:04x}".ljust(16, "0")),
+                "target_group": ("ustring", "" if targets == ALL else targets),
+            }
+    return groups
 
 
 def parse_options(argv: list[str], flags: str, valued: str) -> tuple[dict[str, str], list[str]]:

@@ -96,6 +96,22 @@ def test_overlapping_views_cannot_share_a_unit_or_a_lun(host: Target, unit: str)
     assert host.fails(f"stmfadm add-view -n 0 -t conf {'6' * 32}") == "stmfadm: LUN already in use\n"
 
 
+@row("STMF-VIEW-02", "libstmf/common/store.c, iPsAddViewEntry, psRemoveViewEntry; svcprop.c, process_ent")
+def test_each_view_is_a_property_group_of_the_service(host: Target, unit: str) -> None:
+    host.do(f"stmfadm create-tg conf && stmfadm add-view -n 266 -t conf {unit}")
+    group = f"view_entry-0-{unit}"
+    listing = host.run(f"svcprop -p view_entry-1-{unit} -p {group} -p view_entry-2-{unit} svc:/system/stmf").out
+    assert sorted(listing.splitlines()) == [
+        f"{group}/all_hosts boolean true",
+        f"{group}/all_targets boolean false",
+        f'{group}/host_group ustring ""',
+        f"{group}/lu_nbr opaque 010a000000000000",
+        f"{group}/target_group ustring conf",
+    ]
+    host.do(f"stmfadm delete-lu {unit}")
+    assert "Couldn't find property group" in host.fails(f"svcprop -p {group} svc:/system/stmf")
+
+
 @row("STMF-GROUP-01", "stmf/lun_map.c, stmf_add_group_member")
 def test_target_joins_only_one_group_and_only_while_offline(host: Target, unit: str) -> None:
     host.do(f"itadm create-target -n {IQN} && stmfadm create-tg conf && stmfadm create-tg conf2")

@@ -8,6 +8,7 @@ from sunlab.smf.configd.fmri import matches_instance, matches_service
 from sunlab.smf.configd.properties import Group, Groups, Prop, compose, quote_for_shell
 from sunlab.smf.configd.repository import Entity, Instance, Service
 from sunlab.smf.request import PendingReply
+from sunlab.storage import comstar
 
 if TYPE_CHECKING:
     from sunlab.smf.request import Reply, Request
@@ -145,7 +146,7 @@ def _select_view(entity: Entity, options: dict[str, str]) -> Groups:
     if isinstance(entity, Service):
         if "s" in options:
             raise SvcpropError("Only instances have snapshots.")
-        return entity.groups
+        return {**entity.groups, **_read_comstar_groups()} if str(entity.fmri) == comstar.SERVICE else entity.groups
     if "C" in options:
         return entity.groups
     if "c" in options:
@@ -157,6 +158,14 @@ def _select_view(entity: Entity, options: dict[str, str]) -> Groups:
         raise SvcpropError("No such snapshot.")
     # Non-persistent groups are not listed with a snapshot, but can be requested by name.
     return compose(snapshot.instance, snapshot.service)
+
+
+def _read_comstar_groups() -> Groups:
+    """The lab's stmfadm keeps in a file what libstmf writes to the repository."""
+    return {
+        name: Group("application", {prop: Prop(kind, (value,)) for prop, (kind, value) in props.items()})
+        for name, props in comstar.read_property_groups().items()
+    }
 
 
 class PropertyPrinter:

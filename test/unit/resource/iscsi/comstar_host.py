@@ -16,6 +16,7 @@ from sundog.solaris.storage.dataset_trees import is_in_tree
 from sundog.system.run import CommandResult
 from sunlab.commands import itadm, stmfadm
 from sunlab.net import tcp_connections
+from sunlab.smf.configd.properties import quote_for_shell
 from sunlab.storage import comstar, volumes
 from unit.scripted import Answer
 
@@ -82,11 +83,21 @@ class ComstarHost(Host):
             return 0, "".join(f"{line}\n" for line in self._zfs(*arguments)), ""
         if program == "svcs":
             return 0, "".join(f"{self.service_state} - {fmri}\n" for fmri in iscsi_target.SERVICES), ""
+        if program == "svcprop" and arguments[-1] == comstar.SERVICE:
+            return 0, "".join(self._list_properties(arguments[1:-1:2])), ""
         if program in ("svcprop", "ctstat", "netstat"):
             return 0, "", ""
         main: Callable[[list[str]], int] = {"stmfadm": stmfadm.main, "itadm": itadm.main}[program]
         with contextlib.redirect_stdout(io.StringIO()) as out, contextlib.redirect_stderr(io.StringIO()) as err:
             return main(arguments), out.getvalue(), err.getvalue()
+
+    def _list_properties(self, names: list[str]) -> list[str]:
+        groups = comstar.read_property_groups()
+        return [
+            f"{name}/{prop} {kind} {quote_for_shell(value)}\n"
+            for name in names or groups
+            for prop, (kind, value) in groups.get(name, {}).items()
+        ]
 
     def _zfs(self, verb: str, *words: str) -> list[str]:
         if verb == "list":

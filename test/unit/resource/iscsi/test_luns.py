@@ -5,7 +5,7 @@ import random
 import pytest
 
 from sundog.resource import iscsi_target
-from sundog.resource.parts.iscsi import lun_records, run_state, units
+from sundog.resource.parts.iscsi import lun_records, run_state
 from sundog.resource.parts.iscsi.lun_records import LunRecord
 from sundog.text import clean
 from unit.resource.iscsi.comstar_host import ANN, IQN, LUN, below, listed
@@ -207,8 +207,11 @@ def test_check_of_many_volumes_runs_few_commands_and_a_long_list_stays_out_of_th
     here.start(listed(*names))
     here.asked.clear()
     iscsi_target.keep(here, listed(*names))
-    assert len(here.asked) <= units.REREAD_PER_CHECK + 5
+    assert len(here.asked) <= 6
     assert list(here.known.values()) == [iscsi_target.RECORDED]
+    here.asked.clear()
+    iscsi_target.stop(here, listed(*names))
+    assert len(here.asked) <= 14
 
 
 @pytest.mark.parametrize("seed", range(8))
@@ -218,7 +221,7 @@ def test_whatever_stmfadm_did_before_a_check_or_a_stop_is_what_the_next_node_ser
     for step in range(60):
         served = list(here.luns().values())
         action = chance.choice(["create", "create", "delete", "roll back", "check", "switch over", "crash"])
-        if action == "create" and len(served) < units.REREAD_PER_CHECK:
+        if action == "create":
             here.create(f"vms/v{step}", OWN)
         elif action in ("delete", "roll back") and served:
             name = chance.choice(served)

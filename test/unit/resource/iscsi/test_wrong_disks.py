@@ -1,14 +1,19 @@
 """No initiator finds another volume at a LUN or GUID that it knows, or a volume without the configured CHAP."""
 
+import re
+
 import pytest
 
 from sundog.errors import ConfigProblem
 from sundog.resource import iscsi_target
+from sundog.resource.parts.iscsi import run_state, units
+from sundog.system.lock import is_locked
 from sundog.system.run import CommandFailed
 from unit.resource.iscsi.comstar_host import ANN, IQN, LUN, below, listed
 
 TREE = below()
 OWN = f"-t {IQN}"
+AUTOMATIC_VIEW = f"View Entry: 0\n    Host group   : All\n    Target Group : {IQN}\n    LUN          : Auto\n"
 
 
 @pytest.fixture
@@ -85,8 +90,7 @@ def test_view_without_a_number_is_named_and_does_not_block_the_stop(here):
     """Solaris 11 prints `Auto` for a view that was added without -n."""
     here.start(TREE)
     here.create("vms/a", OWN)
-    listing = f"View Entry: 0\n    Host group   : All\n    Target Group : {IQN}\n    LUN          : Auto\n"
-    here.answers["stmfadm list-view"] = [(0, listing, "")] * 2
+    here.answers["stmfadm list-view"] = [(0, AUTOMATIC_VIEW, "")] * 2
     assert "tank/vms/a is not recorded" in here.check(TREE)
     iscsi_target.stop(here, TREE)
     assert LUN not in here.volumes["tank/vms/a"] and "Data File" not in here.sh("stmfadm list-lu -v")
@@ -119,3 +123,60 @@ def test_chap_is_enforced_although_the_volumes_cannot_be_read(here, secret):
     here.answers["zfs list"] = [(1, "", "I/O error\n")]
     assert "I/O error" in here.check(params)
     assert "\tchap" in here.sh("itadm list-target -v")
+
+
+def swap_luns(here, first: str, second: str) -> None:
+    for name in (first, second):
+        here.sh(f"stmfadm delete-lu {here.guids[name]}")
+    for name in (second, first):
+        here.sh(f"stmfadm import-lu /dev/zvol/rdsk/tank/{name}")
+        here.sh(f"stmfadm add-view {OWN} {here.guids[name]}")
+
+
+@pytest.mark.parametrize("repository", ["current", "unreadable", "not written", "another layout"])
+def test_luns_that_a_rollback_has_swapped_among_many_are_recorded_by_the_next_check(here, repository):
+    for number in range(30):
+        here.create(f"vms/{number:02}", lun=str(number))
+    here.start(TREE)
+    outdated = here.sh("svcprop svc:/system/stmf")
+    swap_luns(here, "vms/27", "vms/28")
+    here.answers["svcprop -p stmf_data"] = {
+        "current": [],
+        "unreadable": [(1, "", "svcprop: Could not connect to configuration repository.\n")],
+        "not written": [(0, outdated.replace("astring smf", "astring none"), "")],
+        "another layout": [(0, re.sub(r"(.*)/lu_nbr", r"\1/automatic boolean true\n\1/lu_nbr", outdated), "")],
+    }[repository]
+    here.asked.clear()
+    iscsi_target.keep(here, TREE)
+    assert sum("list-view" in line for line in here.asked) == (2 if repository == "current" else 30)
+    here.fail_over(TREE)
+    assert (here.luns()[27], here.luns()[28]) == ("vms/28", "vms/27")
+
+
+@pytest.mark.parametrize("params", [TREE, listed("vms/a", "vms/b", "vms/c")])
+def test_volume_whose_new_lun_cannot_be_read_does_not_return_at_its_former_one(here, params):
+    for number, name in enumerate("abc"):
+        here.create(f"vms/{name}", lun=str(number))
+    here.start(params)
+    swap_luns(here, "vms/a", "vms/b")
+    here.answers["stmfadm list-view"] = [(0, AUTOMATIC_VIEW, "")] * 2
+    assert "tank/vms/a is not recorded" in here.check(params)
+    here.fail_over(params)
+    assert "tank/vms/a is not served" in here.check(params) and here.luns() == {2: "vms/c"}
+
+
+def test_clone_under_a_target_that_starts_first_leaves_the_guid_to_its_origin(here):
+    start_with(here, listed("a"), "a")
+    here.volumes["tank/vms/clone"] = {**here.volumes["tank/a"], LUN: "9"}
+    here.fail_over(TREE._replace(target=f"{IQN}-clones"))
+    here.start(listed("a"))
+    assert here.luns() == {0: "a"}
+
+
+def test_no_other_target_of_the_pool_imports_while_a_clone_holds_the_guid(here, monkeypatch):
+    start_with(here, listed("a"), "a")
+    here.volumes["tank/vms/clone"] = {**here.volumes["tank/a"], LUN: "9"}
+    locked = []
+    monkeypatch.setattr(units, "delete_units", lambda *_: locked.append(is_locked(run_state.import_lock_path("tank"))))
+    here.fail_over(TREE._replace(target=f"{IQN}-clones"))
+    assert locked == [True]

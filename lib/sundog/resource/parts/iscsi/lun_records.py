@@ -14,6 +14,7 @@ from sundog.system.run import CommandFailed, Run
 
 PROPERTY = "sundog:lun"
 NOT_SERVED = "none"
+UNKNOWN = "unknown"
 MAX_LUN = 16383
 
 
@@ -103,6 +104,11 @@ def read_volumes(run: Run, datasets: Iterable[str]) -> dict[str, VolumePropertie
         for name, prop, value, _ in rows
         if prop == "sync"
     }
+
+
+def mark_unknown(run: Run, volume: str) -> None:
+    """Replace the record with a value that no start accepts. Raises CommandFailed."""
+    run_change(run, zfs.ZFS, "set", f"{PROPERTY}={UNKNOWN}", volume)
 
 
 def write_record(run: Run, volume: str, record: LunRecord) -> None:

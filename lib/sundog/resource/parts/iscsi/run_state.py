@@ -4,7 +4,7 @@ import contextlib
 import json
 import os
 import time
-from typing import ContextManager, Optional
+from typing import ContextManager, Iterable, Iterator, Optional
 
 from sundog import atomic_files
 from sundog.system import lock
@@ -24,7 +24,6 @@ class RunState:
         self.unnumbered: list[str] = []  # volumes that the group has served before, but that have lost their record
         self.findings: list[list[str]] = []  # subject, code and detail; see findings.py
         self.chap_stamp = ""  # changes when the secret's file or its initiators do
-        self.next_reread = 0  # the position among the units at which the next check goes on reading views
         self.saved_at = 0.0  # by the monotonic clock, which all processes share
 
 
@@ -35,6 +34,19 @@ def _path(target: str) -> str:
 def hold_lock(target: str) -> ContextManager[bool]:
     """Keep the start, the stop and the work after a health check apart. Yields False if /var/run is full."""
     return lock.exclusive_lock(f"{_path(target)}.lock", wait=True)
+
+
+def import_lock_path(pool: str) -> str:
+    return f"{DIRECTORY}/iscsi-pool-{pool}.lock"
+
+
+@contextlib.contextmanager
+def hold_import_locks(pools: Iterable[str]) -> Iterator[None]:
+    """Keep the imports of a pool's targets apart. A clone holds its origin's GUID until it is recognised."""
+    with contextlib.ExitStack() as locks:
+        for pool in sorted(pools):
+            locks.enter_context(lock.exclusive_lock(import_lock_path(pool), wait=True))
+        yield
 
 
 def load(target: str) -> Optional[RunState]:

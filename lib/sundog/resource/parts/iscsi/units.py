@@ -4,7 +4,7 @@ from typing import Collection, Iterable, Mapping, Optional, Sequence
 
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import msg
-from sundog.resource.parts.iscsi import findings, lun_records, views
+from sundog.resource.parts.iscsi import findings, lun_records, run_state, stored_views, views
 from sundog.resource.parts.iscsi.lun_records import LunRecord
 from sundog.resource.parts.iscsi.run_state import RunState
 from sundog.resource.parts.iscsi.settings import Params
@@ -16,9 +16,6 @@ from sundog.system.run import CommandFailed
 
 NOT_FOUND = "not found"
 NO_METADATA = "meta file error"
-#: Reading a unit's views takes a command. A health check reads those of the units whose number of views has changed,
-#: and of this many others in turn.
-REREAD_PER_CHECK = 10
 _UNITS_PER_COMMAND = 50
 
 
@@ -123,28 +120,19 @@ class TargetUnits:
                 self._write(unit.volume, record)
         self.findings.clear()  # a start replaces these views
 
-    def record_views(self, is_thorough: bool) -> None:
+    def record_views(self) -> None:
         """Make the records follow the views of the running target."""
         state = self._state
         active = self._active_records()
         units = [unit for unit in self._own_units() if unit.view_count != 0]
-        first = state.next_reread if state.next_reread < len(units) else 0
-        state.next_reread = first + REREAD_PER_CHECK
-        doubtful = {*(unit.volume for unit in units[first : state.next_reread]), *(one[0] for one in state.findings)}
-        self._read_views(
-            unit
-            for unit in units
-            if is_thorough
-            or unit.volume in doubtful
-            or state.view_counts.get(unit.guid) != unit.view_count
-            or unit.volume not in active
-            or active[unit.volume].guid != unit.guid
-        )
+        unchanged = self._find_unchanged(units, active)
+        self._read_views(unit for unit in units if unit.guid not in unchanged)
         pending = [unit for unit in units if unit.guid in self._views]
         found: dict[str, LunRecord] = {}
         for unit in pending:
             record = self._interpret_views(unit)
             if record is None:
+                self._forget_lun(unit)
                 continue
             found[unit.volume] = record
             if record != active.get(unit.volume):
@@ -156,12 +144,38 @@ class TargetUnits:
         # A crash between two writes must not leave a record with another volume's LUN.
         for name, record in active.items():
             is_taken = any(other != name and record.collides_with(new) for other, new in changed.items())
-            if is_taken and found.get(name) != record:
+            if is_taken and name in self._records and found.get(name) != record:
                 self._retire(name)
         for name, record in changed.items():
             self._write(name, record)
         for record in found.values():
             state.view_counts[record.guid] = len(self._views[record.guid])
+
+    def _find_unchanged(self, units: Iterable[LogicalUnit], active: Mapping[str, LunRecord]) -> set[str]:
+        """Return the GUIDs of the served units that have exactly the views that a start would give them."""
+        counts = self._state.view_counts
+        expected = {}
+        for unit in units:
+            record = active.get(unit.volume)
+            if record is not None and record.guid == unit.guid and counts.get(unit.guid, 0) == unit.view_count:
+                expected[unit.guid] = views.wanted_views(self._params, record.lun, record.hosts)
+        stored = stored_views.read_views(self._host, {guid: counts[guid] for guid in expected})
+        # A view for a host group that the configuration lacks is named by every check.
+        configured = set(views.configured_host_groups(self._params))
+        return {
+            guid
+            for guid, entries in stored.items()
+            if entries == expected[guid] and all(view.hosts in configured for view in entries)
+        }
+
+    def _forget_lun(self, unit: LogicalUnit) -> None:
+        """Keep a volume that initiators see at an unknown LUN from returning at its former one."""
+        record = self._records.get(unit.volume)
+        is_visible = any(view.targets in (self._params.target, ALL) for view in self._views[unit.guid].values())
+        if record is not None and record.guid and is_visible:
+            lun_records.mark_unknown(self._host.run, unit.volume)
+            del self._records[unit.volume]
+            self._state.view_counts.pop(unit.guid, None)
 
     def _interpret_views(self, unit: LogicalUnit) -> Optional[LunRecord]:
         """Return the record for the unit's views, if they have one LUN, and note the views that it cannot express."""
@@ -316,7 +330,13 @@ class TargetUnits:
 
     def import_units(self, wanted: Mapping[str, LunRecord], accepts_guids: bool) -> dict[str, LunRecord]:
         """Import the volumes' units. Return the complete records of those that can be served."""
+        with run_state.hold_import_locks(self._params.pools() if wanted else ()):
+            return self._import_units(wanted, accepts_guids)
+
+    def _import_units(self, wanted: Mapping[str, LunRecord], accepts_guids: bool) -> dict[str, LunRecord]:
+        # One at a time: each import rewrites the host's one list of units (libstmf, persistDiskGuid).
         imported = {}
+        owners = self._find_owners(wanted)
         # A clone has the GUID of its origin, and COMSTAR registers only the first of them.
         for name, record in sorted(wanted.items(), key=lambda item: not item[1].guid):
             is_new = name not in self.units
@@ -329,7 +349,7 @@ class TargetUnits:
                 self._note_failure(name, failed)
                 continue
             guid = self.units[name].guid
-            owner = self._find_owner(guid) if record.guid != guid else None
+            owner = owners.get(guid) if record.guid != guid else None
             if owner is not None:
                 self._note(name, findings.DUPLICATE, owner)
                 if is_new:
@@ -340,12 +360,16 @@ class TargetUnits:
                 self._note(name, findings.OTHER_GUID, record.guid)
         return imported
 
-    def _find_owner(self, guid: str) -> Optional[str]:
-        """Return the volume that the initiators of any target know by this GUID."""
-        for name, record in self._records.items():
-            if record.guid == guid and not record.is_retired and not record.is_from_other_volume(name):
-                return name
-        return None
+    def _find_owners(self, wanted: Mapping[str, LunRecord]) -> dict[str, str]:
+        """Map each GUID to the volume that the initiators of any target know by it."""
+        records = self._records
+        if self._params.volumes_below and not all(record.guid for record in wanted.values()):
+            # A new volume may be a clone of any other in its pool.
+            volumes = lun_records.read_volumes(self._host.run, self._params.pools())
+            records = {name: volume.record for name, volume in volumes.items() if volume.record}
+        return {
+            one.guid: name for name, one in records.items() if not (one.is_retired or one.is_from_other_volume(name))
+        }
 
     def _note_failure(self, volume: str, failed: CommandFailed) -> None:
         if failed.done.timed_out:
