@@ -1,8 +1,8 @@
 """The cluster's decisions, as pure code: no clock, socket, file, process, thread, random number or logging is used
 here.
 
-Each safety rule of docs/safety.md is enforced by the functions below. Each of them is called in one place, through its
-module, so that a test can replace it and show that the rule is needed.
+Each safety rule of docs/developer/timing.md is enforced by the functions below. Each of them is called in one place,
+through its module, so that a test can replace it and show that the rule is needed.
 
 Rule 1, one ledger:
 * `paxos.newest_block`: a new ballot inherits the newest ledger that may have been chosen.

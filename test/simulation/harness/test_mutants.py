@@ -310,10 +310,11 @@ def test_core_without_the_rule_fails_a_scenario(mutant: Mutant, monkeypatch: pyt
     assert_passes(found)
 
 
-def test_safety_page_names_every_mutated_function() -> None:
-    page = (Path(__file__).parents[3] / "docs/safety.md").read_text(encoding="utf-8")
-    last = re.findall(r"^\| \d+ .*\| (.+) \|$", page, re.MULTILINE)
-    assert {name for names in last for name in names.split(", ")} == {mutant.function for mutant in MUTANTS}
+def test_the_manual_states_each_rule_once_and_each_has_a_mutant() -> None:
+    page = (Path(__file__).parents[3] / "docs/developer/timing.md").read_text(encoding="utf-8")
+    rules = page.partition("\n## Rules\n")[2].partition("\n## ")[0]
+    numbers = [int(number) for number in re.findall(r"^(\d+)\. ", rules, re.MULTILINE)]
+    assert numbers == sorted({mutant.rule for mutant in MUTANTS})
 
 
 def test_rule_list_of_the_core_names_every_mutated_function_and_only_existing_ones() -> None:

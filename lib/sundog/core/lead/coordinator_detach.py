@@ -2,7 +2,7 @@
 
 The ledger records the detached boot before failfast is disarmed, and keeps the record until a later run of the
 coordinator has armed failfast again. In between, neither silence nor the passing of time frees those groups
-(core/lead/fencing.py). docs/safety.md has the argument.
+(core/lead/fencing.py). docs/developer/timing.md has the argument.
 """
 
 from dataclasses import replace

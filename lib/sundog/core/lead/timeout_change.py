@@ -2,8 +2,8 @@
 
 During a change the ledger holds three values: the length of a lease, the wait before a failover, and the timeout that
 paces heartbeats and elections. No valid lease may be longer than the wait. So only one value changes with each ledger.
-The wait grows before the leases do, and shrinks only after the long leases have expired. docs/safety.md has the
-argument.
+The wait grows before the leases do, and shrinks only after the long leases have expired. docs/developer/timing.md has
+the argument.
 
 An owner that no node could succeed gets a long lease and wait of its own, because its reset would protect nothing. They
 shrink in the same order. The owner confirms that its long lease is gone, so that a standby which has returned does not

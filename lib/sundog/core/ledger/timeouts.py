@@ -1,8 +1,8 @@
 """The ledger's timeouts while a timeout multiplier is active or a configuration is being rolled out.
 
 At all other times the ledger has no such record, and every node uses its configured `timing.timeout` for all three
-values. An owner that no node could succeed has a longer lease and wait of its own. docs/safety.md explains why the
-changes are safe.
+values. An owner that no node could succeed has a longer lease and wait of its own. docs/developer/timing.md explains
+why the changes are safe.
 """
 
 from typing import Mapping
