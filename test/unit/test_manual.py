@@ -109,7 +109,7 @@ def test_every_link_leads_somewhere(page):
 
 def test_the_readme_gives_the_measured_failover_time():
     measured = re.findall(
-        r"(?m)^\| (?:Downtime|Sundog) \| ([\d.]+) \(([\d.]+) to ([\d.]+)\), (\d+) cuts \|",
+        r"\| ([\d.]+) \(([\d.]+) to ([\d.]+)\), (\d+) cuts \|",
         prose(TOP / "docs/developer/measurements.md"),
     )
     headline = re.findall(
