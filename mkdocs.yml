@@ -17,6 +17,7 @@ hooks:
   - pkg/mkdocs_hook.py
 
 markdown_extensions:
+  - sane_lists  # A numbered list keeps its first number.
   - toc:
       permalink: true
 
@@ -43,7 +44,6 @@ nav:
       - quorum.md
       - replication.md
   - Operate:
-      - tasks.md
       - status-and-logs.md
       - groups.md
       - maintenance.md
@@ -171,6 +171,7 @@ nav:
       - developer/formal-models.md
       - developer/virtual-time.md
       - developer/measurements.md
+  - API reference:
       - reference/control.md
       - reference/replies.md
   - Project:

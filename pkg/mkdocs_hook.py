@@ -1,8 +1,9 @@
-"""MkDocs hook that adds the repository's top-level pages to the site, and adapts the links to and from them.
+"""MkDocs hook that adapts the repository's pages to the site: top-level files, links, redirects and the search.
 
 Links in the manual are relative to the repository, so that they work in its web view. MkDocs knows only docs/.
 """
 
+import json
 import posixpath
 import re
 from pathlib import Path
@@ -25,6 +26,8 @@ REPOSITORY_PATHS = {site_path: path for path, site_path in SITE_PATHS.items()}
 CODE_OR_LINK = re.compile(r"(?s:```.*?```)|`[^`\n]*`|\[(?P<label>[^\[\]]*)\]\((?P<path>[^)#: ]+)(?P<anchor>#[^)]*)?\)")
 #: The paragraph that makes a page a redirect, as in lib/sundog/console/manual.py.
 MOVED = re.compile(r'<p>This page has moved to <a href="([^"]+)">')
+#: The addresses of the API reference, whose field names would crowd the manual out of the search results.
+UNSEARCHED = ("reference/control/", "reference/replies/")
 
 
 def on_files(files: Files, config: MkDocsConfig) -> Files:
@@ -65,3 +68,11 @@ def on_post_page(output: str, page: Page, config: MkDocsConfig) -> str:
     if moved is None:
         return output
     return output.replace("</head>", f'<meta http-equiv="refresh" content="0; url={moved[1]}">\n</head>', 1)
+
+
+def on_post_build(config: MkDocsConfig) -> None:
+    """Remove the API reference from the index that the search plugin has written."""
+    path = Path(config.site_dir, "search/search_index.json")
+    index = json.loads(path.read_text(encoding="utf-8"))
+    index["docs"] = [entry for entry in index["docs"] if not entry["location"].startswith(UNSEARCHED)]
+    path.write_text(json.dumps(index), encoding="utf-8")

@@ -20,5 +20,13 @@ def test_the_site_builds_without_warnings_and_indexes_the_standard_terms(tmp_pat
     text = " ".join(entry["text"] for entry in index["docs"]).lower()
     assert [term for term in ("split brain", "switchover", "health check") if term not in text] == []
 
+    indexed = {entry["location"].partition("#")[0] for entry in index["docs"]}
+    for address in ("reference/control/", "reference/replies/"):
+        assert (tmp_path / address / "index.html").exists()
+        assert address not in indexed
+
+    # Claims are cited by number, so their lists must not begin again at 1.
+    assert '<ol start="12">' in (tmp_path / "developer/timing/index.html").read_text(encoding="utf-8")
+
     moved = (tmp_path / "choose-votes/index.html").read_text(encoding="utf-8")
     assert '<meta http-equiv="refresh" content="0; url=../quorum/">' in moved
