@@ -78,6 +78,7 @@ nav:
       - install-linux.md
       - mixed-fleet.md
       - from-clusterpro.md
+      - from-veritas-and-solaris-cluster.md
   - 日本語:
       - concepts.ja.md
       - install.ja.md
