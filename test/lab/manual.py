@@ -5,12 +5,28 @@ from pathlib import Path
 from typing import Optional
 
 DOCS = Path(__file__).parents[2] / "docs"
+GUIDES = (
+    "status-and-logs.md",
+    "groups.md",
+    "maintenance.md",
+    "configuration-changes.md",
+    "nodes.md",
+    "monitoring.md",
+    "failover-tests.md",
+    "console.md",
+    "troubleshooting.md",
+    "upgrade.md",
+)
 
 
 def task_pages() -> dict[str, Path]:
-    """Return the page of each task that docs/tasks.md lists, by the task's heading."""
-    index = (DOCS / "tasks.md").read_text(encoding="utf-8")
-    return {heading: DOCS / page for heading, page in re.findall(r"\[([^]]+)\]\(([\w-]+\.md)#", index)}
+    """Return the page of each task, by its heading. A task is a section of a guide that has a code block."""
+    return {
+        text.partition("\n")[0]: DOCS / guide
+        for guide in GUIDES
+        for text in (DOCS / guide).read_text(encoding="utf-8").split("\n## ")[1:]
+        if "```" in text
+    }
 
 
 def section(heading: str, page: Optional[Path] = None) -> str:

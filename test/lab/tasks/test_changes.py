@@ -1,4 +1,4 @@
-"""Runs the commands of docs/tasks.md for changes and previews on lab hosts with the installed package."""
+"""Runs the commands of the guides for changes and previews on lab hosts with the installed package."""
 
 import json
 

@@ -87,7 +87,7 @@ def test_commands_of_the_page_build_a_cluster_and_print_the_documented_output(la
 
 
 def remove_and_add_fourth_node(site: Site) -> None:
-    """Remove n4 and add it again, with the commands of docs/tasks.md."""
+    """Remove n4 and add it again, with the commands of the guides."""
 
     def typed(host: str, command: str, answers: str = "", code: str = "") -> Terminal:
         terminal = Terminal(site.lab, Step(host, command, answers), code).run()

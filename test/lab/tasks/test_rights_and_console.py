@@ -47,7 +47,7 @@ for _ in range(800):
 
 
 def run_documented_commands(site, node, heading):
-    """Run the commands of a task in docs/tasks.md, and return their output."""
+    """Run the commands of a task in the guides, and return their output."""
     script = "\n".join(commands(heading))
     return site.lab.exec(node, ["sh", "-ec", script], timeout=PATIENCE_S).stdout
 

@@ -95,7 +95,7 @@ def server_pid(site: Site) -> str:
 
 
 def test_group_keeps_running_through_timeout_changes_and_a_stop_of_all_coordinators(three: NoResetSite) -> None:
-    """The commands are those of docs/tasks.md."""
+    """The commands are those of the guides."""
     stretch, show, reset = documented_commands("Lengthen timeouts temporarily")
     suspend, disable, enable, resume = documented_commands("Stop Sundog and leave the groups running")
     three.until(

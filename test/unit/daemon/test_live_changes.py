@@ -1,4 +1,4 @@
-"""Changes of timeouts, links and the package on complete daemons, with the commands of docs/tasks.md."""
+"""Changes of timeouts, links and the package on complete daemons, with the commands of the guides."""
 
 import asyncio
 import json

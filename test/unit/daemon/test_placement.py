@@ -1,4 +1,4 @@
-"""Balancing, forecasts and failback windows on three complete daemons, with the commands of docs/tasks.md."""
+"""Balancing, forecasts and failback windows on three complete daemons, with the commands of the guides."""
 
 import asyncio
 import shlex
@@ -20,7 +20,7 @@ GROUPS = ("web", "a", "b", "c", "d")
 
 
 async def run_documented_task(cluster, heading):
-    """Run the commands of a task in docs/tasks.md, and return their exit statuses."""
+    """Run the commands of a task in the guides, and return their exit statuses."""
     return [
         await asyncio.to_thread(run, ["--control", cluster["n3"].control, *shlex.split(line, True)[1:]])
         for line in commands(heading)

@@ -1,4 +1,4 @@
-"""The everyday tasks of docs/tasks.md, and common mistakes in them, run against three complete daemons."""
+"""The everyday tasks of the guides, and common mistakes in them, run against three complete daemons."""
 
 import pytest
 
