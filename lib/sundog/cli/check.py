@@ -46,6 +46,8 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
     --here changes nothing on this host. It reports where the host differs from what Sundog expects, and how to fix
     that. If there is no configuration yet, it checks only the host.
 
+    docs/failover-tests.md compares the six test commands: check, preflight, simulate, rehearse, drill and trial.
+
     \b
     Examples:
       sundog check cluster.yaml

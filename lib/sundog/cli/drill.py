@@ -55,6 +55,8 @@ def command(
     Ctrl-C or a failover aborts the drill. The exit status is 1 if the drill fails or is aborted. The group's key
     'drill' sets a schedule, and the limits of time and space.
 
+    docs/failover-tests.md compares the six test commands: check, preflight, simulate, rehearse, drill and trial.
+
     \b
     Examples:
       sundog drill shop

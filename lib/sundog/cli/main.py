@@ -22,7 +22,7 @@ from sundog.cli.parts.command_context import BAD, EXITS, FAILED, NO_DAEMON, Fail
 from sundog.control.client import CONTROL, NoDaemon
 from sundog.errors import ConfigProblem, SundogError
 from sundog.language import ENGLISH, current_language
-from sundog.messages import join, msg
+from sundog.messages import msg
 from sundog.system.output import run_with_output
 
 #: Every other module in this directory is a subcommand, and defines `command`.
@@ -43,17 +43,6 @@ HELP_SECTIONS: Mapping[str, str] = {
     "Setup and recovery": "init invite join import backup restore",
 }
 OTHER_SECTION = msg("Other commands")
-#: Commands that operators know from other programs, and the ones to suggest.
-_EQUIVALENTS = {
-    "help": "--help",
-    "version": "--version",
-    "group switch": "group move",
-    "group freeze": "suspend",
-    "node evacuate": "node drain",
-    "replica status": "replica list",
-    "site status": "site list",
-    "site failback": "site switchover",
-}
 
 
 def with_localised_help(command: click.Command) -> click.Command:
@@ -107,27 +96,23 @@ class LazyCommandGroup(click.Group):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[Optional[str], Optional[click.Command], list[str]]:
-        word = args[0]
-        typed = " ".join(args[:2]) if word in SUBCOMMANDS else word
-        if typed in _EQUIVALENTS and not ctx.resilient_parsing:
-            equivalent = f"'sundog {_EQUIVALENTS[typed]}'"
-            ctx.fail(msg("No such command {word!r}. Did you mean {hint}?", word=typed, hint=equivalent))
-        if word not in SUBCOMMANDS and not word.startswith("-") and not ctx.resilient_parsing:
-            from difflib import get_close_matches
+        if not ctx.resilient_parsing and not self._is_command(ctx, args):
+            from sundog.cli.parts.suggestions import refuse_guess
 
-            candidates = [
-                f"{name} {word}" for name in SUBCOMMANDS if word in getattr(self.get_command(ctx, name), "commands", ())
-            ]
-            hint = join(
-                msg(" or "),
-                (
-                    f"'sundog {candidate}'"
-                    for candidate in candidates or get_close_matches(word, list(SUBCOMMANDS), 1, 0.8)
-                ),
-            )
-            if hint:
-                ctx.fail(msg("No such command {word!r}. Did you mean {hint}?", word=word, hint=hint))
+            refuse_guess(self, ctx, args)
         return super().resolve_command(ctx, args)
+
+    def _is_command(self, ctx: click.Context, args: list[str]) -> bool:
+        """Return whether the first word is a command, and the second one can follow it."""
+        command = self.get_command(ctx, args[0])
+        if command is None:
+            return args[0].startswith("-")
+        if len(args) == 1 or args[1].startswith("--") or args[1] in ctx.help_option_names:
+            return True
+        if isinstance(command, click.Group):
+            return args[1] in command.commands
+        takes_arguments = any(isinstance(parameter, click.Argument) for parameter in command.params)
+        return takes_arguments or args[1].startswith("-") or any(word in ctx.help_option_names for word in args)
 
 
 def print_version(context: click.Context, _: click.Parameter, value: bool) -> None:

@@ -31,6 +31,8 @@ def command(session: Session, groups: Sequence[str], node: str) -> int:
 
     The exit status is 1 if a standby is not ready or does not respond.
 
+    docs/failover-tests.md compares the six test commands: check, preflight, simulate, rehearse, drill and trial.
+
     \b
     Examples:
       sundog preflight
@@ -42,13 +44,7 @@ def command(session: Session, groups: Sequence[str], node: str) -> int:
     warn_of_unverified_monitors(session, selected or status["groups"])
     standbys = [row for row in rows if row["state"] != "active"]
     ready = sum(row["state"] == "ready" for row in standbys)
-    table = formatting.table(
-        ("GROUP", "NODE", "STATE", "PROBLEMS"),
-        [
-            (row["group"], row["node"], row["state"], join("; ", row["problems"]) or "-")
-            for row in sorted(rows, key=lambda row: not row["problems"])
-        ],
-    )
+    table = formatting.readiness_table(rows)
     summary = (
         msg("{ready} of {count} standbys are ready", ready=ready, count=len(standbys))
         if standbys

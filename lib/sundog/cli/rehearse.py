@@ -68,6 +68,8 @@ def command(
 
     If you lack permission to read the active configuration, the coordinator simulates it for you, for at most 50 s.
 
+    docs/failover-tests.md compares the six test commands: check, preflight, simulate, rehearse, drill and trial.
+
     \b
     Examples:
       sundog rehearse

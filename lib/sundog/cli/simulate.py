@@ -49,6 +49,8 @@ def command(session: Session, fail: tuple[str, ...], config: str) -> None:
     The command shows where each group would run, and which groups no node could run. It changes nothing. Everything
     that --fail names fails at the same time, in addition to any current failures.
 
+    docs/failover-tests.md compares the six test commands: check, preflight, simulate, rehearse, drill and trial.
+
     \b
     Examples:
       sundog simulate --fail n1 --fail disk1

@@ -136,6 +136,8 @@ def command(
     The report lists the commands that ran, with their output and duration. Names and addresses are replaced with
     placeholders, so that you can share it.
 
+    docs/failover-tests.md compares the six test commands: check, preflight, simulate, rehearse, drill and trial.
+
     \b
     Examples:
       sundog trial

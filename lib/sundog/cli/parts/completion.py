@@ -34,11 +34,11 @@ def complete_kept_datasets(context: click.Context, parameter: click.Parameter, p
 
 
 def complete_nodes(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
-    return _with_prefix(_fetch_nodes(context), prefix)
+    return _with_prefix(fetch_nodes(context), prefix)
 
 
 def complete_sites(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
-    nodes = _fetch_nodes(context).values()
+    nodes = fetch_nodes(context).values()
     return _with_prefix(sorted({node["site"] for node in nodes if node.get("site")}), prefix)
 
 
@@ -71,7 +71,7 @@ def _fetch_groups(context: click.Context) -> dict[str, GroupStatus]:
     return status["groups"] if status else {}
 
 
-def _fetch_nodes(context: click.Context) -> dict[str, NodeStatus]:
+def fetch_nodes(context: click.Context) -> dict[str, NodeStatus]:
     status = _fetch_status(context)
     return status["nodes"] if status else {}
 
