@@ -14,6 +14,7 @@ from sundog.config.schema import COMMON_RESOURCE_KEYS
 from sundog.config.schema_shapes import OFF, LocatedValue, ParsedSection, ProblemCollector, SiteValues, closest_match
 from sundog.config.sections import disk_paths, single_mode
 from sundog.config.sections.sites import node_sites
+from sundog.config.shared_dataset_checks import check_shared_datasets
 from sundog.config.smf_values import is_long_list, length_problem
 from sundog.config.topology_checks import NamedNet, Topology
 from sundog.config.validation_errors import ERROR, RISK, WARNING, SourcePosition
@@ -75,7 +76,7 @@ def check(top: ParsedSection, topology: Topology, fetch: Fetch, report: ProblemC
         check_needs(group, spec.record("resources"), report)
         check_zone_addresses(group, spec.record("resources"), texts, report)
         check_address_order(group, spec.record("resources"), report)
-        check_shared_datasets(group, spec.record("resources"), report)
+        check_shared_datasets(group, spec.record("resources"), all_dependencies, report)
         check_lengths(group, spec.record("resources"), report)
         check_oneshots(group, spec.record("resources"), report)
         check_unwatched_names(group, spec.record("resources"), report)
@@ -669,40 +670,6 @@ def check_address_order(group: str, resources: ParsedSection, report: ProblemCol
                 msg("add {resource} to its needs", resource=join(msg(" and "), late)),
                 WARNING,
             )
-
-
-def check_shared_datasets(group: str, resources: ParsedSection, report: ProblemCollector) -> None:
-    """Check each nfs-share that names a dataset: it has no options, and starts after the resources below it."""
-    for name, params in resources.records():
-        top = nested_share_warnings.find_shared_dataset(params)
-        if not top:
-            continue
-        if "options" in params:
-            report.say(
-                params["options"].mark,
-                msg(
-                    "{group}.{resource} names a dataset, whose shares get their options from ZFS",
-                    group=group,
-                    resource=name,
-                ),
-                msg("remove options, and run 'zfs set sharenfs=OPTIONS {dataset}'", dataset=top),
-            )
-        needs = all_dependencies(name, resources)
-        for other, keys in resources.records():
-            dataset = keys.value("dataset", "")
-            if getattr(dataset, "exclusive", "") and dataset.startswith(f"{top}/") and other not in needs:
-                report.say(
-                    params["dataset"].mark,
-                    msg(
-                        "{group}.{resource} may start before {dataset} is mounted, so clients that connect early "
-                        "would get errors",
-                        group=group,
-                        resource=name,
-                        dataset=dataset,
-                    ),
-                    msg("add {resource} to its needs", resource=other),
-                    WARNING,
-                )
 
 
 def all_dependencies(name: str, resources: ParsedSection) -> set[str]:
