@@ -267,12 +267,11 @@ def _refuse_unstartable_groups(daemon: NodeCheckContext, new: Cluster, results: 
             and all(name in results[node].get("unfit", ()) for node in group.nodes)
         ):
             first = results[group.nodes[0]]
-            missing = readiness.describe_findings(
-                one for one in _read_findings(first, group) if one.code != readiness.DATA_MISSING
-            )
-            first["errors"].append(
+            lacking = [str(one) for one in _read_findings(first, group) if one.code != readiness.DATA_MISSING]
+            first["errors"] += [
                 msg("group {name} could start on none of its nodes: {missing}", name=name, missing=missing)
-            )
+                for missing in lacking or [""]  # a node of an earlier release may give no reason
+            ]
 
 
 def _report_unready_copies(daemon: NodeCheckContext, new: Cluster, results: Mapping[str, NodeCheckResult]) -> None:

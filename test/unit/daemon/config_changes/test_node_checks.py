@@ -167,3 +167,10 @@ def test_a_warning_about_a_resource_refuses_no_change() -> None:
     result = {"errors": [], "warnings": [], "lacks": {}, "unfit": [], "findings": {}}
     node_checks._add_findings(result, "web", [Finding("installation-differs", "app", "warning", "another ID")], True)
     assert (result["errors"], result["unfit"], len(result["warnings"])) == ([], [], 1)
+
+
+def test_each_reason_why_a_group_starts_nowhere_is_an_error_of_its_own() -> None:
+    new = OLD + "  new: {nodes: [n2], resources: {a: {type: zpool, pool: one}, b: {type: zpool, pool: two}}}\n"
+    lacks = ["a: pool one is on no device", "b: pool two is on no device"]
+    errors = check_results(OLD, new, preflight={"new": lacks})["n2"]["errors"]
+    assert errors == [f"group new could start on none of its nodes: {text}" for text in lacks]
