@@ -17,6 +17,7 @@ from sundog.core.ledger.replicas import SOURCE_GONE, RemovedReplica, ReplicaReco
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.replicas import FOREIGN, INCOMPLETE, MISSING, LocalCopy, ReplicaBeat
 from sundog.core.replica import data_placement, final_round, shared_copy
+from sundog.core.replica.fault_text import describe_fault_code
 from sundog.messages import msg
 
 #: This bounds the ledger's size. Beyond it, a rollback finds the source by a comparison of the copies.
@@ -322,7 +323,7 @@ def _end_final_round(view: LeaderView, draft: PlanDraft, name: str, record: Repl
             "the final round of group {group} did not reach {missed} ({fault}); only {nodes} has every write",
             group=name,
             missed=", ".join(missed),
-            fault=fault or msg("unreachable"),
+            fault=describe_fault_code(fault or "unreachable"),
             nodes=", ".join([record.source, *record.final]),
         )
         draft.effects.append(JournalMessage("REPLICA-FINAL-FAILED", "warning", text, name, record.source))

@@ -15,6 +15,7 @@ from sundog.core.member.membership import LastHeartbeat
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.replicas import COMPLETE, StandbyLag
 from sundog.core.replica import catch_up, data_placement, lag_bound
+from sundog.core.replica.fault_text import describe_fault_code
 from sundog.messages import join, msg
 
 #: A standby follows while its lag is within `max_loss`, or within two rounds and this many timeouts.
@@ -61,7 +62,9 @@ def find_failing_copies(view: LeaderView, ledger: Ledger) -> Iterator[tuple[str,
             keeper = record.keeper_of(node)
             lag = beat.lags.get(keeper)
             if lag and lag.fault and lag_bound.current_lag_s(entry, keeper, beat, None) > view.cluster.timing.timeout_s:
-                problem = msg("replication to {target} fails ({fault})", target=keeper, fault=lag.fault)
+                problem = msg(
+                    "replication to {target} fails ({fault})", target=keeper, fault=describe_fault_code(lag.fault)
+                )
                 yield name, node, join("; ", [problem, msg("see 'sundog replica list'")])
         for node in (*beat.lags, *record.sharers):
             keeper = record.keeper_of(node)
@@ -179,7 +182,7 @@ def _describe_lag(record: ReplicaRecord, node: str, lag: Optional[StandbyLag]) -
     if record.paused:
         return msg("replication is paused")
     if lag is not None and lag.fault:
-        return msg("replication fails ({fault})", fault=lag.fault)
+        return msg("replication fails ({fault})", fault=describe_fault_code(lag.fault))
     if lag is None or lag.lag_s is None:
         return msg("the lag of its replica is not known")
     bound_s = record.max_loss_of(node)

@@ -23,6 +23,7 @@ from sundog.core.messages.replicas import (
     StandbyLag,
 )
 from sundog.core.replica import catch_up, copy_order, data_placement
+from sundog.core.replica.fault_text import describe_fault_code
 from sundog.core.replica.final_round import FinalRound
 from sundog.messages import msg
 
@@ -193,7 +194,7 @@ class LocalReplica:
         waited_s = 0.0 if self._catch_up_since is None else now - self._catch_up_since
         fault = self._acknowledged(target).fault
         if fault and waited_s >= timeout_s:
-            return msg("replication to {target} fails ({fault})", target=target, fault=fault)
+            return msg("replication to {target} fails ({fault})", target=target, fault=describe_fault_code(fault))
         if waited_s >= catch_up.catch_up_limit_s(self._route(target), timeout_s):
             return self._slow_round_objection(timeout_s) or msg(
                 "the replica on {target} did not catch up", target=target
