@@ -53,6 +53,8 @@ def standby_lines(status: ClusterStatus, every: bool) -> list[str]:
 
 def _describe_group(row: StandbyGroup) -> str:
     notes: list[str] = [msg("on request")] if row["manual"] else []
+    if not row["ready"]:
+        notes.append(msg("not ready"))
     if "lag_s" in row:
         notes.append(msg("lag unknown") if row["lag_s"] is None else msg("{lag} behind", lag=format_lag(row["lag_s"])))
     return row["group"] + " (" + join(", ", notes) + ")" if notes else row["group"]

@@ -27,10 +27,11 @@ class NodeSoftware(TypedDict):
 
 
 class StandbyGroup(TypedDict):
-    """A group for which a node stands by. The problems say if the node is not ready."""
+    """A group for which a node stands by."""
 
     group: Annotated[str, "The group."]
     manual: Annotated[bool, "True if the node takes over only on request."]
+    ready: Annotated[bool, "False if the node is not ready for the group. The problems say why."]
     lag_s: NotRequired[Annotated[Optional[float], "Only with a replica on the node: its lag; null if unknown."]]
 
 

@@ -119,7 +119,7 @@ def build_status(
                     **maintenance.node_software(ledger, name, daemon.name),
                     **({"site": spec.site} if spec.site else {}),
                     "votes": int(name in votes.names),
-                    "standby_for": build_standby_role(name, assessment.evidence, replicas),
+                    "standby_for": build_standby_role(name, assessment.evidence, replicas, assessment.problems),
                 },
             )
             for name, spec in daemon.cluster.nodes.items()

@@ -14,6 +14,7 @@ from sundog.daemon.protection.failfast_settings import FAILFAST_TIMEOUT_S
 from sundog.health import assessment, core_evidence
 from sundog.resource.parts import smf_instances
 from sundog.terminal.formatting import TerminalSize
+from sundog.terminal.node_roles import standby_lines
 from sundog.terminal.status_overview import render_overview
 from virtual.resources import Task
 from virtual.three_nodes import run_on_three_nodes
@@ -134,6 +135,7 @@ def test_problem_on_one_node_is_reported_by_all(tmp_path, monkeypatch):
             expected = [("standby-not-ready", "web", "n3"), ("failfast-down", "failfast", "n3")]
             _, _, on_n3 = await wait_for_health(cluster, "degraded", expected)
             assert "kill -9" in on_n3["problems"][1]["remedy"]
+            assert standby_lines(on_n3, True) == ["standby n2: for web", "standby n3: for web (not ready)"]
 
         alerting = cluster["n2"].run.daemon.alerting
         with monkeypatch.context() as patch:

@@ -7,16 +7,13 @@ import { marked } from "../base/widgets.js";
 import { copyAge, latestReplica } from "./replicas.js";
 
 const MAX_CHIPS = 3;
-const OBJECTIONS = ["standby-not-ready", "failure-recorded"];
 
-function standbyChip(cluster, node, { group, manual }) {
-  const { groups, problems } = cluster.status;
+function standbyChip(cluster, node, { group, manual, ready }) {
+  const { groups } = cluster.status;
   const copy = groups[group]?.replica && latestReplica(cluster, group).copies[node];
-  const objects = (problem) =>
-    problem.code === "no-standby" ? !manual : problem.node === node && OBJECTIONS.includes(problem.code);
   return h("a.chip.standby", { key: `standby ${group}`, href: link(cluster, "groups", group) },
     h("span", manual ? t("Manual standby for {group}", { group }) : t("Standby for {group}", { group })),
-    problems.some((problem) => problem.group === group && objects(problem)) && marked(t("not ready"), "warn"),
+    !ready && marked(t("not ready"), "warn"),
     copy && h("small", copyAge(copy)));
 }
 
