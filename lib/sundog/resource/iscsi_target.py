@@ -305,7 +305,7 @@ def probe(host: Host, params: Params) -> State:
 
 
 def known(host: Host, params: Params) -> dict[str, str]:
-    """Return the GUIDs by which initiators identify the listed volumes, and whether the LUNs are recorded."""
+    """Return the GUIDs of the listed volumes, whether the LUNs are recorded, and who is in the site's host groups."""
     return _read_identities(host, params)
 
 
@@ -316,11 +316,11 @@ def _read_identities(host: Host, params: Params) -> dict[str, str]:
     state = run_state.load(params.target)
     if state is not None and state.is_started and all(unit.guid in state.view_counts for unit in visible):
         identities[_target_key(params)] = RECORDED
-    return identities
+    return {**identities, **access.describe_host_groups(host, params)}
 
 
 def is_other(host: Host, params: Params, known: Mapping[str, str]) -> bool:
-    """Return whether there are new identities, because a volume was added or the LUNs have been recorded."""
+    """Return whether there are new identities, for example because a volume was added."""
     with contextlib.suppress(SundogError):
         return not _read_identities(host, params).items() <= known.items()
     return False
@@ -374,6 +374,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     # stmfadm lists the groups also while COMSTAR is disabled, as it is on a standby that has never run a target.
     has_groups = not missing and not failed and (params.host_groups or is_comstar_running(host))
     groups = access.group_membership_problems(host, params) if has_groups else []
+    if has_groups and not groups:
+        groups = access.compare_host_groups(host, params, known)
     return [*(missing or failed or groups), *access.secret_problems(params)]
 
 

@@ -313,7 +313,8 @@ def restart_server(host: Host, starting: Optional[Params] = None) -> None:
     # import of another pool may start the server again before they are back.
     while _restore_all_clients(host, starting) and has_server_started(host.run):
         stop_server(host)
-    # A server that runs without a share would tell its clients that their files are gone.
+    # A server that runs without a share would tell its clients that their files are gone. On illumos the first share
+    # enables the server, so later ones race with its start. Only a lasting change of the host (auto_enable) stops that.
     restore_shares(host, [entry for entry in previous if entry.path in cluster_paths])
     share_operations.start_server(host, SERVER)
     # The host's own shares come last: the server restores the persistent ones, and share(8) would overwrite them.

@@ -82,6 +82,13 @@ class StorageSite(Site):
         guid = self.create(node, volume, "-p wcd=false", f"-p guid=600144f{len(self.guids):025x}")
         self.sh(node, f"stmfadm add-view --host-group pve --target-group {GUESTS} {guid}")
 
+    def roll_back_like_proxmox(self, node: str, volumes: list[str]) -> None:
+        """Delete the units and import them again. They get the lowest free LUNs, in this order."""
+        lines = [f"delete-lu {self.guids[volume]}" for volume in volumes]
+        for volume in volumes:
+            lines += [f"import-lu /dev/zvol/rdsk/{volume}", f"add-view -h pve -t {GUESTS} {self.guids[volume]}"]
+        self.sh(node, " && ".join(f"stmfadm {line}" for line in lines))
+
     def luns(self, node: str, target: str) -> dict[int, str]:
         """Return the volume at each LUN of the target, after checking that it has its first GUID."""
         line = "sbdadm list-lu | grep /dev/ | while read unit; do echo $unit $(stmfadm list-view -l ${unit%% *}); done"
@@ -146,6 +153,10 @@ def add_target_with_chap(site: StorageSite) -> None:
     assert "status 0" in output and "host group pve is missing" in output, output
     site.sh("n2", create_group)
     site.until_fit("n2", "n1", WITHIN_S)
+    site.sh("n1", "stmfadm add-hg-member -g pve wwn.2100001B32000001")
+    site.until_health_names("n1", "host group pve has other members")
+    site.sh("n2", "stmfadm add-hg-member -g pve wwn.2100001B32000001")
+    site.until_fit("n2", "n1", WITHIN_S)
 
 
 def assert_requires_chap(site: StorageSite, node: str, secret: str) -> None:
@@ -178,6 +189,10 @@ def test_volumes_keep_their_luns_through_changes_a_switchover_and_a_failover(sit
     for number in range(3):
         site.create_like_proxmox("n1", f"tank/vms/vm-{number}")
     site.until_recorded("n1", "tank/vms/vm-2", "2 guid=")
+    for order in ("20", "02"):
+        site.roll_back_like_proxmox("n1", [f"tank/vms/vm-{number}" for number in order])
+        site.until_recorded("n1", f"tank/vms/vm-{order[0]}", "0 guid=")
+        site.until_recorded("n1", f"tank/vms/vm-{order[1]}", "2 guid=")
     site.sh("n1", f"stmfadm delete-lu {site.guids['tank/vms/vm-1']}")
     site.until_recorded("n1", "tank/vms/vm-1", "served=no")
     assert site.sh("n1", "zfs get -H -o value sync tank/vms/vm-2") == "always\n"

@@ -177,6 +177,24 @@ def test_host_group_is_the_sites_own_or_has_exactly_the_initiators(here):
     assert f"{ANN}2 is in the host group esx" in str(iscsi_target.preflight(here, sites._replace(initiators=(ANN,))))
 
 
+def test_standby_whose_host_group_has_other_members_warns_but_can_take_over(here):
+    params = listed("a", host_groups=("esx",))
+    here.sh("stmfadm create-hg esx")
+    here.sh(f"stmfadm add-hg-member -g esx {ANN}")
+    here.start(params)
+    assert not iscsi_target.is_other(here, params, here.known)
+    here.sh(f"stmfadm add-hg-member -g esx {ANN}2")
+    assert iscsi_target.is_other(here, params, here.known)
+    known = iscsi_target.known(here, params)
+    here.boot("n3")
+    here.sh("stmfadm create-hg esx")
+    here.sh(f"stmfadm add-hg-member -g esx {ANN}2")
+    (problem,) = iscsi_target.preflight(here, params, known)
+    assert problem.is_latent and "list-hg -v esx" in problem.remedy
+    here.sh(f"stmfadm add-hg-member -g esx {ANN}")
+    assert iscsi_target.preflight(here, params, known) == []
+
+
 def test_initiator_in_its_former_host_group_is_told_which_one_it_must_join(here):
     here.start(listed("a", initiators=(ANN,)))
     (problem,) = iscsi_target.preflight(here, listed("a", initiators=(ANN,), host_groups=("pve",)))

@@ -2,6 +2,8 @@
 
 import os
 import re
+import zlib
+from typing import Mapping
 
 from sundog.errors import ConfigProblem
 from sundog.kinds import Problem
@@ -64,6 +66,38 @@ def group_membership_problems(host: Host, params: Params) -> list[Problem]:
             remedy = f"stmfadm create-hg {group}; stmfadm add-hg-member -g {group} INITIATOR"
             problems.append(CodedProblem("settings-invalid", what, remedy))
     return problems
+
+
+def describe_host_groups(host: Host, params: Params) -> dict[str, str]:
+    """Return a checksum of the members of each of the site's host groups, as hints. Raises CommandFailed."""
+    if params.initiators or not params.host_groups:
+        return {}
+    return {
+        _members_key(group): format(zlib.crc32(" ".join(sorted(members)).encode()), "08x")
+        for group, members in comstar.list_groups(host.run, "hg").items()
+        if group in params.host_groups
+    }
+
+
+def _members_key(group: str) -> str:
+    from sundog.core.group.readiness import hint_key  # imported late: a start does not need it
+
+    return hint_key(f"host group {group}")
+
+
+def compare_host_groups(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
+    """Warn of other members than on the owner. A start here would still serve the rest. Raises CommandFailed."""
+    differing = {key for key, value in describe_host_groups(host, params).items() if known.get(key, value) != value}
+    return [
+        CodedProblem(
+            "settings-invalid",
+            msg("the host group {group} has other members here than where the target last ran", group=group),
+            msg("compare 'stmfadm list-hg -v {group}' on the nodes", group=group),
+            is_latent=True,
+        )
+        for group in params.host_groups or ()
+        if _members_key(group) in differing
+    ]
 
 
 def secret_problems(params: Params) -> list[Problem]:
