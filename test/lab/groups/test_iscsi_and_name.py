@@ -119,7 +119,7 @@ def test_initiators_find_the_same_disk_and_name_after_a_switchover_and_a_failove
     second = next(node for node in NODES if node != first)
     assert_served(site, first, guids)
     assert first == "n1"
-    guids += re.findall(r"Logical unit created: (\w+)", EXAMPLE.follow(site, "Add, grow and remove a volume"))
+    guids += re.findall(r"Logical unit created: (\w+)", EXAMPLE.follow(site, "Add a volume"))
     site.until("the new volume is served", lambda: site.sh(first, f"stmfadm list-view -l {guids[2]}", False), WITHIN_S)
     move(site, first, second, guids)
     assert site.lab.init_pids() == boots, "a host had to be reset to release the pool"
