@@ -133,3 +133,8 @@ def test_pages_that_messages_and_comments_name_are_there():
         for name in re.findall(r"docs/[\w/-]+\.md", path.read_text(encoding="utf-8"))
     }
     assert [name for name in cited if not (TOP / name).exists()] == []
+
+
+def test_the_index_of_resource_types_links_to_the_page_of_each_type():
+    linked = {file for file, anchor in links(TOP / "docs/reference/resources.md") if not anchor}
+    assert set((TOP / "docs/reference/resources").glob("*.md")) - linked == set()
