@@ -80,6 +80,7 @@ def suggest(capsys, invoked):
         ("suspend db --reason x", "group suspend, resource suspend"),
         ("fence status --yes", "fence list"),
         ("fence lsit", "fence list"),
+        ("fence cleanup --yes", ""),
         ("fence help", "fence --help"),
         ("test", ", ".join(TEST_COMMANDS)),
         ("unfence n1", ""),

@@ -27,7 +27,7 @@ _LISTED = "alert event fence group incident link monitor node replica resource s
 #: Each real command, with the guesses that lead to it. Commas separate guesses, and bars the choices for one word.
 #: Never lead from a guess about one object to a command that acts on the whole cluster.
 GUESSES = {
-    "--version": "version",
+    "--version": "version, show|cluster version",
     "status": f"{_SHOW}|summary|hastatus|scstat|svcs|crm_mon|clpstat|watch, cluster {_SHOW}",
     **{f"{subject} list": f"{subject} {_SHOW}" for subject in _LISTED.split()},
     "health": "cluster|node health",

@@ -119,7 +119,8 @@ def refuse_guess(root: click.Group, context: click.Context, args: Sequence[str])
             raise click.UsageError(_describe_guess(typed, found), inner)
         return
     is_vague = found == [f"{name} --help"] and args[1] not in _HELP_WORDS
-    if name == "fence" and (is_vague or _may_be_node(context, args[1], vocabulary)):
+    is_any_name = is_vague and not vocabulary.is_known(args[1]) and not args[1].startswith("-")
+    if name == "fence" and (is_any_name or _may_be_node(context, args[1], vocabulary)):
         return
     if is_vague:
         choices = ", ".join(vocabulary.list_verbs(name))
