@@ -41,6 +41,7 @@ nav:
       - concepts.md
       - install.md
       - first-cluster.md
+      - protect-a-zone.md
       - quorum.md
       - replication.md
   - Operate:

@@ -74,12 +74,10 @@ def test_the_commands_of_the_start_pages_are_there_with_their_options():
 
 def test_the_readme_and_the_start_pages_build_the_same_cluster():
     readme = code_lines("README.md")
-    installation = readme[readme.index("pkg/build") : readme.index("cluster: shop")]
-    group = readme[readme.index("groups:") :]
+    installation = readme[readme.index("pkg/build") : readme.index("svcadm enable -r sundog") + 1]
     tutorial = code_lines("docs/install.md", "docs/first-cluster.md")
     tutorial.remove("sundog check --here")
     assert tutorial[: len(installation)] == installation
-    assert tutorial[tutorial.index("groups:") :][: len(group)] == group
 
 
 @pytest.mark.parametrize("name", START)

@@ -1,4 +1,4 @@
-"""`sundog group`: lists, starts, stops, switches over and suspends groups, and clears their failures."""
+"""`sundog group`: adds, lists, starts, stops, switches over and suspends groups, and clears their failures."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from sundog import runtime
 from sundog.cli.parts import accept_loss_option, cause_codes, completion, maintenance, silent_site_option
 from sundog.cli.parts.cause_codes import code_of, has_older_leader
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
+from sundog.cli.parts.comment_option import comment_option
 from sundog.cli.parts.dry_run import show_previews, warn_of_unverified_monitors
 from sundog.cli.parts.durations import parse_seconds
 from sundog.cli.parts.group_patterns import is_pattern, match_groups
@@ -91,6 +92,43 @@ def force_option(handler: Callable[..., Any]) -> Callable[..., Any]:
         is_flag=True,
         help="Stop a group even if it is in use. If the stop then fails, its node may be reset.",
     )(handler)
+
+
+@command.command(epilog=EXITS)
+@click.argument("name")
+@click.option("--zone", required=True, metavar="ZONE", help="The zone, which may be running on any node.")
+@click.option(
+    "--standby",
+    "standbys",
+    multiple=True,
+    metavar="NODE",
+    shell_complete=completion.complete_nodes,
+    help="A standby; may be repeated. Default: all other nodes, except those known not to see the pools.",
+)
+@click.option("-n", "--dry-run", is_flag=True, help="Only show the group and the readiness of its standbys.")
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
+@comment_option
+@json_option
+@pass_session
+def add(
+    session: Session, name: str, zone: str, standbys: Sequence[str], dry_run: bool, yes: bool, comment: str
+) -> None:
+    """Protect a running zone, without stopping it.
+
+    The command finds the zone's pools and addresses, shows the new group NAME and the readiness of its standbys, and
+    asks before it applies the group. A script must pass --yes. You need the right 'configure'.
+
+    The exit status is 1 if the zone cannot move, or if no standby is ready.
+
+    \b
+    Examples:
+      sundog group add web --zone web1 --dry-run
+      sundog group add web --zone web1
+    """
+    from sundog.cli.parts import zone_protection  # imported late: the wizard is slow to import
+
+    session.record_change(False)
+    zone_protection.protect_zone(session, zone_protection.ZoneRequest(name, zone, standbys), dry_run, yes, comment)
 
 
 @command.command("list", epilog=EXITS)

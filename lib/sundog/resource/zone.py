@@ -110,6 +110,7 @@ def bring_up(host: Host, params: Params, permit: Permit) -> None:
     if problem is not None:
         raise ConfigProblem(problem.what, problem.remedy)
     if state == "running":
+        _adopt_config(host, params)
         return
     if existing is not None and state == "installed" and (_is_reverted(params) or needs_reattach(host, existing)):
         state = release_zone(host, params.zone, get_brand(existing.brand))
@@ -127,6 +128,19 @@ def bring_up(host: Host, params: Params, permit: Permit) -> None:
         if state in ("configured", "unavailable"):
             attach_zone(host, params.zone, permit, None if is_reconfigured else existing)
         zones.run_zoneadm(host.run, params.zone, "boot", timeout_s=BOOT_TIMEOUT_S)
+
+
+def _adopt_config(host: Host, params: Params) -> None:
+    """Treat a manual configuration as the cluster's if the zone's file is its export.
+
+    Otherwise later changes of the file would reach every host but this one. An error must not stop the running zone.
+    """
+    copy = os.path.join(CONFIG_COPIES_DIR, params.zone)
+    with contextlib.suppress(SundogError, OSError):
+        text = read_config(params)
+        if text and not os.path.exists(copy) and zones.export_config(host.run, params.zone) == text:
+            _save_copy(copy, text)
+            manual_zonecfg_edits.save_baseline(host, params.zone, copy)
 
 
 def state_remedy(zone: str, state: str) -> str:
@@ -227,6 +241,10 @@ def configure_zone(host: Host, params: Params, existing: Optional[zones.Zone]) -
         if params.zone in zones.list_zones(host.run):
             zones.delete_config(host.run, params.zone)
         raise
+    _save_copy(copy, text)
+
+
+def _save_copy(copy: str, text: str) -> None:
     os.makedirs(CONFIG_COPIES_DIR, 0o700, exist_ok=True)
     with open(copy, "w", encoding="utf-8") as file:
         file.write(text)

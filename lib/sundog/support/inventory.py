@@ -4,6 +4,7 @@ The operation `inventory` calls this in a child process. Nothing on the host is 
 has an error, so that nobody mistakes it for an empty one.
 """
 
+from contextlib import suppress
 from typing import Any, Callable, Sequence
 
 from sundog import platforms
@@ -55,10 +56,13 @@ def list_pools(run: Run) -> list[HostPool]:
             imported=True,
             is_root=name in root_pools,
             is_held=False,
-            file_systems=_list_mount_points(run, name) if pool.health in zpool.WORKING_STATES else {},
+            file_systems={},
         )
         for name, pool in zpool.list_imported(run).items()
     ]
+    for found in imported:
+        if found["state"] in zpool.WORKING_STATES:
+            _add_file_systems(run, found)
     importable = [
         HostPool(
             name=pool.name,
@@ -75,13 +79,13 @@ def list_pools(run: Run) -> list[HostPool]:
     return imported + importable
 
 
-def _list_mount_points(run: Run, pool: str) -> dict[str, str]:
-    try:
-        systems = [system for system in zfs.list_file_systems(run, pool) if system.wanted]
-    except SundogError:
-        return {}  # the pool was exported or suspended in the meantime, which says nothing about the other pools
-    systems.sort(key=lambda system: system.name.count("/"))
-    return {system.name: system.mountpoint for system in systems[:MAX_FILE_SYSTEMS]}
+def _add_file_systems(run: Run, pool: HostPool) -> None:
+    # The pool may have been exported or suspended in the meantime, which says nothing about the other pools.
+    with suppress(SundogError):
+        systems = zfs.list_file_systems(run, pool["name"])
+        wanted = sorted((system for system in systems if system.wanted), key=lambda system: system.name.count("/"))
+        pool["file_systems"] = {system.name: system.mountpoint for system in wanted[:MAX_FILE_SYSTEMS]}
+        pool["unmounted"] = [system.name for system in zfs.find_unmounted(run, systems)[:MAX_FILE_SYSTEMS]]
 
 
 def list_zones(run: Run, clustered_zones: Sequence[str]) -> list[HostZone]:

@@ -264,6 +264,17 @@ NODE_COLUMNS = ("NODE", "STATE", "FOR", "LINKS", "GROUPS")
 GROUP_COLUMNS = ("GROUP", "STATE", "FOR", "NODE", "RESOURCES", "WHY")
 
 
+def readiness_table(rows: Sequence[Mapping[str, Any]]) -> str:
+    """Format the rows of a preflight, those with problems first."""
+    return table(
+        ("GROUP", "NODE", "STATE", "PROBLEMS"),
+        [
+            (row["group"], row["node"], row["state"], join("; ", row["problems"]) or "-")
+            for row in sorted(rows, key=lambda row: not row["problems"])
+        ],
+    )
+
+
 def group_rows(status: ClusterStatus, brief: bool = False, diagnosed: Collection[str] = ()) -> list[Row]:
     """Return the rows of the group table. With `brief`, resources are only counted.
 

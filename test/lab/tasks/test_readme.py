@@ -31,7 +31,8 @@ ANSWERS = """Name of the cluster: shop
   192.168.7.0/24 (net1, 192.168.7.1) [Y/n]: y
 Quorum disk that all nodes can reach, or '-' for none [-]: /dev/rdsk/c0t5d0s6
 Code: \n\
-Cluster shop consists of n1. Add this host as n2, at 10.0.0.2, 192.168.7.2? [y/N]: y"""
+Cluster shop consists of n1. Add this host as n2, at 10.0.0.2, 192.168.7.2? [y/N]: y
+The zone keeps running. Add group web? [y/N]: y"""
 #: The package carries the manual, which the console serves.
 MANUAL = ("docs", "mkdocs.yml", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md")
 #: The later version gives the type zpool a parameter, which its start method writes to a file.
@@ -68,9 +69,8 @@ def commands(block: str) -> Iterator[tuple[str, str]]:
         yield from ((host, line) for host in hosts)
 
 
-@pytest.fixture
-def site() -> Iterator[Site]:
-    spec = {
+def describe_lab() -> dict:
+    return {
         "lab": f"readme{os.getpid() % 100000}",
         "preinstalled": False,
         "networks": {"public": {"subnet": "10.0.0.0/24"}, "private": {"subnet": "192.168.7.0/24"}},
@@ -81,7 +81,11 @@ def site() -> Iterator[Site]:
             for number, name in enumerate(HOSTS, 1)
         },
     }
-    with Lab.up(spec) as lab:
+
+
+@pytest.fixture
+def site() -> Iterator[Site]:
+    with Lab.up(describe_lab()) as lab:
         for host in HOSTS:
             lab.wait_booted(host, 60)
         yield Site(lab, HOSTS, "web")
@@ -117,11 +121,19 @@ def install(site: Site, block: str) -> str:
     """Run the installation commands. Return the command that builds the package."""
     (_, build_line), *rest = commands(block)
     package = build(site, build_line)
+    type_commands(site, [(host, with_package(line, package)) for host, line in rest])
+    return build_line
+
+
+def type_commands(site: Site, lines: list[tuple[str, str]]) -> None:
+    """Run each command on its host, and answer its questions at a terminal."""
     code = ""
     waiting = []
-    for host, line in rest:
-        if line.startswith(("sundog init", "sundog invite", "sundog join")):
-            terminal = Terminal(site.lab, Step(host, line, ANSWERS), code).run()
+    for host, line in lines:
+        if line.startswith(("sundog status", "sundog group add")):  # the services start in the background
+            site.until("both hosts have joined", partial(all_have_joined, site), WITHIN_S)
+        if line.startswith(("sundog init", "sundog invite", "sundog join", "sundog group add")):
+            terminal = Terminal(site.lab, Step(host, line, ANSWERS), code).run(WITHIN_S)
             code = "".join(CODE.findall(terminal.text.replace("\r", ""))) or code
             if terminal.process.poll() is None:
                 waiting.append(terminal)
@@ -130,10 +142,7 @@ def install(site: Site, block: str) -> str:
                 assert ended.process.returncode == 0, ended.text
             waiting = []
         else:
-            if line.startswith("sundog status"):  # the services start in the background
-                site.until("both hosts have joined", partial(all_have_joined, site), WITHIN_S)
-            run(site, host, with_package(line, package))
-    return build_line
+            run(site, host, line)
 
 
 def all_have_joined(site: Site) -> bool:
@@ -162,7 +171,9 @@ def commit_later_version(tree: Path) -> None:
 
 @pytest.mark.smoke
 def test_the_readme_leads_from_a_checkout_to_a_failover_and_an_upgrade(site: Site, tmp_path: Path) -> None:
-    (installation,) = blocks(README, "Install a two-node cluster")
+    (installation,) = blocks(README, "Install on two hosts")
+    for heading in ("Create the cluster", "Add the second node", "Start the cluster"):
+        installation += blocks(TUTORIAL, heading)[0]
     zone, preparation = blocks(TUTORIAL, "Create the pool and the zone")
     copy, group, activation = blocks(TUTORIAL, "Add a resource group")
     (switchover,) = blocks(TUTORIAL, "Test a switchover")

@@ -106,6 +106,7 @@ NOT_IN_STEPS = {
     "event send",
     "fence confirm",
     "fence off",
+    "group add",
     "init",
     "invite",
     "join",

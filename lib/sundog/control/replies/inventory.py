@@ -3,6 +3,7 @@
 from typing import Annotated, TypedDict
 
 from sundog.control.replies.common import Reply
+from sundog.control.replies.optional import NotRequired
 
 
 class HostPool(TypedDict):
@@ -15,6 +16,7 @@ class HostPool(TypedDict):
     is_root: Annotated[bool, "Whether the node boots from it."]
     is_held: Annotated[bool, "Whether another host has imported it, and has not exported it."]
     file_systems: Annotated[dict[str, str], "The mount points of up to 1,000 file systems, if it is imported."]
+    unmounted: NotRequired[Annotated[list[str], "The file systems that a group's start would have to mount."]]
 
 
 class HostZone(TypedDict):

@@ -7,6 +7,7 @@ import pytest
 from sundog.config import yaml_editor
 from sundog.console.builder.drafts import check_draft
 from sundog.console.builder.wizards.add_group import plan_group
+from sundog.console.builder.wizards.finding_texts import SENTENCES
 from sundog.console.pages import HERE
 from sundog.errors import SundogError
 from unit.console.builder.inventories import BASE, SERVICE, ZONE_CONFIG, host, pool, shop_inventory, zone
@@ -219,9 +220,9 @@ def test_an_unusable_draft_or_inventory_is_refused(base, inventory):
         plan_group({MAIN: base}, inventory, ZONE)
 
 
-def test_the_page_has_a_sentence_for_every_code_of_both_wizards():
+def test_there_is_a_sentence_for_every_code_of_both_wizards():
     source = "".join(path.read_text() for path in HERE.glob("builder/wizards/*.py"))
     codes = set(re.findall(r'findings\.(?:refuse|warn)\([^,]+, "([a-z-]+)"', source))
     codes |= {"required", "root-pool", "local-pools", "ambiguous", "not-working"}
     codes |= {"pool-unknown", "pool-unseen", "service-missing"}
-    assert codes == set(re.findall(r'(?m)^  "([a-z-]+)": \(', (HERE / "static/wizards/findings.js").read_text()))
+    assert codes == set(SENTENCES)

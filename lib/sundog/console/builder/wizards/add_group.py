@@ -1,6 +1,7 @@
 """The wizard "Add group": builds the group from the answers, with its dependencies and monitors."""
 
 import ipaddress
+from itertools import permutations
 from typing import Any, Mapping, Optional
 
 from sundog.config import yaml_editor
@@ -12,6 +13,7 @@ from sundog.console.builder import drafts
 from sundog.console.builder.wizards.findings import REVIEW, SHAPE_ERRORS, split_list
 from sundog.console.builder.wizards.group_answers import GroupAnswers
 from sundog.console.builder.wizards.offers import build_offers
+from sundog.console.builder.wizards.zone_storage import find_dataset
 from sundog.control.operation_table import BadRequest
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
@@ -25,7 +27,11 @@ _SERVICE_KEYS = {"solaris": "fmri", "linux": "unit"}
 
 
 def plan_group(
-    base: drafts.Draft, inventory: Optional[Mapping[str, Any]], given: Mapping[str, str], platform: str = SOLARIS.name
+    base: drafts.Draft,
+    inventory: Optional[Mapping[str, Any]],
+    given: Mapping[str, str],
+    platform: str = SOLARIS.name,
+    only_adopts: bool = False,
 ) -> dict[str, Any]:
     """Add a group to `base`. The result has `files` only if they are valid. Raises ConfigProblem if `base` is not."""
     try:
@@ -39,15 +45,16 @@ def plan_group(
         offers = build_offers(cluster, old, inventory, platform)
     except SHAPE_ERRORS as error:
         raise BadRequest(msg("inventory is not a reply of the operation 'inventory'")) from error
-    answers = GroupAnswers(given, offers)
+    answers = GroupAnswers(given, offers, only_adopts)
     plan = {
         "offers": answers.offers.plain(),
         "values": answers.values,
         "choices": answers.choices,
         "findings": answers.findings.entries,
+        "addresses": answers.zone_addresses,
         "files": None,
     }
-    if not answers.kind:
+    if not answers.kind or (only_adopts and answers.findings.has_error()):
         return plan
     builder = _GroupBuilder(answers, base)
     changes = [(("groups", builder.name), builder.group), *builder.list_network_changes(old)]
@@ -97,10 +104,21 @@ class _GroupBuilder:
 
     def _add_storage(self) -> list[str]:
         if self._values.get("storage") == "pool":
-            return self._add("resources", "data", "zpool", {"pool": self._field_of("pool")}, [])
+            names = self._add("resources", "data", "zpool", {"pool": self._field_of("pool")}, [])
+            for number, pool in enumerate(self._answers.further_pools, 2):
+                names += self._add("resources", f"data{number}", "zpool", {}, [], pool=pool)
+            self._order_nested_pools(dict(zip(self._answers.pools, names)))
+            return names
         if self._values.get("storage") == "replica":
             return self._add("resources", "data", "zfs-replica", {"dataset": "dataset"}, [])
         return []
+
+    def _order_nested_pools(self, resources: Mapping[str, str]) -> None:
+        """Make a pool need the pool in which it is mounted, which could not be exported before it."""
+        offers = [offer for name, offer in self._answers.offers.pools.items() if name in resources]
+        for inner, outer in permutations(offers, 2):
+            if any(find_dataset(place, outer.file_systems) for place in inner.file_systems.values()):
+                self.group["resources"][resources[inner.name]].setdefault("needs", []).append(resources[outer.name])
 
     def _add_servers(self, storage: list[str]) -> list[str]:
         kind = self._answers.kind
@@ -155,6 +173,8 @@ class _GroupBuilder:
                 self._add("monitors", f"{share}-server", share, {}, [], host=host, resource=share)
         if self._answers.pool:
             self._add("monitors", "space", "pool", {}, [], pool=self._answers.pool)
+        for number, pool in enumerate(self._answers.further_pools, 2):
+            self._add("monitors", f"space{number}", "pool", {}, [], pool=pool)
 
     def list_network_changes(self, old: Mapping[str, Any]) -> list[Change]:
         """Return the changes that name the floating address's network, and the nodes' addresses in that network."""

@@ -6,6 +6,7 @@ from sundog.config.fields import BadValue, Field
 from sundog.config.install import FILE
 from sundog.config.validation_errors import ERROR, RISK, WARNING
 from sundog.config.yaml_editor import Step
+from sundog.console.builder.wizards.finding_texts import SENTENCES
 
 #: The field of a finding that only the review shows.
 REVIEW = "review"
@@ -16,16 +17,16 @@ FieldPaths = Mapping[tuple[Step, ...], str]
 
 
 class Findings:
-    """A wizard's own finding has a `code` and its `fields`. One of the validation has a `text` and a `remedy`."""
+    """Every finding has a `text` and a `remedy`. A wizard's own finding also has a `code` and its `fields`."""
 
     def __init__(self) -> None:
         self.entries: list[dict[str, Any]] = []
 
     def refuse(self, field: str, code: str, **fields: str) -> None:
-        self.entries.append({"field": field, "severity": ERROR, "code": code, "fields": fields})
+        self._add_code(field, ERROR, code, fields)
 
     def warn(self, field: str, code: str, **fields: str) -> None:
-        self.entries.append({"field": field, "severity": WARNING, "code": code, "fields": fields})
+        self._add_code(field, WARNING, code, fields)
 
     def has_error(self, field: Optional[str] = None) -> bool:
         return any(entry["severity"] == ERROR and field in (None, entry["field"]) for entry in self.entries)
@@ -54,6 +55,12 @@ class Findings:
                 field = REVIEW
             if field is not None and field not in refused and not (refused and field == REVIEW):
                 self._add_sentence(field, problem["severity"], problem["text"], problem["remedy"])
+
+    def _add_code(self, field: str, severity: str, code: str, fields: Mapping[str, str]) -> None:
+        text = SENTENCES[code].format(**fields)
+        entry = {"field": field, "severity": severity, "text": text, "remedy": "", "code": code, "fields": fields}
+        if entry not in self.entries:
+            self.entries.append(entry)
 
     def _add_sentence(self, field: str, severity: str, text: str, remedy: str) -> None:
         self.entries.append({"field": field, "severity": severity, "text": text, "remedy": remedy})

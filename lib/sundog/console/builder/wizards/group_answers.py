@@ -6,8 +6,9 @@ from pathlib import PurePosixPath
 from typing import Mapping, Optional
 
 from sundog.config.fields import Address, Cidr, Name, ZoneName
+from sundog.console.builder.wizards import zone_checks
 from sundog.console.builder.wizards.findings import Findings, split_list
-from sundog.console.builder.wizards.offers import NetworkOffer, Offers
+from sundog.console.builder.wizards.offers import NetworkOffer, Offers, ZoneOffer
 from sundog.console.builder.wizards.typed_text import read_answer
 from sundog.platforms import PLATFORMS
 from sundog.resource.parts import zone_file
@@ -38,9 +39,13 @@ class GroupAnswers:
     """`values` has exactly the fields that the wizard asks for, given the earlier answers, each with its value.
 
     The attributes hold what follows from them. An attribute is empty if its answer is missing or refused.
+
+    With `only_adopts`, the group takes a running zone as it is, and adds neither an address nor a replica.
     """
 
-    def __init__(self, answers: Mapping[str, str], offers: Offers) -> None:
+    def __init__(self, answers: Mapping[str, str], offers: Offers, only_adopts: bool = False) -> None:
+        self._only_adopts = only_adopts
+        self._zone_offer: Optional[ZoneOffer] = None
         self._answers = answers
         self.offers = offers
         self.values: dict[str, str] = {}
@@ -48,7 +53,9 @@ class GroupAnswers:
         self.findings = Findings()
         self.zone = ""
         self.zone_config = ""
+        self.zone_addresses: list[str] = []  # those in its configuration
         self.pool = ""
+        self.further_pools: list[str] = []
         self.nodes: list[str] = []
         self.cidr = ""  # the floating address
         self.network: Optional[NetworkOffer] = None
@@ -65,10 +72,16 @@ class GroupAnswers:
         }
         self._data_path = ""
         self._suggested_name = ask_for_service[self.kind]()
+        if only_adopts and not self._can_adopt():
+            return
         self._ask_for_storage()
         self._ask_for_address()
         self._ask_for_check()
         self._ask_for_placement()
+
+    @property
+    def pools(self) -> list[str]:
+        return [self.pool, *self.further_pools] if self.pool else []
 
     # ---- single fields
 
@@ -109,12 +122,24 @@ class GroupAnswers:
             self.zone = name
             self.zone_config = _AUTOBOOT.sub(r"\1false", offer.config)
             self._data_path = offer.path
-            if offer.autoboot_on:
-                self.findings.refuse("zone", "autoboot", zone=name, nodes=", ".join(offer.autoboot_on))
+            self._zone_offer = offer
+            zone_checks.check_zone(offer, self.findings)
         elif not is_picked:
             self.zone = name and self.findings.require("zone_name", name, ZoneName)
             self._ask_for_zone_config()
         return self.zone
+
+    def _can_adopt(self) -> bool:
+        zone = self._zone_offer
+        if zone is None:
+            return False
+        if not zone.running_on:
+            self.findings.refuse("zone", "not-running", zone=zone.name, node=zone.node, state=zone.state)
+            return False
+        if zone.node not in self.offers.reported["pools"]:
+            self.findings.refuse("zone", "pools-unlisted", node=zone.node)
+            return False
+        return True
 
     def _ask_for_zone_config(self) -> None:
         if self._choose("zone_source", ("generated", "pasted")) == "pasted":
@@ -171,15 +196,28 @@ class GroupAnswers:
         if not self.offers.has_type("zpool"):
             return
         dataset = self.offers.find_dataset(self._data_path) if self._data_path.startswith("/") else ""
+        zone = self._zone_offer
+        if zone is not None and zone.running_on:
+            dataset = zone.storage[0].dataset if zone.storage else ""
+        is_on_root = zone is not None and zone_checks.is_on_root_pool(zone, self.offers)
         # The mount points of an exported pool are unknown, but by default a pool is mounted under its name.
         likely = self.offers.pools.get(dataset.partition("/")[0] or self._data_path.lstrip("/").partition("/")[0])
         default = "none" if self.kind in ("script", "service") else "pool"
         if likely and likely.obstacle in ("local-pools", "root-pool"):
             default = "none" if self.offers.is_single else "replica"
+        if self._only_adopts and default == "replica":
+            default = "pool"
+        if (is_on_root and self.offers.is_single) or (zone is not None and not zone.storage):
+            default = "none"
         storages = tuple(storage for storage in STORAGES if storage != "replica" or not self.offers.is_single)
         storage = self._choose("storage", storages, default)
-        if storage == "pool":
+        if storage == "pool" and zone is not None and is_on_root:
+            zone_checks.refuse_root_pool(zone, self.offers, self.findings)
+        elif storage == "pool":
             self._ask_for_pool(likely.name if likely else "", dataset)
+            if zone is not None and self.pool:
+                self.further_pools = zone_checks.find_further_pools(zone, self.pool, self.offers, self.findings)
+                zone_checks.check_pools(zone, self.pools, self.offers, self.findings)
         elif storage == "replica":
             self.pool = self._require("dataset", dataset if "/" in dataset else "").partition("/")[0]
             if self.pool and self.pool not in self.offers.pools and self.offers.reported["pools"] == self.offers.nodes:
@@ -208,14 +246,23 @@ class GroupAnswers:
     def _ask_for_address(self) -> None:
         if not self.offers.has_type("floating-ip"):
             return
-        own = _own_address(self.zone_config)
+        self.zone_addresses = list(ZoneFile.network_values(self.zone_config, "address", "allowed-address"))
+        names = [text for text in self.zone_addresses if Address.objection(text.partition("/")[0])]
+        for name in names:
+            self.findings.warn("zone", "host-name", host=name.partition("/")[0])
+        own = next((text for text in self.zone_addresses if text not in names), "")
         self.host = own.partition("/")[0]
         is_exclusive = ZoneFile.own_network(self.zone_config)
-        if own and (not is_exclusive or ZoneFile.against_address(self.zone_config) or "/" not in own):
-            self.values["own_address"] = own
+        if is_exclusive:
+            # If a running zone has the address, a new resource finds it in use. If not, its failure stops the zone.
+            keeps_own = bool(self._zone_offer and self._zone_offer.running_on) or (bool(own) and "/" not in own)
+        else:
+            keeps_own = bool(self.zone_addresses)
+        if keeps_own or ZoneFile.against_address(self.zone_config):
+            self.values["own_address"] = ", ".join(self.zone_addresses)
             return
-        if ZoneFile.against_address(self.zone_config):
-            self.values["own_address"] = ""
+        if self._only_adopts:
+            self.findings.warn("zone", "no-zone-address", zone=self.zone)
             return
         if not is_exclusive and self.offers.networks:
             self._ask_for_network()
@@ -287,15 +334,33 @@ class GroupAnswers:
             return
         doubts = {node: self._find_doubt(node) for node in self.offers.nodes}
         first = self._node_in_use()
-        able = sorted((node for node in doubts if not doubts[node]), key=lambda node: node != first)
+        # Without a form in which to add it, a node that is down would be left out for good.
+        tolerated = ("", "pool-unknown") if self._only_adopts else ("",)
+        able = sorted((node for node in doubts if doubts[node] in tolerated), key=lambda node: node != first)
         nodes = split_list(self._require("nodes", ",".join(able or doubts)))
+        if self._only_adopts:
+            nodes = list(dict.fromkeys([first, *nodes]))
+            for node in (node for node in doubts if node not in nodes and "nodes" not in self._answers):
+                self._warn_of_doubt(node, doubts[node])
+        elif nodes and nodes[0] != first and self._zone_offer and self._zone_offer.running_on:
+            # A new group is placed before any node has reported the zone as a stray.
+            self.findings.refuse("nodes", "owner-not-first", node=first)
         for node in nodes:
             if self.network and node in doubts and node not in self.network.addresses:
                 self.findings.refuse("nodes", "not-in-network", node=node)
                 continue
             self.nodes.append(node)
             if doubts.get(node):
-                self.findings.warn("nodes", doubts[node], node=node, pool=self.pool)
+                self._warn_of_doubt(node, doubts[node])
+
+    def _warn_of_doubt(self, node: str, code: str) -> None:
+        self.findings.warn("nodes", code, node=node, pool=self._find_unseen_pool(node) or self.pool)
+
+    def _find_unseen_pool(self, node: str) -> str:
+        for pool in (self.offers.pools[name] for name in self.pools if name in self.offers.pools):
+            if node not in (pool.imported_on if self.values["storage"] == "replica" else pool.seen_by):
+                return pool.name
+        return ""
 
     def _free_name(self) -> str:
         base = re.sub(r"[^A-Za-z0-9_-]", "-", self._suggested_name)[:28]
@@ -314,23 +379,13 @@ class GroupAnswers:
     def _find_doubt(self, node: str) -> str:
         """Return a code for the reason why the node may not be able to run the group, or ""."""
         reported = self.offers.reported
-        pool = self.offers.pools.get(self.pool)
         service = self.offers.services.get(self.values.get("service", ""))
         if self.pool and reported["pools"] and node not in reported["pools"]:
             return "pool-unknown"
-        if pool and node not in (pool.imported_on if self.values["storage"] == "replica" else pool.seen_by):
+        if self._find_unseen_pool(node):
             return "pool-unseen"
         if service and node in reported["services"] and node not in service.nodes:
             return "service-missing"
         if self.network and node not in self.network.addresses:
             return "not-in-network"
         return ""
-
-
-def _own_address(zone_config: str) -> str:
-    """Return the first address that a zone's configuration gives to the zone, or "". A host name does not count."""
-    for kind, properties in zone_file.zone_resources(zone_config):
-        text = (properties.get("allowed-address") or properties.get("address", "")).partition(",")[0].strip()
-        if kind in ("net", "anet") and not Address.objection(text.partition("/")[0]):
-            return text
-    return ""

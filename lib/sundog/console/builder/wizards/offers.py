@@ -1,13 +1,13 @@
 """Combines the nodes' inventories and the configuration into the choices of the wizard "Add group"."""
 
 import ipaddress
-from pathlib import PurePosixPath
-from typing import Any, Mapping, NamedTuple, Optional
+from typing import Any, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.model import Cluster
 from sundog.config.sections.single_mode import SINGLE
+from sundog.console.builder.wizards import zone_storage
 from sundog.control.operation_table import UNKNOWN_OP
-from sundog.control.replies.inventory import HostInventory, HostPool
+from sundog.control.replies.inventory import HostInventory, HostPool, HostZone
 from sundog.core.cause import legacy
 from sundog.platforms import SOLARIS
 from sundog.resource import trait
@@ -32,6 +32,9 @@ class PoolOffer(NamedTuple):
     group: str
     obstacle: str  # "", in-group, root-pool, local-pools, ambiguous or not-working
     is_held_elsewhere: bool  # by a host that is none of the nodes that have replied
+    unmounted: Sequence[str] = ()
+    zones: Sequence[str] = ()  # the attached zones that use it
+    dataset_groups: Sequence[tuple[str, str]] = ()  # each of its datasets that a group has, with that group
 
 
 class ZoneOffer(NamedTuple):
@@ -43,6 +46,9 @@ class ZoneOffer(NamedTuple):
     config: str
     autoboot_on: list[str]
     group: str
+    running_on: Sequence[str] = ()
+    differs_on: Sequence[str] = ()  # the nodes that have another configuration for it
+    storage: Sequence[zone_storage.StorageUse] = ()
 
 
 class NetworkOffer(NamedTuple):
@@ -90,13 +96,8 @@ class Offers(NamedTuple):
 
     def find_dataset(self, path: str) -> str:
         """Return the file system of an imported pool that holds the path, or "" if none is known to."""
-        holders = [
-            (len(mountpoint), dataset)
-            for pool in self.pools.values()
-            for dataset, mountpoint in pool.file_systems.items()
-            if PurePosixPath(path).is_relative_to(mountpoint)
-        ]
-        return max(holders, default=(0, ""))[1]
+        mountpoints = {name: place for pool in self.pools.values() for name, place in pool.file_systems.items()}
+        return zone_storage.find_dataset(path, mountpoints)
 
     def find_network(self, address: str) -> Optional[NetworkOffer]:
         """Return the network that contains the address. One that the configuration has comes first."""
@@ -147,10 +148,18 @@ def _offer_pools(inventories: Inventories, owners: Mapping[str, str]) -> dict[st
     for node, found in inventories.items():
         for pool in found["pools"]:
             sightings.setdefault(pool["name"], []).append((node, pool))
-    return {name: _offer_pool(name, sightings[name], owners.get(f"pool {name}", "")) for name in sorted(sightings)}
+    users: dict[str, set[str]] = {}
+    for found in inventories.values():
+        for zone in (zone for zone in found["zones"] if zone["state"] != "configured"):
+            for use in zone_storage.list_uses(zone, found["pools"]):
+                users.setdefault(use.pool, set()).add(zone["name"])
+    return {name: _offer_pool(name, sightings[name], owners, sorted(users.get(name, ()))) for name in sorted(sightings)}
 
 
-def _offer_pool(name: str, sightings: list[tuple[str, HostPool]], group: str) -> PoolOffer:
+def _offer_pool(
+    name: str, sightings: list[tuple[str, HostPool]], owners: Mapping[str, str], zones: list[str]
+) -> PoolOffer:
+    group = owners.get(f"pool {name}", "")
     working = [(node, pool) for node, pool in sightings if pool["state"] in WORKING_STATES]
     imported = [(node, pool) for node, pool in sightings if pool["imported"]]
     obstacles = {
@@ -169,6 +178,13 @@ def _offer_pool(name: str, sightings: list[tuple[str, HostPool]], group: str) ->
         group=group,
         obstacle=next((code for code, applies in obstacles.items() if applies), ""),
         is_held_elsewhere=not imported and any(pool["is_held"] for _, pool in sightings),
+        unmounted=[dataset for _, pool in imported for dataset in pool.get("unmounted", ())],
+        zones=zones,
+        dataset_groups=[
+            (held.removeprefix("dataset "), owner)
+            for held, owner in owners.items()
+            if held.startswith(f"dataset {name}/")
+        ],
     )
 
 
@@ -176,15 +192,29 @@ def _offer_zones(inventories: Inventories, owners: Mapping[str, str]) -> dict[st
     sightings = [(node, zone) for node, found in inventories.items() for zone in found["zones"]]
     rank = {state: index for index, state in enumerate(_ZONE_STATES)}
     sightings.sort(key=lambda sighting: (sighting[1]["name"], rank.get(sighting[1]["state"], len(rank))))
-    offers: dict[str, ZoneOffer] = {}
+    by_name: dict[str, dict[str, HostZone]] = {}
     for node, zone in sightings:
-        name = zone["name"]
-        if name not in offers:
-            group = owners.get(f"zone {name}", "")
-            offers[name] = ZoneOffer(name, node, zone["state"], zone["path"], zone["brand"], zone["config"], [], group)
-        if zone_file.sets_autoboot(zone["config"]):
-            offers[name].autoboot_on.append(node)
-    return offers
+        by_name.setdefault(zone["name"], {})[node] = zone
+    return {
+        name: _offer_zone(by_node, inventories, owners.get(f"zone {name}", "")) for name, by_node in by_name.items()
+    }
+
+
+def _offer_zone(by_node: Mapping[str, HostZone], inventories: Inventories, group: str) -> ZoneOffer:
+    first, zone = next(iter(by_node.items()))
+    return ZoneOffer(
+        name=zone["name"],
+        node=first,
+        state=zone["state"],
+        path=zone["path"],
+        brand=zone["brand"],
+        config=zone["config"],
+        autoboot_on=[node for node, one in by_node.items() if zone_file.sets_autoboot(one["config"])],
+        group=group,
+        running_on=[node for node, one in by_node.items() if one["state"] == "running"],
+        differs_on=[node for node, one in by_node.items() if one["config"] != zone["config"]],
+        storage=zone_storage.list_uses(zone, inventories[first]["pools"]),
+    )
 
 
 def _offer_networks(inventories: Inventories, cluster: Cluster) -> dict[str, NetworkOffer]:

@@ -175,7 +175,7 @@ export function networkStep(wizard) {
   if (wizard.has("own_address")) {
     const address = values.own_address;
     const own = t("The zone has its own address, {address}, which moves with it.", { address });
-    return banner("good", address ? own : t("A zone of this brand sets its own address."));
+    return banner("good", address ? own : t("The zone sets its own address."));
   }
   const describe = (network) => [
     h("span", [network.name, ...network.interfaces].filter(Boolean).join(", ")),

@@ -1,0 +1,212 @@
+"""Carries out `sundog group add`: plans a running zone's group with the console's wizard, and applies it.
+
+The group adopts the zone and its pools. Nothing here removes the group again, because that would stop the zone.
+"""
+
+from __future__ import annotations
+
+import os
+import textwrap
+from typing import TYPE_CHECKING, Any, Mapping, NamedTuple, Sequence
+
+from sundog import runtime
+from sundog.cli.local import config_file
+from sundog.cli.parts import config_change, dialogue
+from sundog.cli.parts.command_context import Failed, Session
+from sundog.config import yaml_editor
+from sundog.config.install import FILE
+from sundog.config.validation_errors import SEVERITY_LABELS
+from sundog.console.builder.wizards.add_group import plan_group
+from sundog.control.client import FENCE_TEST_TIMEOUT_S, Refused
+from sundog.core.group import readiness
+from sundog.json_types import Plain
+from sundog.messages import join, msg
+from sundog.platforms import SOLARIS
+from sundog.procedures.group_outcome import GroupGoal
+from sundog.procedures.group_wait import await_success, require_group, wait_for_first_checks
+from sundog.procedures.session import continues_after_interrupt
+from sundog.terminal import formatting
+from sundog.terminal.status_overview import smf_setup_failure_lines
+
+if TYPE_CHECKING:
+    from sundog.control.replies.configuration import ConfigurationCheck, ConfigurationDiff
+
+#: The coordinator's own time limit for the inventory, plus a margin.
+_INVENTORY_TIMEOUT_S = 120.0
+_ADOPTION_TIMEOUT_S = 300.0
+_NOTHING_APPLIED = msg("nothing was applied")
+
+
+class ZoneRequest(NamedTuple):
+    group: str
+    zone: str
+    standbys: Sequence[str]  # empty: the wizard chooses them
+
+
+class ZonePlan(NamedTuple):
+    wizard: Plain  # the result of `plan_group`
+    base_version: int
+    node: str  # where the zone runs
+    present_group: str  # the group that has the zone already
+
+    def change_fields(self) -> Plain:
+        files = dict(self.wizard["files"])
+        return {"source": files.pop(FILE), "files": files, "base_version": self.base_version}
+
+
+def protect_zone(session: Session, request: ZoneRequest, dry_run: bool, yes: bool, comment: str) -> None:
+    """Show the group, and apply it unless this is a dry run. Raises SundogError."""
+    session.facts.update(group=request.group, zone=request.zone, dry_run=dry_run)
+    plan = _make_plan(session, request)
+    if plan.present_group and plan.present_group == request.group:
+        text = msg("zone {zone} is already in group {group}", zone=request.zone, group=request.group)
+        session.print_result(text, {"ok": True, **session.facts})
+        return
+    _show_plan(session, request, plan)
+    _check_nodes(session, request.group, plan)
+    if dry_run:
+        session.print_result(_NOTHING_APPLIED, {"ok": True, **session.facts})
+        return
+    if not yes:
+        _confirm(session, request, plan)
+    _apply(session, plan, comment)
+    with continues_after_interrupt(request.group):
+        text = _await_adoption(session, request.group, plan.node)
+    session.print_result(join("\n", [text, *_verify_standbys(session, request.group)]), {"ok": True, **session.facts})
+
+
+def _make_plan(session: Session, request: ZoneRequest) -> ZonePlan:
+    status = session.control.status()
+    if status.get("platform", SOLARIS.name) != SOLARIS.name:
+        raise Failed(msg("only Solaris and illumos have zones"))
+    if not status["leader"]:
+        raise Failed(msg("the cluster has no leader"), msg("see 'sundog status'"))
+    exported = session.control.ask(op="export")
+    if os.access(config_file.path(), os.R_OK):
+        config_file.load_active(session)  # the change would overwrite unapplied edits
+    step = msg("asking the nodes for their pools and zones")
+    inventory = session.ask_as_step(_INVENTORY_TIMEOUT_S, step, op="inventory")
+    answers = {"kind": "zone", "zone": request.zone, "name": request.group}
+    if request.standbys:
+        answers["nodes"] = ",".join(request.standbys)
+    wizard = plan_group({**exported["files"], FILE: exported["source"]}, inventory, answers, only_adopts=True)
+    zone: Plain = next((one for one in wizard["offers"]["zones"] if one["name"] == request.zone), {})
+    return ZonePlan(wizard, exported["version"], zone.get("node", ""), zone.get("group", ""))
+
+
+def _show_plan(session: Session, request: ZoneRequest, plan: ZonePlan) -> None:
+    """Show the group and the wizard's findings. Raises Failed if the wizard refuses the zone."""
+    wizard = plan.wizard
+    session.facts.update(findings=wizard["findings"], gaps=wizard["offers"]["gaps"])
+    if wizard["files"]:
+        session.facts.update(node=plan.node, addresses=wizard["addresses"], definition=wizard["group"])
+        session.report(msg("zone {zone} runs on {node}", zone=request.zone, node=plan.node))
+        if wizard["addresses"]:
+            session.report(msg("its addresses move with it: {addresses}", addresses=", ".join(wizard["addresses"])))
+        session.report("\n" + yaml_editor.block_text({"groups": {request.group: wizard["group"]}}))
+    for gap in wizard["offers"]["gaps"]:
+        session.warn(msg("{node}: warning: {text}", node=gap["node"], text=gap["error"]))
+    for finding in wizard["findings"]:
+        session.warn(_format_finding(finding))
+    if not wizard["files"]:
+        raise Failed(_NOTHING_APPLIED, msg("see docs/protect-a-zone.md"))
+
+
+def _format_finding(finding: Mapping[str, Any]) -> str:
+    text = SEVERITY_LABELS[finding["severity"]] + ": " + join("; ", filter(None, (finding["text"], finding["remedy"])))
+    commands = textwrap.indent(finding.get("fields", {}).get("run", ""), "    ")
+    return join("\n", filter(None, (text, commands)))
+
+
+def _check_nodes(session: Session, group: str, plan: ZonePlan) -> None:
+    """Show the standbys' readiness. Raises Failed unless the zone's node can adopt it, and a standby is ready."""
+    change = config_change.request_preview(session, **plan.change_fields(), check=True)
+    obstacles = [change["refusal"]] if change["refusal"] else _list_adoption_obstacles(change, group, plan.node)
+    if obstacles:
+        raise Failed(msg("nothing was applied: {reason}", reason=join("; ", obstacles)))
+    standbys = [node for node in plan.wizard["group"].get("nodes", ()) if node != plan.node]
+    rows = [_make_standby_row(group, node, change["hosts"][node]) for node in standbys]
+    session.facts["standbys"] = rows
+    if rows:
+        session.report(formatting.readiness_table(rows))
+    if len(change["hosts"]) > 1 and not any(row["state"] == "ready" for row in rows):
+        raise Failed(msg("nothing was applied: no standby is ready"), msg("remove the cause, and repeat this command"))
+
+
+def _list_adoption_obstacles(change: ConfigurationDiff, group: str, node: str) -> list[str]:
+    check = change["hosts"][node]
+    findings = list(map(readiness.read_finding, check.get("findings", {}).get(group, ())))
+    adopted = {(readiness.ACTIVE_HERE, one.resource) for one in findings if one.code == readiness.ADOPTABLE}
+    # The remedies are meant for a standby, and might stop the zone.
+    reasons = [one.text for one in findings if one.is_obstacle and (one.code, one.resource) not in adopted]
+    if not reasons and (not check["checked"] or group in check.get("unfit", ())):
+        reasons = check["warnings"]
+    if not reasons and not any(one["group"] == group and one["to"] == node for one in change["groups"]):
+        reasons = [msg("the group would not start there; see 'sundog status' for a drain, a suspension or a stop")]
+    return [msg("{node} cannot adopt the zone: {reason}", node=node, reason=reason) for reason in reasons]
+
+
+def _make_standby_row(group: str, node: str, check: ConfigurationCheck) -> Plain:
+    """Return a node's check in the form of a row of `sundog preflight`."""
+    if not check["checked"]:
+        return {"group": group, "node": node, "state": "unknown", "problems": check["warnings"]}
+    is_unfit = group in check.get("unfit", ())
+    problems = check.get("lacks", {}).get(group, check["warnings"] if is_unfit else [])
+    return {"group": group, "node": node, "state": "unfit" if problems else "ready", "problems": problems}
+
+
+def _confirm(session: Session, request: ZoneRequest, plan: ZonePlan) -> None:
+    if not config_change.is_interactive(session):
+        raise Failed(_NOTHING_APPLIED, msg("add --yes to confirm"))
+    session.close()
+    if not dialogue.confirm(msg("The zone keeps running. Add group {group}?", group=request.group), err=True):
+        raise Failed(_NOTHING_APPLIED)
+    # The question may have been open for hours.
+    if _make_plan(session, request).wizard["files"] != plan.wizard["files"]:
+        raise _outdated_error()
+
+
+def _outdated_error() -> Failed:
+    return Failed(
+        msg("nothing was applied: the zone or the configuration has changed meanwhile"), msg("repeat this command")
+    )
+
+
+def _apply(session: Session, plan: ZonePlan, comment: str) -> None:
+    try:
+        reply = config_change.submit_change(session, op="apply", **plan.change_fields(), stop=False, comment=comment)
+    except Refused as refused:
+        if "active_version" in refused.fields:
+            raise _outdated_error() from None  # the coordinator's remedy names an option of `sundog apply`
+        raise
+    session.record_change()
+    session.facts["version"] = reply["version"]
+    for text in smf_setup_failure_lines(reply):
+        session.warn(msg("warning: {text}", text=text))
+
+
+def _await_adoption(session: Session, group: str, node: str) -> str:
+    with session.control.open(op="watch") as changes:
+        goal = GroupGoal("online", group, node, require_group(session.control.status(), group))
+        text = await_success(session, goal, changes, runtime.current().monotonic() + _ADOPTION_TIMEOUT_S)
+    wait_for_first_checks(session, [group])
+    return text
+
+
+def _verify_standbys(session: Session, group: str) -> list[str]:
+    """Run the full preflight, which also tests fencing and needs the owner's report. Return the next step."""
+    if not session.facts["standbys"]:
+        return []
+    rows = session.ask(FENCE_TEST_TIMEOUT_S, op="preflight", groups=[group], node="")["preflight"]
+    standbys = [row for row in rows if row["state"] != "active"]
+    session.facts["standbys"] = standbys
+    ready = [row["node"] for row in standbys if row["state"] == "ready"]
+    if len(ready) < len(standbys):
+        session.report(formatting.readiness_table(standbys))
+    if not ready:
+        raise Failed(
+            msg("group {group} was added and is online, but no standby is ready", group=group),
+            msg("remove the cause, and run 'sundog preflight {group}'", group=group),
+        )
+    command = f"sundog group move {group} --node {ready[0]}"
+    return [msg("to test a switchover, which restarts the zone, run '{command}'", command=command)]

@@ -1,0 +1,67 @@
+"""The sentence for each code of a wizard's finding. One that ends in a colon introduces the commands in `run`."""
+
+from sundog.messages import msg
+
+SENTENCES = {
+    "required": msg("This is required."),
+    "not-a-path": msg("Enter an absolute path without spaces, such as /shop/web1."),
+    "name-taken": msg("Another node is already named {name}."),
+    "address-taken": msg("Another node already has the address {address}."),
+    "placeholder": msg("clp.conf lacks one address. Replace {placeholder} with it."),
+    "no-alerts": msg("Without an alert, nobody is told of a failover or a failed node."),
+    "group-exists": msg("There is already a group {group}. Choose another name."),
+    "in-group": msg("{name} already belongs to group {group}."),
+    "zone-gone": msg("No node that has replied has zone {zone}. 'zoneadm list -c' lists the zones of a node."),
+    "pool-gone": msg("No node that has replied sees pool {pool} now. Look again, or choose another."),
+    "service-gone": msg("No node that has replied has {service} now. Look again, or choose another."),
+    "autoboot": msg(
+        "The zone boots with its host, outside the cluster. Run this on {nodes}; it does not stop the zone:"
+    ),
+    "service-enabled": msg("The service is enabled on {nodes}. Only the cluster may start it, so run this there:"),
+    "root-pool": msg("A node boots from pool {name}, so the pool cannot move."),
+    "local-pools": msg("Each node has its own pool {name}. Choose a replicated dataset instead."),
+    "ambiguous": msg("Several pools are named {name}. Rename all but one."),
+    "not-working": msg("Pool {name} is {state}. Check its disks with 'zpool import'."),
+    "held-elsewhere": msg(
+        "Another host has not exported pool {pool}, and may still write to it. Export it there before you apply."
+    ),
+    "outside-pool": msg("{path} is not in pool {pool}, so it would not move with the group."),
+    "no-storage": msg("No data moves with the group. Every node must have the data itself."),
+    "no-address": msg("Without a floating address, clients must find the node that runs the group."),
+    "outside-networks": msg("{address} is in none of these networks."),
+    "node-address": msg("{address} belongs to node {node}. Choose an unused address."),
+    "pool-unknown": msg("It is unknown whether {node} sees pool {pool}."),
+    "pool-unseen": msg("{node} does not see pool {pool}, so it cannot run the group yet."),
+    "service-missing": msg("{node} does not have the service, so it cannot run the group yet."),
+    "not-in-network": msg("{node} has no address in the network of the floating address."),
+    "not-running": msg("Zone {zone} is not running; its state on {node} is '{state}'. Boot it first."),
+    "pools-unlisted": msg("{node} has not listed its pools. Check whether 'zpool import' works there."),
+    "runs-twice": msg("A zone {zone} runs on each of {nodes}. Halt or rename all but one."),
+    "zone-differs": msg(
+        "Zone {zone} is configured differently on {nodes}. Delete that configuration, or the zone uses it there."
+    ),
+    "own-pools": msg(
+        "Zone {zone} has a rootzpool or zpool resource. Solaris imports such a pool itself, so a group cannot."
+    ),
+    "zone-on-root": msg(
+        "Zone {zone} is at {path}, on the system disks of {node}. Create a pool POOL on shared disks, and run this on"
+        " {node}. The zone is down meanwhile:"
+    ),
+    "local-dataset": msg(
+        "Zone {zone} uses {dataset}, which cannot move. Copy it to pool {pool}, and name the copy with zonecfg."
+    ),
+    "local-path": msg("Zone {zone} uses {path}, which does not move with the group. Every node needs it."),
+    "pool-shared": msg(
+        "Other zones use pool {pool}: {zones}. Give each zone its own pool, or write one group for all of them in "
+        "cluster.yaml."
+    ),
+    "unmounted": msg(
+        "Pool {pool} has unmounted file systems, and a failed mount would stop the zone. Set canmount=noauto on them,"
+        " or run this on {node}:"
+    ),
+    "no-zone-address": msg(
+        "The configuration of zone {zone} has no address. One that was added with ifconfig does not move."
+    ),
+    "host-name": msg("The zone's address is the host name {host}. Every node must resolve it."),
+    "owner-not-first": msg("The zone runs on {node}, so that node must come first."),
+}

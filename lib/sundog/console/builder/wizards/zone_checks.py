@@ -1,0 +1,72 @@
+"""Checks that a zone which a node has can move with a group, and finds the pools that must move with it."""
+
+import shlex
+from typing import Sequence
+
+from sundog.console.builder.wizards import zone_storage
+from sundog.console.builder.wizards.findings import Findings
+from sundog.console.builder.wizards.offers import Offers, ZoneOffer
+from sundog.console.builder.wizards.zone_storage import DATASET, ZONEPATH, StorageUse
+
+
+def check_zone(zone: ZoneOffer, findings: Findings) -> None:
+    """Check what does not depend on the choice of storage."""
+    if zone.autoboot_on:
+        command = f"zonecfg -z {zone.name} set autoboot=false"
+        findings.refuse("zone", "autoboot", zone=zone.name, nodes=", ".join(zone.autoboot_on), run=command)
+    if len(zone.running_on) > 1:
+        findings.refuse("zone", "runs-twice", zone=zone.name, nodes=", ".join(zone.running_on))
+    elif zone.differs_on:
+        findings.warn("zone", "zone-differs", zone=zone.name, nodes=", ".join(zone.differs_on))
+    if zone_storage.has_own_pools(zone.config):
+        findings.refuse("zone", "own-pools", zone=zone.name)
+
+
+def is_on_root_pool(zone: ZoneOffer, offers: Offers) -> bool:
+    """Return whether a running zone is known to be installed on its node's root pool, or outside any pool."""
+    if not zone.running_on or zone.node not in offers.reported["pools"]:
+        return False
+    return any(use.kind == ZONEPATH and _find_obstacle(use, offers) in ("no-pool", "root-pool") for use in zone.storage)
+
+
+def refuse_root_pool(zone: ZoneOffer, offers: Offers, findings: Findings) -> None:
+    use = zone.storage[0]
+    has_own_dataset = use.pool in offers.pools and offers.pools[use.pool].file_systems.get(use.dataset) == zone.path
+    commands = zone_storage.list_move_commands(zone.name, zone.brand, use.dataset if has_own_dataset else "")
+    findings.refuse("storage", "zone-on-root", zone=zone.name, path=zone.path, node=zone.node, run="\n".join(commands))
+
+
+def find_further_pools(zone: ZoneOffer, first: str, offers: Offers, findings: Findings) -> list[str]:
+    """Return the pools of the zone's datasets, volumes and mounts, except `first`. Report those that cannot move."""
+    pools = []
+    for use in zone.storage:
+        if use.kind == ZONEPATH or use.pool == first:
+            continue
+        obstacle = _find_obstacle(use, offers)
+        if not obstacle:
+            pools.append(use.pool)
+        elif obstacle not in ("no-pool", "root-pool", "local-pools"):
+            offer = offers.pools[use.pool]
+            findings.refuse("storage", obstacle, name=offer.name, group=offer.group, state=offer.state)
+        elif use.kind == DATASET and not offers.is_single:
+            findings.refuse("storage", "local-dataset", zone=zone.name, dataset=use.name, pool=first)
+        elif not offers.is_single:
+            findings.warn("storage", "local-path", zone=zone.name, path=use.name)
+    return list(dict.fromkeys(pools))
+
+
+def check_pools(zone: ZoneOffer, pools: Sequence[str], offers: Offers, findings: Findings) -> None:
+    """Refuse a pool that could not be exported, or whose start could fail and so stop the running zone."""
+    for pool in (offers.pools[name] for name in pools if name in offers.pools):
+        others = [name for name in pool.zones if name != zone.name]
+        if others:
+            findings.refuse("storage", "pool-shared", pool=pool.name, zones=", ".join(others))
+        for dataset, group in pool.dataset_groups:
+            findings.refuse("storage", "in-group", name=dataset, group=group)
+        if pool.unmounted and zone.running_on:
+            commands = "\n".join(f"zfs mount {shlex.quote(name)}" for name in pool.unmounted)
+            findings.refuse("storage", "unmounted", pool=pool.name, node=zone.node, run=commands)
+
+
+def _find_obstacle(use: StorageUse, offers: Offers) -> str:
+    return offers.pools[use.pool].obstacle if use.pool in offers.pools else "no-pool"

@@ -1,0 +1,127 @@
+"""`sundog group add` applies only what the operator has seen, and never sends anything that stops the zone."""
+
+import json
+
+import pytest
+
+from sundog.cli.local import config_file
+from sundog.cli.parts import config_change, dialogue
+from sundog.core.group.readiness import Finding
+from unit.cli.test_commands import coordinator, sundog  # noqa: F401  (fixtures)
+from unit.console.builder.inventories import BASE
+from unit.console.builder.test_running_zone import SHARED, running
+
+SOURCE = f"# our shop\n{BASE}"
+READY = {"checked": True, "errors": [], "warnings": []}
+DOWN = {"checked": False, "errors": [], "warnings": ["not checked: it is not up"]}
+#: A node of 0.3.0 sends no `findings`.
+OLDER_UNFIT = {**READY, "warnings": ["group web: no link"], "lacks": {"web": ["no link"]}, "unfit": ["web"]}
+NOT_ADOPTABLE = {**READY, "findings": {"web": [Finding("active-here", "data", "error", "imported")._asdict()]}}
+
+
+@pytest.fixture
+def cluster(coordinator, monkeypatch, tmp_path):  # noqa: F811
+    monkeypatch.setattr(config_file, "DIRECTORY", str(tmp_path))
+    coordinator.becomes(owner="n2")
+    hosts = dict.fromkeys(("n1", "n2", "n3"), READY)
+    coordinator.answers.update(
+        export={"source": SOURCE, "files": {}, "version": 3},
+        inventory=running(),
+        diff={"diff": {"refusal": None, "hosts": hosts, "groups": [{"group": "web", "to": "n2"}]}},
+        preflight={"preflight": [{"group": "web", "node": "n1", "state": "ready", "problems": []}]},
+    )
+    return coordinator
+
+
+@pytest.fixture
+def add(sundog):  # noqa: F811
+    return lambda *options, name="web": sundog("group", "add", name, "--zone", "web1", *options)
+
+
+def changes(cluster):
+    return [request for request in cluster.asked if request["op"] in ("apply", "rollback", "request")]
+
+
+def test_the_group_is_applied_once_with_the_comments_and_without_a_stop(cluster, add):
+    code, out, _ = add("--yes", "--json")
+    (sent,) = changes(cluster)
+    assert (code, json.loads(out)["changed"], json.loads(out)["version"]) == (0, True, 4)
+    assert sent["source"].startswith(SOURCE) and sent["files"] == {"zones/web1.cfg": SHARED}
+    assert (sent["base_version"], sent["stop"], sent.get("rollback")) == (3, False, None)
+
+    cluster.answers["export"].update(source=sent["source"], files=sent["files"])
+    code, out, _ = add("--yes", "--json")
+    assert (code, json.loads(out)["changed"]) == (0, False)
+    assert json.loads(add("--yes", "--json", name="other")[1])["findings"][0]["code"] == "in-group"
+    assert changes(cluster) == [sent]
+
+
+@pytest.mark.parametrize("options, status", [(["--dry-run", "--yes"], 0), ([], 1)])
+def test_a_dry_run_and_an_unconfirmed_script_only_show_the_group(cluster, add, options, status):
+    code, out, _ = add(*options)
+    assert (code, changes(cluster)) == (status, [])
+    assert "pool: shopweb" in out and "10.0.0.50/24" in out and "ready" in out
+
+
+@pytest.mark.parametrize("name, options", [("", []), ("a b", []), ("db", []), ("web", ["--standby", "n9"])])
+def test_a_wrong_or_taken_name_is_refused(cluster, add, name, options):
+    cluster.answers["export"]["source"] += "groups: {db: {nodes: [n1], resources: {d: {type: zpool, pool: shopdb}}}}\n"
+    code, out, _ = add("--yes", "--json", *options, name=name)
+    assert (code, changes(cluster)) == (1, [])
+    assert [one["field"] for one in json.loads(out)["findings"] if one["severity"] == "error"] in (["name"], ["nodes"])
+
+
+@pytest.mark.parametrize(
+    "checks, status",
+    [
+        ({"n3": DOWN}, 0),
+        ({"n1": OLDER_UNFIT, "n3": DOWN}, 1),
+        ({"n2": DOWN}, 1),
+        ({"n2": OLDER_UNFIT}, 1),
+        ({"n2": NOT_ADOPTABLE}, 1),
+    ],
+)
+def test_the_owner_and_one_standby_must_be_ready(cluster, add, checks, status):
+    cluster.answers["diff"]["diff"]["hosts"].update(checks)
+    assert (add("--yes")[0], len(changes(cluster))) == (status, 1 - status)
+
+
+@pytest.mark.parametrize("meanwhile, answer", [("", False), ("# another change\n", True)])
+def test_a_no_or_a_change_during_the_question_applies_nothing(cluster, add, monkeypatch, meanwhile, answer):
+    def confirm(question, **options):
+        cluster.answers["export"]["source"] += meanwhile
+        return answer
+
+    monkeypatch.setattr(config_change, "is_interactive", lambda session: True)
+    monkeypatch.setattr(dialogue, "confirm", confirm)
+    assert (add()[0], changes(cluster)) == (1, [])
+
+
+def test_a_change_that_comes_first_is_not_overwritten(cluster, add):
+    cluster.answers["apply"] = {"ok": False, "error": "old", "remedy": "--base 4", "fields": {"active_version": 4}}
+    code, _, err = add("--yes")
+    assert (code, "--base" in err, len(changes(cluster))) == (1, False, 1)
+
+
+def test_unapplied_edits_are_not_overwritten(cluster, add, tmp_path):
+    (tmp_path / "cluster.yaml").write_text(SOURCE + "# an edit\n")
+    cluster.quorum = {"config_digest": "active"}
+    assert (add("--yes")[0], changes(cluster)) == (2, [])
+
+
+def test_a_failed_verification_keeps_the_group(cluster, add):
+    cluster.answers["preflight"]["preflight"][0].update(state="unfit", problems=["cannot fence"])
+    code, out, _ = add("--yes", "--json")
+    assert (code, json.loads(out)["changed"], len(changes(cluster))) == (1, True, 1)
+
+
+def test_a_coordinator_without_an_inventory_changes_nothing(cluster, add):
+    cluster.answers["inventory"] = {"ok": False, "error": "unknown op 'inventory'"}
+    assert (add("--yes")[0], changes(cluster)) == (1, [])
+
+
+def test_a_refusal_shows_its_commands(cluster, add):
+    cluster.answers["inventory"] = running(SHARED.replace("autoboot=false", "autoboot=true"), path="/export/web1")
+    code, _, err = add()
+    assert code == 1
+    assert {"    zonecfg -z web1 set autoboot=false", "    zoneadm -z web1 move /POOL/web1"} <= set(err.splitlines())

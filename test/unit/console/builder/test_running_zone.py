@@ -1,0 +1,173 @@
+"""The wizard builds a group that adopts a running zone with all its pools, or says why the zone cannot move."""
+
+import pytest
+
+from sundog.console.builder.wizards.add_group import plan_group
+from unit.console.builder.inventories import BASE, ZONE_CONFIG, pool, shop_inventory, zone
+
+MAIN = "cluster.yaml"
+EXCLUSIVE = ZONE_CONFIG.replace("shared", "exclusive")
+
+
+def resource(kind, *settings):
+    return f"add {kind}\n" + "".join(f"set {setting}\n" for setting in settings) + "end\n"
+
+
+SHARED = ZONE_CONFIG + resource("net", "physical=net0", "address=10.0.0.50/24")
+
+
+def running(config=SHARED, **fields):
+    """Zone web1 runs on n2, which has also imported shopdb. n3 does not see that pool."""
+    inventory = shop_inventory(config)
+    owner = inventory["nodes"]["n2"]
+    owner["zones"][0].update({"state": "running", **fields})
+    owner["pools"][2] = pool("shopdb", "2", {"shopdb": "/shopdb"})
+    return inventory
+
+
+def plan(inventory, base=BASE, only_adopts=True, **answers):
+    answers = {"kind": "zone", "zone": "web1", "name": "web", **answers}
+    return plan_group({MAIN: base}, inventory, answers, only_adopts=only_adopts)
+
+
+def codes(result, severity="error"):
+    return [one.get("code") for one in result["findings"] if one["severity"] == severity]
+
+
+both_users = pytest.mark.parametrize("only_adopts", [True, False], ids=["command", "console"])
+
+
+@both_users
+@pytest.mark.parametrize(
+    "config, addresses",
+    [
+        (SHARED + resource("net", "physical=net1", "address=fd00::5/64"), ["10.0.0.50/24", "fd00::5/64"]),
+        (ZONE_CONFIG + resource("net", "physical=net0", "address=10.0.0.50"), ["10.0.0.50"]),
+        (ZONE_CONFIG + resource("net", "physical=net0", "address=www/24"), ["www/24"]),
+        (EXCLUSIVE + resource("net", "physical=web0"), []),
+        (EXCLUSIVE + resource("net", "physical=w0", "global-nic=net0", "allowed-address=10.0.0.5/24"), ["10.0.0.5/24"]),
+        (EXCLUSIVE + resource("anet", 'allowed-address="10.0.0.5/24,fd00::5/64"'), ["10.0.0.5/24", "fd00::5/64"]),
+    ],
+)
+def test_a_running_zone_keeps_its_own_addresses(config, addresses, only_adopts):
+    result = plan(running(config), only_adopts=only_adopts)
+    assert list(result["group"]["resources"]) == ["data", "zone"]
+    assert (result["addresses"], result["files"]["zones/web1.cfg"]) == (addresses, config)
+    assert codes(result, "warning") == (["host-name"] if addresses == ["www/24"] else [])
+
+
+@both_users
+@pytest.mark.parametrize(
+    "use",
+    [
+        resource("dataset", "name=shopdb/data"),
+        resource("fs", "dir=/data", "special=/shopdb/data", "type=lofs"),
+        resource("fs", "dir=/data", "special=shopdb/data", "type=zfs"),
+        resource("device", "match=/dev/zvol/rdsk/shopdb/*"),
+        resource("device", "storage=dev:/dev/zvol/dsk/shopdb/%{zonename}"),
+    ],
+)
+def test_a_further_pool_joins_the_group_and_limits_its_nodes(use, only_adopts):
+    group = plan(running(SHARED + use), only_adopts=only_adopts)["group"]
+    assert group["resources"]["data2"] == {"type": "zpool", "pool": "shopdb"}
+    assert (group["resources"]["zone"]["needs"], group["nodes"]) == (["data", "data2"], ["n2", "n1"])
+
+
+def test_a_pool_needs_the_pool_in_which_it_is_mounted():
+    inventory = running(SHARED + resource("dataset", "name=shopdb/data"))
+    inventory["nodes"]["n2"]["pools"][2]["file_systems"] = {"shopdb": "/zones/db"}
+    assert plan(inventory)["group"]["resources"]["data2"]["needs"] == ["data"]
+
+
+def test_a_standbys_own_mount_points_do_not_count():
+    inventory = running()
+    inventory["nodes"]["n1"]["pools"].append(pool("tank", "7", {"tank/old": "/zones/web1"}))
+    assert plan(inventory)["group"]["resources"]["data"]["pool"] == "shopweb"
+
+
+@pytest.mark.parametrize(
+    "config, code",
+    [
+        (ZONE_CONFIG, "no-zone-address"),
+        (SHARED + resource("fs", "dir=/opt", "special=/export/opt", "type=lofs"), "local-path"),
+        (SHARED + resource("dataset", "name=shopdb/data"), "pool-unseen"),
+    ],
+)
+def test_what_does_not_move_is_pointed_out(config, code):
+    result = plan(running(config))
+    assert codes(result, "warning") == [code] and result["files"]
+
+
+@pytest.mark.parametrize(
+    "inventory, code",
+    [
+        (running(state="installed"), "not-running"),
+        (running(name="web2"), "zone-gone"),
+        (running(SHARED.replace("autoboot=false", "autoboot=true")), "autoboot"),
+        (running(path="/export/web1"), "zone-on-root"),
+        (running(path="/web/web1"), "zone-on-root"),
+        (running(SHARED + resource("dataset", "name=rpool/data")), "local-dataset"),
+        (running(SHARED + resource("device", "match=/dev/zvol/dsk/rpool/disk")), "local-dataset"),
+        (running(SHARED + resource("rootzpool")), "own-pools"),
+    ],
+)
+def test_a_zone_that_cannot_move_is_refused_for_one_reason(inventory, code):
+    result = plan(inventory)
+    assert codes(result) == [code] and result["files"] is None
+
+
+@pytest.mark.parametrize("brand, step", [("sparse", "zfs send -R rpool/web1@move"), ("solaris", "move /POOL/web1")])
+def test_the_way_out_of_the_root_pool_depends_on_the_brand(brand, step):
+    inventory = running(path="/rpool/web1", brand=brand)
+    inventory["nodes"]["n2"]["pools"][0]["file_systems"]["rpool/web1"] = "/rpool/web1"
+    assert step in plan(inventory)["findings"][0]["fields"]["run"]
+
+
+@both_users
+@pytest.mark.parametrize("state, errors", [("running", ["pool-shared"]), ("configured", [])])
+def test_another_attached_zone_on_the_pool_is_refused(state, errors, only_adopts):
+    inventory = running()
+    inventory["nodes"]["n2"]["zones"].append({**zone(state=state), "name": "web2", "path": "/zones/web2"})
+    assert codes(plan(inventory, only_adopts=only_adopts)) == errors
+
+
+@pytest.mark.parametrize(
+    "held",
+    ["zpool, pool: shopweb", "zpool, pool: shopdb", "dataset, dataset: shopdb/x", "zfs-replica, dataset: shopdb/x"],
+)
+def test_a_pool_that_another_group_uses_is_refused(held):
+    base = BASE + f"groups:\n  db: {{nodes: [n1, n2], resources: {{data: {{type: {held}}}}}}}\n"
+    assert codes(plan(running(SHARED + resource("dataset", "name=shopdb/data")), base)) == ["in-group"]
+
+
+@both_users
+def test_a_mount_that_could_fail_the_start_is_left_to_the_operator(only_adopts):
+    inventory = running()
+    inventory["nodes"]["n2"]["pools"][1]["unmounted"] = ["shopweb/old"]
+    assert codes(plan(inventory, only_adopts=only_adopts)) == ["unmounted"]
+
+
+def test_a_zone_of_the_same_name_on_a_standby_is_pointed_out():
+    inventory = running()
+    inventory["nodes"]["n3"]["zones"] = [zone(state="configured")]
+    assert codes(plan(inventory), "warning") == ["zone-differs"]
+    inventory["nodes"]["n3"]["zones"] = [zone(state="running")]
+    assert codes(plan(inventory)) == ["runs-twice"]
+
+
+def test_a_standby_that_is_down_stays_in_the_group_but_the_owner_must_list_its_pools():
+    inventory = running()
+    del inventory["nodes"]["n1"]
+    assert plan(inventory)["group"]["nodes"] == ["n2", "n1", "n3"]
+    inventory["nodes"]["n2"].update(pools=[], errors={"pools": "timed out"})
+    assert codes(plan(inventory)) == ["pools-unlisted"]
+
+
+def test_the_zones_node_always_comes_first():
+    assert plan(running(), nodes="n3,n2")["group"]["nodes"] == ["n2", "n3"]
+    assert codes(plan(running(), only_adopts=False, nodes="n1,n2")) == ["owner-not-first"]
+
+
+def test_a_single_host_may_keep_its_zone_on_the_root_pool():
+    inventory = {"ok": True, "nodes": {"solo": running(path="/export/web1")["nodes"]["n2"]}}
+    assert list(plan(inventory, "cluster: solo\nmode: single\n")["group"]["resources"]) == ["zone"]
