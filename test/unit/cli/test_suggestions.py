@@ -107,7 +107,7 @@ def test_every_guess_is_refused_with_real_commands(suggest):
 def test_an_unknown_subcommand_gets_the_choices_also_as_json(word, capsys):
     assert run(["link", word, "--json"]) == 2
     answer = json.loads(capsys.readouterr().out)
-    assert answer["error"].endswith("Choose from: list") and answer["remedy"] == "sundog link --help"
+    assert answer["error"].endswith("Choose from: 'list'") and answer["remedy"] == "sundog link --help"
 
 
 @pytest.mark.parametrize(

@@ -123,7 +123,7 @@ def refuse_guess(root: click.Group, context: click.Context, args: Sequence[str])
     if name == "fence" and (is_any_name or _may_be_node(context, args[1], vocabulary)):
         return
     if is_vague:
-        choices = ", ".join(vocabulary.list_verbs(name))
+        choices = ", ".join(map(repr, vocabulary.list_verbs(name)))
         inner.fail(msg("No such command {word!r}. Choose from: {choices}", word=typed, choices=choices))
     inner.fail(_describe_guess(typed, found))
 
