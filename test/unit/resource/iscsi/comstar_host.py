@@ -3,6 +3,7 @@
 import contextlib
 import io
 import os
+import threading
 from pathlib import Path
 from typing import Callable, Optional, Sequence
 
@@ -41,6 +42,7 @@ class ComstarHost(Host):
         self._folder = folder
         self._monkeypatch = monkeypatch
         self._boots = 0
+        self._lock = threading.Lock()  # the output is captured globally
         self.volumes: dict[str, dict[str, str]] = {}
         self.guids: dict[str, str] = {}
         self.known: dict[str, str] = {}
@@ -52,7 +54,6 @@ class ComstarHost(Host):
         monkeypatch.setattr(volumes, "set_property", self._set_property)
         monkeypatch.setattr(tcp_connections, "has_dead_connection", lambda port: False)
         monkeypatch.setattr(iscsi_target, "RETRY_DELAYS_S", (0.0, 0.0))
-        monkeypatch.setattr("sundog.resource.parts.iscsi.views._READERS", 10**6)  # the output is captured globally
         self.boot("n1")
 
     def boot(self, node: str) -> None:
@@ -74,8 +75,9 @@ class ComstarHost(Host):
         program = os.path.basename(argv[0])
         line = " ".join([program, *argv[1:]])
         self.asked.append(line)
-        queue = next((queue for prefix, queue in self.answers.items() if queue and line.startswith(prefix)), None)
-        answer = queue.pop(0) if queue else self._answer(program, list(argv[1:]))
+        with self._lock:
+            queue = next((queue for prefix, queue in self.answers.items() if queue and line.startswith(prefix)), None)
+            answer = queue.pop(0) if queue else self._answer(program, list(argv[1:]))
         return CommandResult(tuple(argv), *answer, answer[0] == -9, 0.0)
 
     def _answer(self, program: str, arguments: list[str]) -> Answer:

@@ -138,6 +138,16 @@ def test_unit_that_failed_to_import_keeps_its_record_and_is_tried_again(here):
     assert here.check(TREE) == "" and here.luns() == {0: "vms/a", 1: "vms/b"}
 
 
+def test_view_that_fails_among_many_concerns_no_other_volume(here):
+    for number in range(12):
+        here.create(f"vms/{number}", lun=str(number))
+    here.answers["stmfadm add-view -n 5 "] = [(1, "", "stmfadm: unknown error\n")]
+    here.fail_over(TREE)
+    assert here.luns() == {number: f"vms/{number}" for number in range(12) if number != 5}
+    assert "tank/vms/5 is not served" in iscsi_target.probe(here, TREE).warning
+    assert here.check(TREE) == "" and here.luns()[5] == "vms/5"
+
+
 def test_copies_duplicates_and_invalid_values_are_not_served(here):
     start_with(here, TREE, "a")
     here.volumes["tank/vms/0copy"] = dict(here.volumes["tank/vms/a"])

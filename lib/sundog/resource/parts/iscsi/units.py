@@ -69,7 +69,8 @@ class TargetUnits:
         self._all_units = comstar.read_units(host.run)
         self.units = {unit.volume: unit for unit in self._all_units if unit.volume}
         tops = [params.volumes_below] if params.volumes_below else params.pools()
-        tops += [name.partition("/")[0] for name, unit in self.units.items() if unit.guid in state.view_counts]
+        served = [name for name, unit in self.units.items() if unit.guid in state.view_counts]
+        tops += [name.partition("/")[0] for name in served if not self._covers(name)]
         self._volumes = lun_records.read_volumes(host.run, tops)
         self._records = {name: volume.record for name, volume in self._volumes.items() if volume.record}
         self._views: dict[str, dict[str, ViewEntry]] = {}
@@ -441,21 +442,25 @@ class TargetUnits:
     def serve(self, wanted: Mapping[str, LunRecord]) -> None:
         """Create the views of imported units. An initiator never sees a LUN that is not recorded."""
         self._read_views(self.units[name] for name in wanted)
-        for name, record in wanted.items():
-            entries = views.wanted_views(self._params, record.lun, record.hosts)
-            if record.hosts and not entries:
-                self._note(name, findings.HIDDEN, ", ".join(record.hosts))
-                continue
-            try:
-                self._write(name, record)
-                for view in sorted(entries.difference(self._views.get(record.guid, {}).values())):
-                    views.add_view(self._host, record.guid, view)
-            except CommandFailed as failed:
-                self._note_failure(name, failed)
-                # Some of the views would be recorded as the operator's choice.
-                self._host.run([STMFADM, "remove-view", "-l", record.guid, "-a"], timeout_s=comstar.CHANGE_TIMEOUT_S)
-            else:
-                self._state.view_counts[record.guid] = len(entries)
+        earlier = len(self.findings)
+        views.map_units(lambda name: self._serve_volume(name, wanted[name]), list(wanted))
+        self.findings[earlier:] = sorted(self.findings[earlier:])  # the warning must not vary between checks
+
+    def _serve_volume(self, name: str, record: LunRecord) -> None:
+        entries = views.wanted_views(self._params, record.lun, record.hosts)
+        if record.hosts and not entries:
+            self._note(name, findings.HIDDEN, ", ".join(record.hosts))
+            return
+        try:
+            self._write(name, record)
+            for view in sorted(entries.difference(self._views.get(record.guid, {}).values())):
+                views.add_view(self._host, record.guid, view)
+        except CommandFailed as failed:
+            self._note_failure(name, failed)
+            # Some of the views would be recorded as the operator's choice.
+            self._host.run([STMFADM, "remove-view", "-l", record.guid, "-a"], timeout_s=comstar.CHANGE_TIMEOUT_S)
+        else:
+            self._state.view_counts[record.guid] = len(entries)
 
     def list_unrecorded(self) -> list[str]:
         """Return the GUIDs of the units whose LUN is only in their views."""

@@ -1,7 +1,7 @@
 """Reads, creates and removes the views through which a target's initiators see a logical unit."""
 
 import re
-from typing import NamedTuple, Optional, Sequence
+from typing import Callable, NamedTuple, Optional, Sequence, TypeVar
 
 from sundog.resource.parts.iscsi.settings import Params
 from sundog.solaris.host import Host
@@ -11,8 +11,9 @@ from sundog.system.run import CommandFailed
 
 #: The name of the host group or target group in a view that has none.
 ALL = "All"
-_READERS = 4
+_PARALLEL_COMMANDS = 4
 _NO_VIEWS = ("no views found", "not found")
+_Result = TypeVar("_Result")
 
 
 class ViewEntry(NamedTuple):
@@ -38,13 +39,21 @@ def list_views(host: Host, unit: str) -> dict[str, ViewEntry]:
 
 
 def list_views_of_units(host: Host, units: Sequence[str]) -> dict[str, dict[str, ViewEntry]]:
-    """Like `list_views`, by GUID. Each unit takes a command, so several run at once. Raises CommandFailed."""
-    if len(units) < 2 * _READERS:
-        return {unit: list_views(host, unit) for unit in units}
+    """Like `list_views`, by GUID. Raises CommandFailed."""
+    return map_units(lambda unit: list_views(host, unit), units)
+
+
+def map_units(action: Callable[[str], _Result], units: Sequence[str]) -> dict[str, _Result]:
+    """Read or change the views of several units at once, and return the result for each.
+
+    The kernel changes views under a mutex, and libstmf stores those of each unit in its own property groups (store.c).
+    """
+    if len(units) < 2 * _PARALLEL_COMMANDS:
+        return {unit: action(unit) for unit in units}
     from concurrent.futures import ThreadPoolExecutor
 
-    with ThreadPoolExecutor(_READERS) as readers:
-        return dict(zip(units, readers.map(lambda unit: list_views(host, unit), units)))
+    with ThreadPoolExecutor(_PARALLEL_COMMANDS) as workers:
+        return dict(zip(units, workers.map(action, units)))
 
 
 def configured_host_groups(params: Params) -> tuple[str, ...]:
