@@ -14,6 +14,7 @@ import yaml
 from jinja2 import Environment, FileSystemLoader
 from markdown import Markdown
 from markdown.extensions.fenced_code import FencedCodeExtension
+from markdown.extensions.sane_lists import SaneListExtension
 from markdown.extensions.tables import TableExtension
 from markdown.extensions.toc import TocExtension
 from markdown.treeprocessors import Treeprocessor
@@ -70,7 +71,12 @@ class Manual:
 
     def _render(self, name: str, source: str) -> str:
         markdown = Markdown(
-            extensions=[FencedCodeExtension(), TableExtension(use_align_attribute=True), TocExtension()]
+            extensions=[
+                FencedCodeExtension(),
+                SaneListExtension(),
+                TableExtension(use_align_attribute=True),
+                TocExtension(),
+            ]
         )
         markdown.treeprocessors.register(_Adapter(self.names, source), "adapter", 0)
         body = markdown.convert((self._top / source).read_text(encoding="utf-8"))

@@ -45,3 +45,10 @@ def test_addresses_that_released_messages_print_lead_to_the_current_pages():
     ):
         assert f'<meta http-equiv="refresh" content="0; url={new}">' in manual.read(old).decode()
         assert "http-equiv" not in manual.read(new).decode()
+
+
+def test_a_numbered_list_keeps_its_first_number(tmp_path):
+    (tmp_path / "docs").mkdir()
+    (tmp_path / "docs/index.md").write_text("# Claims\n\n7. The lease ends first.\n")
+    (tmp_path / "mkdocs.yml").write_text("nav: []\n")
+    assert '<ol start="7">' in Manual(tmp_path).read("index.html").decode()
