@@ -246,8 +246,8 @@ def witness(session: Session, name: str, file: str) -> None:
     """Write the key for the witness NAME into a new FILE.
 
     NAME is the witness's name under quorum.holders. The key is derived from the cluster key and is valid only for this
-    witness, so it cannot be used to impersonate a node. Copy FILE to the witness, to the path that witness.yaml
-    specifies.
+    witness, so it cannot be used to impersonate a node. Copy FILE to the witness, and run
+    'sundog init --as-witness --key FILE' there.
 
     \b
     Example:

@@ -120,7 +120,7 @@ class Params(NamedTuple):
     stop: Annotated[Optional[ScriptCommand], "the stop command", "all processes of the resource get SIGTERM"] = None
     probe: Annotated[
         Optional[ScriptCommand],
-        "the health check command: exit status 0 means online, any other status offline",
+        "the health check command: exit status 0 means online, 1 to 125 offline, and any other unknown",
         "checks that the resource's processes are running",
     ] = None
     timeout: Annotated[
