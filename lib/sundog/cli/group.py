@@ -125,7 +125,7 @@ def add(
       sundog group add web --zone web1 --dry-run
       sundog group add web --zone web1
     """
-    from sundog.cli.parts import zone_protection  # imported late: the wizard is slow to import
+    from sundog.cli.local import zone_protection  # imported late: the wizard is slow to import
 
     session.record_change(False)
     zone_protection.protect_zone(session, zone_protection.ZoneRequest(name, zone, standbys), dry_run, yes, comment)

@@ -107,7 +107,7 @@ def test_the_readme_leads_from_a_running_zone_to_a_switchover(platform, brand, n
 
 def test_a_zone_with_two_pools_and_a_vnic_is_added_from_another_node():
     def add(options):
-        line = f"sundog group add web --zone web1 --json {options}"
+        line = f"setpriv --reuid ann --regid 10 --clear-groups sundog group add web --zone web1 --json {options}"
         return json.loads(site.lab.exec("n1", ["/bin/sh", "-c", line], check=False, timeout=WITHIN_S).stdout)
 
     with installed_hosts("illumos") as site:
@@ -121,6 +121,11 @@ def test_a_zone_with_two_pools_and_a_vnic_is_added_from_another_node():
         run(site, "n2", "zfs destroy -r first/web1")
         type_commands(site, [step for step in commands(STEPS) if "web" not in step[1]])
         site.until("both hosts have joined", partial(all_have_joined, site), WITHIN_S)
+        for host in HOSTS:
+            run(site, host, "useradd ann")
+        run(site, "n1", "sundog allow ann --read")
+        assert "solaris.sundog.configure" in add("--dry-run")["error"]
+        run(site, "n1", "sundog allow ann --configure")
 
         with uninterrupted_client(site, "n2"):
             before = [run(site, host, HOST_STATE) for host in HOSTS]

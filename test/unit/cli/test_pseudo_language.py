@@ -164,6 +164,7 @@ REFUSALS = """
 2 alert test a9 --file new.yaml
 1 drill g1
 1 rollback 9
+2 group add g9
 2 simulate --fail n9
 3 --control absent9 group list
 """
@@ -281,7 +282,7 @@ async def lose_nodes(cluster, run):
     await run(REPORTS + "0 fence confirm n3 --yes\n0 group online g2\n0 timeline g2\n0 group offline g2" + HISTORY)
     cluster["n1"].power_off()
     await asyncio.sleep(30)
-    await run(REPORTS + "1 group online g2")
+    await run(REPORTS + "1 group online g2\n1 group add g9 --zone z9")
     await asyncio.sleep(LONG_LEASE_EXTRA_WITH_STANDBY_S)  # Quorum cannot be forced while n2 holds its long lease.
     await run("0 quorum force --yes" + HISTORY)
 

@@ -80,7 +80,7 @@ def _make_plan(session: Session, request: ZoneRequest) -> ZonePlan:
     if status.get("platform", SOLARIS.name) != SOLARIS.name:
         raise Failed(msg("only Solaris and illumos have zones"))
     if not status["leader"]:
-        raise Failed(msg("the cluster has no leader"), msg("see 'sundog status'"))
+        raise Failed(msg("there is no leader"), msg("see 'sundog status'"))
     exported = session.control.ask(op="export")
     if os.access(config_file.path(), os.R_OK):
         config_file.load_active(session)  # the change would overwrite unapplied edits
