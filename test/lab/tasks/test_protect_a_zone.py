@@ -68,6 +68,9 @@ def installed_hosts(platform):
 
 def boot_zone(site, host, settings):
     run(site, host, f"zonecfg -z web1 'create -b; {settings}' && zoneadm -z web1 install && zoneadm -z web1 boot")
+    # A zone that is still booting misses a request to shut down.
+    state = "zlogin web1 svcs -H -o state svc:/milestone/multi-user-server:default"
+    site.until("the zone has booted", lambda: site.sh(host, state, check=False).strip() == "online", WITHIN_S)
     run(site, "client", f"ping -c 1 -w 60 {ADDRESS}")
 
 
