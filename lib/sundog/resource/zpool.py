@@ -32,6 +32,7 @@ from sundog.system.run import CommandFailed, CommandNotRun
 
 if TYPE_CHECKING:
     from sundog.resource.parts.pool_stale_check import StaleDeviceCheck
+    from sundog.system.prefetch import Query
 
 TITLE = "ZFS pool"
 DRILL_ROLE = "other-storage"
@@ -101,12 +102,15 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     with host.prefetching(
         *(check.verify_queries() if check else ()),
         lambda run: zpool.has_encryption(run, params.pool),
-        lambda run: zfs.list_file_systems(run, params.pool),
-        lambda run: zfs.list_configured_shares(run, params.pool),
+        *_mount_queries(params),
     ) as prefetched:
         verify_and_mount(prefetched, params, permit)
     if may_lose_log(params, permit):
         pool_logs.remove_dead_logs(host.run, params.pool)
+
+
+def _mount_queries(params: Params) -> "tuple[Query, ...]":
+    return lambda run: zfs.list_file_systems(run, params.pool), lambda run: zfs.list_configured_shares(run, params.pool)
 
 
 def may_lose_log(params: Params, permit: Permit) -> bool:
@@ -142,7 +146,9 @@ def verify_and_mount(host: Host, params: Params, permit: Permit) -> None:
     if check is not None:
         check.verify_imported()
     load_encryption_keys(host, params, list_replicas(params, permit))
-    mount_all(host, params, list_replicas(params, permit))
+    # A search for keys, which Solaris always needs, has discarded the listings that the start began.
+    with host.prefetching(*_mount_queries(params)) as prefetched:
+        mount_all(prefetched, params, list_replicas(params, permit))
 
 
 def load_encryption_keys(host: Host, params: Params, replicas: Sequence[str] = ()) -> bool:
