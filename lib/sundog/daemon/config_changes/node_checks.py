@@ -25,6 +25,7 @@ from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.node_findings import find_lost_secrets
+from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError
 from sundog.fence.parts.required_files import check_fence_files
@@ -52,6 +53,7 @@ class NodeCheckContext(Coordinator, Protocol):
     peers: PeerClient
     rollout: ConfigRollout
     secrets: SecretReplicator
+    strays: StrayScanner
 
 
 async def check_all_nodes(daemon: NodeCheckContext, new: Cluster) -> dict[str, NodeCheckResult]:
@@ -107,6 +109,12 @@ async def check_local_node(daemon: NodeCheckContext, source: str, files: Mapping
         found = await _run_checks(daemon, new, _plan_checks(daemon, new, groups))
     except SundogError as error:
         return _unchecked_result(str(error))
+    daemon.strays.expect_adoptions(
+        {
+            name: [one.resource for one in found.get(name, ()) if one.code == readiness.ADOPTABLE]
+            for name in new.groups.keys() - old.groups.keys()
+        }
+    )
     result: NodeCheckResult = {"checked": True, "errors": [], "warnings": [], "lacks": {}, "unfit": [], "findings": {}}
     for group in groups:
         findings = [*found.get(group.name, ()), *find_lost_secrets(daemon.secrets, group, new.files)]

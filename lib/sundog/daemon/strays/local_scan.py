@@ -2,13 +2,17 @@
 
 All groups that do not run here are checked every 10 s. A group is checked sooner when its state has changed, while it
 has a stray, and while its probes are not yet trusted. A failover never waits for a check.
+
+Nor does the first start of a new group, which the leader may decide before this node even has the configuration. What
+the check of a proposed configuration finds to be adoptable is therefore reported in advance. The leader ignores such a
+report until it knows the group.
 """
 
 import asyncio
 import contextlib
 from functools import partial
 from itertools import count
-from typing import Any, Callable, Collection, Coroutine, Iterable, Optional, Protocol
+from typing import Any, Callable, Collection, Coroutine, Iterable, Mapping, Optional, Protocol
 
 from sundog.config.model import Group, Resource
 from sundog.config.shared_pools import has_own_pool
@@ -17,7 +21,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.core.messages.events import StraysFound
 from sundog.core.messages.frames import StrayReport
 from sundog.core.placement.constraints import is_owner_lost
-from sundog.daemon.config.rollout import ConfigRollout
+from sundog.daemon.config.rollout import LAYOUT_TIMEOUT_S, ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.host_operations import HostOperations
@@ -39,6 +43,8 @@ _FULL_SCAN_TICKS = 10
 _STRAY_SCAN_TICKS = 2
 #: Ticks after a start elsewhere at which an unsettled probe runs. The server may need some time before it responds.
 _LEARNING_AT = (0, 1, 3, 6)
+#: Ticks that a new group has to adopt its resources, before they are checked and logged as strays.
+_ADOPTION_TICKS = 5
 
 Target = tuple[str, Resource]  # with the name of its group
 
@@ -60,6 +66,8 @@ class StrayScanner:
         #: Resources of groups that are active here, whose restart was refused because they run already.
         self.refused: set[Key] = set()
         self._reported: Optional[tuple[StrayReport, ...]] = None
+        self._found: tuple[StrayReport, ...] = ()  # the reports without those made in advance
+        self._expected_at: dict[Key, float] = {}  # when a resource of a proposed group was found to be adoptable
         self._is_started = False
         self._states: dict[str, tuple[str, int, int]] = {}  # group -> state, epoch, first tick with them
         self._began_at: dict[Key, float] = {}  # start time of the newest check
@@ -106,13 +114,38 @@ class StrayScanner:
                 self.register.hand_over(key)
         self.refused.intersection_update(self.register.sightings)
         self.register.save()
-        reports = self.register.reports(groups)
-        before = self._reported
-        if self._is_started and reports != before:
+        if not self._is_started:
+            return
+        self._expected_at = {key: at for key, at in self._expected_at.items() if self._is_still_expected(key, at)}
+        found = self.register.reports(groups)
+        expected = sorted(self._expected_groups() - self.register.groups())
+        reports = (*found, *(StrayReport(group, True, "") for group in expected))
+        if reports != self._reported:
             self._reported = reports
             self._daemon.submit(StraysFound(reports))
-            if reports or before:
-                self.changed()
+        if found != self._found:
+            self._found = found
+            self.changed()
+
+    def expect_adoptions(self, adoptable: Mapping[str, Collection[str]]) -> None:
+        """Report in advance which resources of these proposed groups are active here, in place of earlier reports."""
+        now = self._daemon.loop.time()
+        self._expected_at = {key: at for key, at in self._expected_at.items() if key[0] not in adoptable}
+        self._expected_at.update({(group, name): now for group, names in adoptable.items() for name in names})
+        self.report()
+
+    def _expected_groups(self) -> set[str]:
+        return {group for group, _ in self._expected_at}
+
+    def _is_still_expected(self, key: Key, found_at: float) -> bool:
+        """An advance report ends when the group starts here, after a check of the resource, or after a timeout."""
+        if self._daemon.loop.time() >= found_at + host_speed.scale(LAYOUT_TIMEOUT_S):
+            return False
+        group, name = key
+        if group not in self._daemon.rollout.cluster.groups:
+            return True
+        is_target = any(one.name == name for _, one in self.targets([group]))
+        return is_target and self._answered_at.get(key, float("-inf")) < found_at
 
     def record_probe(self, group: str, one: Resource, runs: bool) -> None:
         activity = Activity(
@@ -139,6 +172,7 @@ class StrayScanner:
         groups = self._daemon.rollout.cluster.groups
         entries = self._daemon.node.ledger.groups
         due = self.register.groups() if tick % _STRAY_SCAN_TICKS == 0 else set()
+        self._states = {name: state for name, state in self._states.items() if name in groups}
         for name, group in groups.items():
             entry = entries.get(name, NEW_ENTRY)
             if self._states.get(name, ())[:2] != (entry.state, entry.epoch):
@@ -154,12 +188,14 @@ class StrayScanner:
             )
             if is_learning or (entry.state == OFFLINE and age == 0):
                 due.add(name)
+        expected = self._expected_groups() & groups.keys()
+        adopting = {name for name in expected if tick - self._states[name][2] < _ADOPTION_TICKS}
         if tick % _FULL_SCAN_TICKS:
-            return due
+            return (due | expected) - adopting
         self.probes.trust.keep_only(
             probe_key(name, one) for name, group in groups.items() for one in group.resources if probe_command(one)
         )
-        return set(groups)
+        return set(groups) - adopting
 
     def _is_due(self, target: Target, tick: int) -> bool:
         """Return whether a check is due. A probe runs no more often than on the owner, unless its result is needed."""
