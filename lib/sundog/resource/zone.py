@@ -30,6 +30,7 @@ from sundog.solaris.zone import halt_detection, root_datasets, zones
 from sundog.solaris.zone.brands import Brand, get_brand
 from sundog.solaris.zone.zones import ZoneFailed
 from sundog.system import lock
+from sundog.system.log import log
 from sundog.system.prefetch import Query
 from sundog.system.run import CommandFailed, CommandNotRun, CommandResult
 
@@ -109,8 +110,9 @@ def bring_up(host: Host, params: Params, permit: Permit) -> None:
     problem = mismatch_problem(params, existing)
     if problem is not None:
         raise ConfigProblem(problem.what, problem.remedy)
-    if state == "running":
+    if existing is not None and state == "running":
         _adopt_config(host, params)
+        _adopt_root(host, params, existing)
         return
     if existing is not None and state == "installed" and (_is_reverted(params) or needs_reattach(host, existing)):
         state = release_zone(host, params.zone, get_brand(existing.brand))
@@ -138,9 +140,25 @@ def _adopt_config(host: Host, params: Params) -> None:
     copy = os.path.join(CONFIG_COPIES_DIR, params.zone)
     with contextlib.suppress(SundogError, OSError):
         text = read_config(params)
-        if text and not os.path.exists(copy) and zones.export_config(host.run, params.zone) == text:
+        if (
+            text
+            and not os.path.exists(copy)
+            and zone_file.normalize(zones.export_config(host.run, params.zone)) == text
+        ):
             _save_copy(copy, text)
             manual_zonecfg_edits.save_baseline(host, params.zone, copy)
+
+
+def _adopt_root(host: Host, params: Params, existing: zones.Zone) -> None:
+    """Record the root on which the zone runs, as an attach does. An error must not stop the running zone.
+
+    Every update of the host has left another active root, and after a crash no other host could choose among them.
+    """
+    try:
+        if get_brand(existing.brand).roots:
+            root_datasets.record_mounted_root(host.run, existing.path)
+    except SundogError as error:
+        log(f"sundog: cannot record the root of zone {params.zone}: {error}")
 
 
 def state_remedy(zone: str, state: str) -> str:
@@ -480,7 +498,7 @@ def manual_edit_warning(host: Host, params: Params) -> str:
         "{config} and run 'sundog apply', or undo it; 'zonecfg -z {zone} export | diff "
         "{copy}{export_suffix} -' shows it",
         zone=params.zone,
-        config=params.config,
+        config=params.config.removeprefix(f"{CARRIED}/"),
         copy=copy,
         export_suffix=manual_zonecfg_edits.EXPORT_SUFFIX,
     )

@@ -260,3 +260,12 @@ def test_solaris_supports_boot_priorities_and_smf_dependencies(host: Target, zon
     assert "boot-priority: high\n" in host.do(f"zonecfg -z {zone_name} info boot-priority")
     assert "svc:/milestone/network:default" in host.do(f"zonecfg -z {zone_name} info smf-dependency")
     host.fails(f"zonecfg -z {zone_name} set boot-priority=urgent")
+
+
+@illumos
+@row("ZONECFG-EXPORT-04", "zonecfg.c, export_func")
+def test_boot_arguments_are_exported_without_the_quotes_that_they_need(host: Target, zone_name: str) -> None:
+    settings = 'set bootargs="-m verbose"; set limitpriv=default,dtrace_proc'
+    host.do(f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/{zone_name}; {settings}'")
+    assert "set bootargs=-m verbose\n" in host.do(f"zonecfg -z {zone_name} export")
+    assert "syntax error" in host.fails(f"zonecfg -z {zone_name} 'set bootargs=-m verbose'")

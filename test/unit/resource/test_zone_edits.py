@@ -142,3 +142,23 @@ def test_failed_export_affects_neither_health_check_nor_start(owner: Owner) -> N
     owner.start()
     owner.broken = False
     assert owner.warnings()
+
+
+@pytest.mark.parametrize(
+    "written, given",
+    [
+        ("-m verbose", '"-m verbose"'),
+        ("-mmilestone=all", '"-mmilestone=all"'),
+        *((text, text) for text in ('"-m verbose"', "-v ", " -v", "-v; set limitpriv=default")),
+    ],
+)
+def test_boot_arguments_get_the_quotes_that_an_export_omits(owner: Owner, written: str, given: str) -> None:
+    (owner.folder / "web1.cfg").write_text(f"{FILE}set bootargs={written}\n")
+    owner.start()
+    assert owner.text == f"{FILE}set bootargs={given}\n"
+
+
+def test_the_warning_names_the_file_as_the_configuration_does(owner: Owner) -> None:
+    owner.save(FILE + MORE)
+    as_in_smf = ZONE._replace(config=ZoneFile(zone.config_path(ZONE)))
+    assert "add it to web1.cfg " in zone.manual_edit_warning(Host(owner), as_in_smf)

@@ -3,6 +3,9 @@
 import pytest
 
 from sundog.errors import SundogError
+from sundog.kinds import Permit
+from sundog.resource import zone
+from sundog.solaris.host import Host
 from sundog.solaris.zone import root_datasets
 from sundog.solaris.zone.root_datasets import ZoneRootAmbiguous
 from sundog.system.run import CommandFailed
@@ -105,3 +108,13 @@ def test_a_zonepath_without_a_file_system_of_its_own_has_no_such_roots() -> None
 def test_an_unfinished_listing_does_not_mean_that_the_zone_has_no_roots(step, status: int) -> None:
     with pytest.raises(CommandFailed):
         step(Script({"zfs list": (status, "", "")}), "/tank/web1")
+
+
+@pytest.mark.parametrize("status", [0, 1])
+def test_the_root_of_an_adopted_zone_is_recorded_and_an_error_does_not_fail_its_start(status, tmp_path, monkeypatch):
+    monkeypatch.setattr(zone, "CARRIED", str(tmp_path))
+    run = script(ABOVE + "shop/web1/ROOT/zbe\tlegacy\n", TOP + CLONED + USED)
+    run.answers["zoneadm list"] = (0, "1:web1:running:/shop/web1:u:sparse:excl\n", "")
+    run.answers["zfs set"] = (status, "", "")
+    zone.bring_up(Host(run), zone.Params("web1", "web1.cfg"), Permit(1, False, "first start"))
+    assert "zfs set sundog:parentbe=be1 shop/web1/ROOT" in run.asked

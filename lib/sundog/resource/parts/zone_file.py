@@ -43,6 +43,7 @@ SUBCOMMANDS = (
     "set",
     "verify",
 )
+_UNQUOTED_BOOTARGS = re.compile(r'(?m)^set bootargs=([^\s";=]+[ =]+[^\s";][^\n";]*)$')
 EXPORT_REMEDY = msg("generate it where the zone is configured: zonecfg -z NAME export")
 ROOT_PARENT_PROBLEM = msg(
     "the zone cannot be attached: the parent of its zonepath is /, and must be a dataset of its own"
@@ -211,9 +212,11 @@ def normalize(text: str) -> str:
     """Return the text as zonecfg(8) needs it, whichever editor saved it.
 
     zonecfg treats a carriage return, a byte order mark or the Ctrl-Z of DOS as part of a word, and silently drops a
-    last line that has no newline.
+    last line that has no newline. On illumos it also refuses its own export of boot arguments such as "-m verbose",
+    which lacks the quotes (zonecfg.c, export_func).
     """
     text = text.replace("\ufeff", "").rstrip("\x1a").replace("\r\n", "\n").replace("\r", "\n")
+    text = _UNQUOTED_BOOTARGS.sub(r'set bootargs="\1"', text)
     return text if text.endswith("\n") or not text else text + "\n"
 
 
@@ -309,7 +312,7 @@ def host_paths(text: str) -> list[str]:
     return [
         path
         for path in candidates
-        if path.startswith("/") and not path.startswith("/dev/zvol/") and not set(path) & set(" *?[")
+        if path.startswith("/") and not path.startswith("/dev/zvol/") and not set(path) & set("*?[")
     ]
 
 

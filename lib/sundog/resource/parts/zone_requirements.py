@@ -29,7 +29,7 @@ def describe_requirements(host: Host, zone: Zone, text: str) -> str:
     has_own_parent = zonepath_parent.is_checked_by(zone.brand) and zonepath_parent.is_parent_local(host, zone.path)
     parent = [zonepath_parent.parent_directory(zone.path)] if has_own_parent else []
     needs = dict.fromkeys([*parent, *local_paths(host, paths), *local_datasets(host, zone_file.datasets(text))])
-    return " ".join([version, *list(needs)[:MAX_PATHS]])
+    return " ".join([version, *[name for name in needs if " " not in name][:MAX_PATHS]])
 
 
 def local_datasets(host: Host, names: Sequence[str]) -> list[str]:

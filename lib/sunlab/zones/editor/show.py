@@ -152,7 +152,8 @@ def export(config: ZoneConfig) -> list[str]:
     names = ("brand", "zonepath") if here().anet else ("zonepath", "brand")
     for name in (*names, *(item for item in schema.scalars() if item not in names)):
         if config.get(name):
-            lines.append(f"set {name}={quote_for_export(config.get(name))}")
+            # illumos quotes no global property, even if it then cannot read the line (zonecfg.c, export_func).
+            lines.append(f"set {name}={quote_for_export(config.get(name)) if here().anet else config.get(name)}")
     for kind in EXPORT_ORDER:
         for item in config.resources_of_kind(kind):
             lines += [f"add {kind}", *_export_resource(item), "end"]
