@@ -18,6 +18,7 @@ DIGITS = frozenset("0123456789")
 SECONDS = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0}
 BYTES = {"K": 1 << 10, "M": 1 << 20, "G": 1 << 30, "T": 1 << 40, "P": 1 << 50}
 POOL_WORDS = ("mirror", "raidz", "draid", "spare")
+ROOT_POOL = "rpool"
 
 F = TypeVar("F", bound="Field")
 
@@ -274,7 +275,7 @@ class PoolName(Field):
             return msg("zpool(8) reserves that word")
         if text[0] == "c" and text[1:2] in DIGITS:
             return msg("zpool(8) would read it as a disk name")
-        if text == "rpool":
+        if text == ROOT_POOL:
             return msg("it is the host's own root pool")
         return strangers(text, "_-.:") or (msg("it is longer than 255 characters") if len(text) > 255 else "")
 

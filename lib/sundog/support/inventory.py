@@ -13,7 +13,8 @@ from sundog.errors import SundogError
 from sundog.joining.host_discovery import find_primary_addresses
 from sundog.linux import unit_inventory
 from sundog.solaris import smf
-from sundog.solaris.storage import mnttab, zfs, zpool
+from sundog.solaris.storage import encryption_keys, mnttab, zfs, zpool
+from sundog.solaris.storage.path_sets import PathSet
 from sundog.solaris.zone import zones
 from sundog.system.run import Run
 from sundog.system.run import run as run_command
@@ -62,7 +63,7 @@ def list_pools(run: Run) -> list[HostPool]:
     ]
     for found in imported:
         if found["state"] in zpool.WORKING_STATES:
-            _add_file_systems(run, found)
+            _add_file_systems(run, found, mounts)
     importable = [
         HostPool(
             name=pool.name,
@@ -79,13 +80,27 @@ def list_pools(run: Run) -> list[HostPool]:
     return imported + importable
 
 
-def _add_file_systems(run: Run, pool: HostPool) -> None:
+def _add_file_systems(run: Run, pool: HostPool, mounts: Sequence[mnttab.Mount]) -> None:
     # The pool may have been exported or suspended in the meantime, which says nothing about the other pools.
     with suppress(SundogError):
         systems = zfs.list_file_systems(run, pool["name"])
         wanted = sorted((system for system in systems if system.wanted), key=lambda system: system.name.count("/"))
         pool["file_systems"] = {system.name: system.mountpoint for system in wanted[:MAX_FILE_SYSTEMS]}
         pool["unmounted"] = [system.name for system in zfs.find_unmounted(run, systems)[:MAX_FILE_SYSTEMS]]
+        if not pool["is_root"]:
+            pool["manual_mounts"] = _find_manual_mounts(systems, mounts)
+        if zpool.has_encryption(run, pool["name"]):
+            keys = encryption_keys.list_keys(run, pool["name"])
+            own = [key for key in keys if key.place != "none" and not (key.is_zoned and key.is_locked)]
+            pool["prompt_keys"] = [key.name for key in own if key.place == "prompt" and not key.is_locked]
+            pool["unloaded_keys"] = [key.name for key in own if key.place != "prompt" and key.is_locked]
+
+
+def _find_manual_mounts(systems: Sequence[zfs.ZfsFileSystem], mounts: Sequence[mnttab.Mount]) -> dict[str, str]:
+    skipped = PathSet(system.name for system in systems[1:] if system.noauto)  # see `zfs.find_unmounted`
+    names = {system.name for system in systems if not system.wanted or skipped.covers(system.name)}
+    manual = [mount for mount in mounts if mount.kind == "zfs" and mount.source in names]
+    return {mount.source: mount.place for mount in manual[:MAX_FILE_SYSTEMS]}
 
 
 def list_zones(run: Run, clustered_zones: Sequence[str]) -> list[HostZone]:

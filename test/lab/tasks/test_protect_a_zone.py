@@ -48,6 +48,11 @@ while not select.select([sys.stdin], [], [], 0.05)[0]:
     peer.send(b"x")
     assert peer.recv(1) == b"x"
 """
+#: An update of the host leaves such a root, for its previous boot environment.
+EARLIER_ROOT = (
+    "zfs clone -o canmount=noauto -o org.opensolaris.libbe:active=on -o org.opensolaris.libbe:parentbe=earlier "
+    "shopweb/web1/ROOT/zbe@move shopweb/web1/ROOT/zbe-0"
+)
 HOST_STATE = (
     "find /etc/sundog /etc/zones -type f | sort | xargs cksum; zoneadm list -cp; svcs -H -o fmri '*sundog*' | sort; "
     "zpool list -H -o name,cachefile"
@@ -108,7 +113,7 @@ def test_the_readme_leads_from_a_running_zone_to_a_switchover(platform, brand, n
         assert [entry for host in HOSTS for entry in site.errors(host)] == []
 
 
-def test_a_zone_with_two_pools_and_a_vnic_is_added_from_another_node():
+def test_a_zone_with_two_pools_and_a_vnic_is_added_from_another_node_and_survives_a_power_cut():
     def add(options):
         line = f"setpriv --reuid ann --regid 10 --clear-groups sundog group add web --zone web1 --json {options}"
         return json.loads(site.lab.exec("n1", ["/bin/sh", "-c", line], check=False, timeout=WITHIN_S).stdout)
@@ -118,10 +123,14 @@ def test_a_zone_with_two_pools_and_a_vnic_is_added_from_another_node():
         run(site, "n2", "dladm create-vnic -l net0 web0 && echo kept > /first/data/order")
         mount = "add fs; set dir=/data; set special=/first/data; set type=lofs; end"
         boot_zone(site, "n2", f"set brand=sparse; set zonepath=/first/web1; {VNIC}; {mount}")
+        run(site, "n2", "zfs create first/web1/logs")
+        logs = "add fs; set dir=/logs; set special=/first/web1/logs; set type=lofs; end"
+        run(site, "n2", f"zonecfg -z web1 'set bootargs=\"-m verbose\"; {logs}'")
         # A lab host has no root pool, so the zone leaves another pool.
-        for line in list_move_commands("web1", "sparse", "first/web1"):
+        for line in list_move_commands("web1", "sparse", "first/web1", run(site, "n2", "zonecfg -z web1 export")):
             run(site, "n2", line.replace("POOL", "shopweb"))
         run(site, "n2", "zfs destroy -r first/web1")
+        run(site, "n2", EARLIER_ROOT)
         type_commands(site, [step for step in commands(STEPS) if "web" not in step[1]])
         site.until("both hosts have joined", partial(all_have_joined, site), WITHIN_S)
         for host in HOSTS:
@@ -136,7 +145,7 @@ def test_a_zone_with_two_pools_and_a_vnic_is_added_from_another_node():
             assert [(row["node"], row["state"]) for row in refused["standbys"]] == [("n1", "unfit")]
             run(site, "n1", "dladm create-vnic -l net0 web0")
             run(site, "n2", "zfs create first/spare && zfs unmount first/spare")
-            (finding,) = add("--yes")["findings"]
+            (finding,) = (one for one in add("--yes")["findings"] if one["severity"] == "error")
             run(site, "n2", finding["fields"]["run"])
             for begin, end in (("node drain n2", "node resume n2"), ("suspend", "resume")):
                 run(site, "n1", f"sundog {begin} --reason test --for 1h")
@@ -147,7 +156,13 @@ def test_a_zone_with_two_pools_and_a_vnic_is_added_from_another_node():
             added = add("--yes")
             assert added["ok"] and added["definition"]["nodes"] == ["n2", "n1"], added
 
-        run(site, "n1", "sundog group move web --node n1")
+        run(site, "n2", "sync")
+        site.lab.kill("n2")
+        site.until("the zone has failed over", lambda: site.owner("n1") == "n1", WITHIN_S)
+        site.lab.boot("n2")
+        site.lab.wait_booted("n2", WITHIN_S)
+        assert run(site, "n2", "zpool list -H -o name") == ""
+        site.until_fit("n2", "n1", WITHIN_S)
         assert_serves(site, "n1")
         assert run(site, "n1", "zlogin web1 cat /data/order") == "kept\n"
         run(site, "n1", "sundog export /root/new && echo 'set max-lwps=900' >> /root/new/zones/web1.cfg")

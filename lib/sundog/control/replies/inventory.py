@@ -17,6 +17,9 @@ class HostPool(TypedDict):
     is_held: Annotated[bool, "Whether another host has imported it, and has not exported it."]
     file_systems: Annotated[dict[str, str], "The mount points of up to 1,000 file systems, if it is imported."]
     unmounted: NotRequired[Annotated[list[str], "The file systems that a group's start would have to mount."]]
+    manual_mounts: NotRequired[Annotated[dict[str, str], "The present mounts that an import would not make."]]
+    prompt_keys: NotRequired[Annotated[list[str], "The unlocked datasets whose keys were entered at a prompt."]]
+    unloaded_keys: NotRequired[Annotated[list[str], "The datasets whose keys a group's start would have to load."]]
 
 
 class HostZone(TypedDict):

@@ -3,6 +3,7 @@
 import pytest
 
 from sundog.daemon.operations.inventory import combine_replies
+from sundog.solaris.storage import encryption_keys
 from sundog.support.inventory import of_this_host
 from sundog.system.run import CommandResult
 
@@ -69,3 +70,23 @@ def test_silent_and_older_nodes_are_told_apart():
     assert reply["nodes"] == {"n1": "listed"}
     codes = {node: reason["code"] for node, reason in reply["missing"].items()}
     assert codes == {"n2": "unreachable", "n3": "older-version", "n4": "older-version", "n5": "failed"}
+
+
+def test_keys_that_a_start_cannot_or_must_load_are_listed(monkeypatch):
+    keys = [
+        encryption_keys.EncryptionKey(f"{status} {place}", status, place)
+        for status in ("available", "unavailable")
+        for place in ("prompt", "file:///key", "none")
+    ]
+    monkeypatch.setitem(OUTPUTS, "zpool get", "active\n")
+    monkeypatch.setattr(encryption_keys, "list_keys", lambda run, pool: keys)
+    pool = take()["pools"][0]
+    assert (pool["prompt_keys"], pool["unloaded_keys"]) == (["available prompt"], ["unavailable file:///key"])
+
+
+def test_mounts_that_an_import_would_not_repeat_are_listed(monkeypatch):
+    systems = {"t": "on\toff\t/t", "t/a": "on\toff\tlegacy", "t/b": "noauto\toff\t/t/b", "t/b/c": "on\toff\t/t/b/c"}
+    monkeypatch.setitem(OUTPUTS, "zpool list", "t\tONLINE\t11\n")
+    monkeypatch.setitem(OUTPUTS, "zfs list", "".join(f"{name}\tyes\t{rest}\n" for name, rest in systems.items()))
+    monkeypatch.setitem(OUTPUTS, "mount -p", "".join(f"{name} - /{name} zfs - no rw\n" for name in systems))
+    assert take()["pools"][0]["manual_mounts"] == {"t/a": "/t/a", "t/b": "/t/b", "t/b/c": "/t/b/c"}

@@ -1,5 +1,7 @@
 """The wizard builds a group that adopts a running zone with all its pools, or says why the zone cannot move."""
 
+import subprocess
+
 import pytest
 
 from sundog.console.builder.wizards.add_group import plan_group
@@ -150,7 +152,7 @@ def test_a_mount_that_could_fail_the_start_is_left_to_the_operator(only_adopts):
 def test_a_zone_of_the_same_name_on_a_standby_is_pointed_out():
     inventory = running()
     inventory["nodes"]["n3"]["zones"] = [zone(state="configured")]
-    assert codes(plan(inventory), "warning") == ["zone-differs"]
+    assert codes(plan(inventory), "warning") == ["zone-elsewhere"]
     inventory["nodes"]["n3"]["zones"] = [zone(state="running")]
     assert codes(plan(inventory)) == ["runs-twice"]
 
@@ -171,3 +173,67 @@ def test_the_zones_node_always_comes_first():
 def test_a_single_host_may_keep_its_zone_on_the_root_pool():
     inventory = {"ok": True, "nodes": {"solo": running(path="/export/web1")["nodes"]["n2"]}}
     assert list(plan(inventory, "cluster: solo\nmode: single\n")["group"]["resources"]) == ["zone"]
+
+
+def run_move_commands(config, failing="none"):
+    """Paste the commands for a zone on the root pool into a shell, and return those that it runs."""
+    inventory = running(f"{config}set zonepath=/rpool/web1\n", path="/rpool/web1", brand="bhyve")
+    inventory["nodes"]["n2"]["pools"][0]["file_systems"]["rpool/web1"] = "/rpool/web1"
+    stubs = [f'{name}() {{ echo "$*"; test "$1" != {failing}; }}' for name in ("zfs", "zoneadm", "zonecfg")]
+    script = "\n".join([*stubs, plan(inventory)["findings"][0]["fields"]["run"]])
+    return subprocess.run(["/bin/sh"], input=script, text=True, capture_output=True, check=False).stdout.splitlines()
+
+
+@pytest.mark.parametrize("failing", ["snapshot", "receive"])
+def test_the_zone_does_not_boot_from_the_copy_of_an_earlier_attempt(failing):
+    assert run_move_commands(SHARED, failing)[-1].startswith(failing)
+
+
+def test_the_moved_zone_uses_the_copies_of_its_volumes_and_datasets():
+    uses = [
+        resource("device", 'match="/dev/zvol/rdsk/rpool/web1/disk"'),
+        resource("attr", "name=bootdisk", "type=string", "value=rpool/web1/disk"),
+        resource("dataset", "name=rpool/web1/data"),
+        resource("fs", "dir=/logs", "special=/rpool/web1/logs", "type=lofs"),
+        resource("dataset", "name=rpool/web10"),
+    ]
+    assert [line.partition("select ")[2] for line in run_move_commands(SHARED + "".join(uses)) if "select" in line] == [
+        'device match="/dev/zvol/rdsk/rpool/web1/disk"; set match="/dev/zvol/rdsk/POOL/web1/disk"; end',
+        'attr name="bootdisk"; set value="POOL/web1/disk"; end',
+        'dataset name="rpool/web1/data"; set name="POOL/web1/data"; end',
+        'fs dir="/logs"; set special="/POOL/web1/logs"; end',
+    ]
+
+
+@pytest.mark.parametrize(
+    "field, dataset, errors",
+    [
+        ("prompt_keys", "shopdb", ["prompt-key"]),
+        ("prompt_keys", "shopdb/data/cards", ["prompt-key"]),
+        ("prompt_keys", "shopdb/data2", []),
+        ("unloaded_keys", "shopdb/data2", ["unloaded-key"]),
+    ],
+)
+def test_a_key_that_a_start_might_not_load_is_refused(field, dataset, errors):
+    inventory = running(SHARED + resource("dataset", "name=shopdb/data"))
+    inventory["nodes"]["n2"]["pools"][2][field] = [dataset]
+    assert codes(plan(inventory)) == errors
+
+
+def test_a_pool_named_rpool_cannot_move_even_if_the_host_boots_from_another():
+    inventory = running(path="/rpool/web1")
+    for node, found in inventory["nodes"].items():
+        found["pools"][0].update(is_root=False, name="rpool" if node == "n2" else "boot")
+    assert codes(plan(inventory)) == ["zone-on-root"]
+
+
+def test_a_group_without_a_standby_is_refused_with_the_cause():
+    assert codes(plan(running(), nodes="n2")) == ["owner-as-standby"]
+    inventory = running()
+    for node in ("n1", "n3"):
+        inventory["nodes"][node]["pools"] = []
+    assert codes(plan(inventory)) == ["pool-unshared"]
+
+
+def test_a_wrong_zone_name_gets_the_right_ones():
+    assert plan(running(), zone="global")["findings"][0]["fields"]["zones"] == "web1"

@@ -11,7 +11,7 @@ SENTENCES = {
     "no-alerts": msg("Without an alert, nobody is told of a failover or a failed node."),
     "group-exists": msg("There is already a group {group}. Choose another name."),
     "in-group": msg("{name} already belongs to group {group}."),
-    "zone-gone": msg("No node that has replied has zone {zone}. 'zoneadm list -c' lists the zones of a node."),
+    "zone-gone": msg("Zone {zone} was not found. The nodes have reported these non-global zones: {zones}"),
     "pool-gone": msg("No node that has replied sees pool {pool} now. Look again, or choose another."),
     "service-gone": msg("No node that has replied has {service} now. Look again, or choose another."),
     "autoboot": msg(
@@ -37,8 +37,19 @@ SENTENCES = {
     "not-running": msg("Zone {zone} is not running; its state on {node} is '{state}'. Boot it first."),
     "pools-unlisted": msg("{node} has not listed its pools. Check whether 'zpool import' works there."),
     "runs-twice": msg("A zone {zone} runs on each of {nodes}. Halt or rename all but one."),
-    "zone-differs": msg(
-        "Zone {zone} is configured differently on {nodes}. Delete that configuration, or the zone uses it there."
+    "zone-elsewhere": msg(
+        "Zone {zone} is also configured on {nodes}. Delete that configuration, or the zone uses it there instead of "
+        "the cluster's file."
+    ),
+    "unchecked-device": msg(
+        "Zone {zone} uses {device}, which Sundog neither checks nor fences. That name must lead to the same device on "
+        "every node."
+    ),
+    "resource-pool": msg("Zone {zone} uses the resource pool {name}. Create it on every node."),
+    "mounted-pool": msg("The whole pool {pool} must move with the zone, because the zone mounts {path}."),
+    "manual-mount": msg(
+        "{path} needs {dataset}, which an import does not mount. Set its mountpoint property, and make sure that "
+        "neither it nor a parent has canmount=noauto."
     ),
     "own-pools": msg(
         "Zone {zone} has a rootzpool or zpool resource. Solaris imports such a pool itself, so a group cannot."
@@ -48,7 +59,8 @@ SENTENCES = {
         " {node}. The zone is down meanwhile:"
     ),
     "local-dataset": msg(
-        "Zone {zone} uses {dataset}, which cannot move. Copy it to pool {pool}, and name the copy with zonecfg."
+        "Zone {zone} uses {dataset}, which cannot move. Shut the zone down, copy the dataset to a pool on shared "
+        "disks, and name the copy with zonecfg."
     ),
     "local-path": msg("Zone {zone} uses {path}, which does not move with the group. Every node needs it."),
     "pool-shared": msg(
@@ -59,9 +71,22 @@ SENTENCES = {
         "Pool {pool} has unmounted file systems, and a failed mount would stop the zone. Set canmount=noauto on them,"
         " or run this on {node}:"
     ),
+    "unloaded-key": msg(
+        "The encryption key of {dataset} is not loaded, and a failure to load it would stop the zone. Load it on "
+        "{node} first."
+    ),
+    "prompt-key": msg(
+        "The encryption key of {dataset} is entered at a prompt, so the cluster cannot load it. Keep it in a file on "
+        "every node."
+    ),
     "no-zone-address": msg(
         "The configuration of zone {zone} has no address. One that was added with ifconfig does not move."
     ),
     "host-name": msg("The zone's address is the host name {host}. Every node must resolve it."),
+    "owner-as-standby": msg("The zone runs on {node}. Name another node as its standby."),
+    "pool-unshared": msg(
+        "The group would have no standby, because {node} does not see pool {pool}. Connect the pool's disks to that "
+        "node, or use replication."
+    ),
     "owner-not-first": msg("The zone runs on {node}, so that node must come first."),
 }

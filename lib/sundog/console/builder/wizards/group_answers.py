@@ -6,7 +6,7 @@ from pathlib import PurePosixPath
 from typing import Mapping, Optional
 
 from sundog.config.fields import Address, Cidr, Name, ZoneName
-from sundog.console.builder.wizards import zone_checks
+from sundog.console.builder.wizards import zone_checks, zone_storage
 from sundog.console.builder.wizards.findings import Findings, split_list
 from sundog.console.builder.wizards.offers import NetworkOffer, Offers, ZoneOffer
 from sundog.console.builder.wizards.typed_text import read_answer
@@ -32,6 +32,7 @@ _CHECKS = {
     "script": (BUILT_IN, "probe", "tcp", "http"),
     "service": (BUILT_IN, "tcp", "http"),
 }
+_LX_ADDRESSES = re.compile(r'(?m)^add property \(name=ips,value="([^"]*)"')
 _AUTOBOOT = re.compile(r'(?m)^(\s*set\s+autoboot\s*=\s*)"?true"?')
 
 
@@ -115,7 +116,7 @@ class GroupAnswers:
         name, is_picked = self._pick("zone", "zones", "" if has_free_zone else OTHER)
         offer = self.offers.zones.get(name)
         if name and is_picked and offer is None:
-            self.findings.refuse("zone", "zone-gone", zone=name)
+            self.findings.refuse("zone", "zone-gone", zone=name, zones=", ".join(self.offers.zones) or "-")
         elif offer is not None and offer.group:
             self.findings.refuse("zone" if is_picked else "zone_name", "in-group", name=name, group=offer.group)
         elif offer is not None and is_picked:
@@ -124,6 +125,8 @@ class GroupAnswers:
             self._data_path = offer.path
             self._zone_offer = offer
             zone_checks.check_zone(offer, self.findings)
+            if not self.offers.is_single:
+                zone_checks.warn_of_unchecked_needs(offer, self.findings)
         elif not is_picked:
             self.zone = name and self.findings.require("zone_name", name, ZoneName)
             self._ask_for_zone_config()
@@ -223,7 +226,9 @@ class GroupAnswers:
             if self.pool and self.pool not in self.offers.pools and self.offers.reported["pools"] == self.offers.nodes:
                 self.findings.refuse("dataset", "pool-gone", pool=self.pool)
         elif self.kind not in ("script", "service") and len(self.offers.nodes) > 1:
-            self.findings.warn("storage", "no-storage")
+            has_only_devices = zone and not zone.storage and zone_storage.list_unchecked_devices(zone.config)
+            if not has_only_devices:
+                self.findings.warn("storage", "no-storage")
 
     def _ask_for_pool(self, default: str, dataset: str) -> None:
         name, is_picked = self._pick("pool", "pools", default)
@@ -247,12 +252,16 @@ class GroupAnswers:
         if not self.offers.has_type("floating-ip"):
             return
         self.zone_addresses = list(ZoneFile.network_values(self.zone_config, "address", "allowed-address"))
+        for listed in _LX_ADDRESSES.findall(self.zone_config):
+            self.zone_addresses += [text for text in listed.split(",") if not Cidr.objection(text)]
         names = [text for text in self.zone_addresses if Address.objection(text.partition("/")[0])]
         for name in names:
             self.findings.warn("zone", "host-name", host=name.partition("/")[0])
         own = next((text for text in self.zone_addresses if text not in names), "")
         self.host = own.partition("/")[0]
-        is_exclusive = ZoneFile.own_network(self.zone_config)
+        # An export on Solaris omits the default ip-type. In a shared-IP zone, every link has an address.
+        has_bare_link = bool(self._zone_offer and zone_file.links(self.zone_config)) and not self.zone_addresses
+        is_exclusive = ZoneFile.own_network(self.zone_config) or has_bare_link
         if is_exclusive:
             # If a running zone has the address, a new resource finds it in use. If not, its failure stops the zone.
             keeps_own = bool(self._zone_offer and self._zone_offer.running_on) or (bool(own) and "/" not in own)
@@ -340,10 +349,9 @@ class GroupAnswers:
         nodes = split_list(self._require("nodes", ",".join(able or doubts)))
         if self._only_adopts:
             nodes = list(dict.fromkeys([first, *nodes]))
-            for node in (node for node in doubts if node not in nodes and "nodes" not in self._answers):
-                self._warn_of_doubt(node, doubts[node])
+            self._explain_omitted_nodes(nodes, doubts)
         elif nodes and nodes[0] != first and self._zone_offer and self._zone_offer.running_on:
-            # A new group is placed before any node has reported the zone as a stray.
+            # A node of an earlier release reports its strays only after a new group has been placed.
             self.findings.refuse("nodes", "owner-not-first", node=first)
         for node in nodes:
             if self.network and node in doubts and node not in self.network.addresses:
@@ -351,6 +359,18 @@ class GroupAnswers:
                 continue
             self.nodes.append(node)
             if doubts.get(node):
+                self._warn_of_doubt(node, doubts[node])
+
+    def _explain_omitted_nodes(self, nodes: list[str], doubts: Mapping[str, str]) -> None:
+        omitted = [node for node in doubts if node not in nodes]
+        lacks_standby = bool(omitted) and len(nodes) == 1
+        if "nodes" in self._answers:
+            if lacks_standby:
+                self.findings.refuse("nodes", "owner-as-standby", node=nodes[0])
+        elif lacks_standby:
+            self.findings.refuse("nodes", "pool-unshared", node=omitted[0], pool=self._find_unseen_pool(omitted[0]))
+        else:
+            for node in omitted:
                 self._warn_of_doubt(node, doubts[node])
 
     def _warn_of_doubt(self, node: str, code: str) -> None:

@@ -3,6 +3,7 @@
 import ipaddress
 from typing import Any, Mapping, NamedTuple, Optional, Sequence
 
+from sundog.config.fields import ROOT_POOL
 from sundog.config.model import Cluster
 from sundog.config.sections.single_mode import SINGLE
 from sundog.console.builder.wizards import zone_storage
@@ -35,6 +36,8 @@ class PoolOffer(NamedTuple):
     unmounted: Sequence[str] = ()
     zones: Sequence[str] = ()  # the attached zones that use it
     dataset_groups: Sequence[tuple[str, str]] = ()  # each of its datasets that a group has, with that group
+    prompt_keys: Sequence[str] = ()
+    unloaded_keys: Sequence[str] = ()
 
 
 class ZoneOffer(NamedTuple):
@@ -47,7 +50,7 @@ class ZoneOffer(NamedTuple):
     autoboot_on: list[str]
     group: str
     running_on: Sequence[str] = ()
-    differs_on: Sequence[str] = ()  # the nodes that have another configuration for it
+    also_on: Sequence[str] = ()  # the other nodes that have a configuration for it
     storage: Sequence[zone_storage.StorageUse] = ()
 
 
@@ -164,7 +167,7 @@ def _offer_pool(
     imported = [(node, pool) for node, pool in sightings if pool["imported"]]
     obstacles = {
         "in-group": group,
-        "root-pool": any(pool["is_root"] for _, pool in sightings),
+        "root-pool": name == ROOT_POOL or any(pool["is_root"] for _, pool in sightings),
         "local-pools": len({pool["guid"] for _, pool in imported}) > 1,
         "ambiguous": len({pool["guid"] for _, pool in sightings}) > 1,
         "not-working": not working,
@@ -179,6 +182,8 @@ def _offer_pool(
         obstacle=next((code for code, applies in obstacles.items() if applies), ""),
         is_held_elsewhere=not imported and any(pool["is_held"] for _, pool in sightings),
         unmounted=[dataset for _, pool in imported for dataset in pool.get("unmounted", ())],
+        prompt_keys=[dataset for _, pool in imported for dataset in pool.get("prompt_keys", ())],
+        unloaded_keys=[dataset for _, pool in imported for dataset in pool.get("unloaded_keys", ())],
         zones=zones,
         dataset_groups=[
             (held.removeprefix("dataset "), owner)
@@ -212,7 +217,7 @@ def _offer_zone(by_node: Mapping[str, HostZone], inventories: Inventories, group
         autoboot_on=[node for node, one in by_node.items() if zone_file.sets_autoboot(one["config"])],
         group=group,
         running_on=[node for node, one in by_node.items() if one["state"] == "running"],
-        differs_on=[node for node, one in by_node.items() if one["config"] != zone["config"]],
+        also_on=[node for node in by_node if node != first],
         storage=zone_storage.list_uses(zone, inventories[first]["pools"]),
     )
 

@@ -6,7 +6,9 @@ from typing import Sequence
 from sundog.console.builder.wizards import zone_storage
 from sundog.console.builder.wizards.findings import Findings
 from sundog.console.builder.wizards.offers import Offers, ZoneOffer
-from sundog.console.builder.wizards.zone_storage import DATASET, ZONEPATH, StorageUse
+from sundog.console.builder.wizards.zone_storage import DATASET, PATH, ZONEPATH, StorageUse
+from sundog.resource.parts import zone_file
+from sundog.solaris.storage.dataset_trees import is_in_tree
 
 
 def check_zone(zone: ZoneOffer, findings: Findings) -> None:
@@ -16,24 +18,40 @@ def check_zone(zone: ZoneOffer, findings: Findings) -> None:
         findings.refuse("zone", "autoboot", zone=zone.name, nodes=", ".join(zone.autoboot_on), run=command)
     if len(zone.running_on) > 1:
         findings.refuse("zone", "runs-twice", zone=zone.name, nodes=", ".join(zone.running_on))
-    elif zone.differs_on:
-        findings.warn("zone", "zone-differs", zone=zone.name, nodes=", ".join(zone.differs_on))
+    elif zone.also_on:
+        findings.warn("zone", "zone-elsewhere", zone=zone.name, nodes=", ".join(zone.also_on))
     if zone_storage.has_own_pools(zone.config):
         findings.refuse("zone", "own-pools", zone=zone.name)
+
+
+def warn_of_unchecked_needs(zone: ZoneOffer, findings: Findings) -> None:
+    """Point out what a standby may lack although it counts as ready."""
+    for device in zone_storage.list_unchecked_devices(zone.config):
+        findings.warn("zone", "unchecked-device", zone=zone.name, device=device)
+    if resource_pool := zone_file.global_properties(zone.config).get("pool"):
+        findings.warn("zone", "resource-pool", zone=zone.name, name=resource_pool)
 
 
 def is_on_root_pool(zone: ZoneOffer, offers: Offers) -> bool:
     """Return whether a running zone is known to be installed on its node's root pool, or outside any pool."""
     if not zone.running_on or zone.node not in offers.reported["pools"]:
         return False
-    return any(use.kind == ZONEPATH and _find_obstacle(use, offers) in ("no-pool", "root-pool") for use in zone.storage)
+    return any(use.kind != PATH and _find_obstacle(use, offers) in ("no-pool", "root-pool") for use in zone.storage[:1])
 
 
 def refuse_root_pool(zone: ZoneOffer, offers: Offers, findings: Findings) -> None:
     use = zone.storage[0]
+    if use.kind == DATASET:  # the disk of a kernel zone
+        findings.refuse("storage", "local-dataset", zone=zone.name, dataset=use.name)
+        return
     has_own_dataset = use.pool in offers.pools and offers.pools[use.pool].file_systems.get(use.dataset) == zone.path
-    commands = zone_storage.list_move_commands(zone.name, zone.brand, use.dataset if has_own_dataset else "")
-    findings.refuse("storage", "zone-on-root", zone=zone.name, path=zone.path, node=zone.node, run="\n".join(commands))
+    commands = zone_storage.list_move_commands(
+        zone.name, zone.brand, use.dataset if has_own_dataset else "", zone.config
+    )
+    # After a failed step, the remaining ones might boot the zone from the copy of an earlier attempt.
+    findings.refuse(
+        "storage", "zone-on-root", zone=zone.name, path=zone.path, node=zone.node, run=" &&\n".join(commands)
+    )
 
 
 def find_further_pools(zone: ZoneOffer, first: str, offers: Offers, findings: Findings) -> list[str]:
@@ -45,18 +63,23 @@ def find_further_pools(zone: ZoneOffer, first: str, offers: Offers, findings: Fi
         obstacle = _find_obstacle(use, offers)
         if not obstacle:
             pools.append(use.pool)
+            if use.kind == PATH:
+                findings.warn("storage", "mounted-pool", pool=use.pool, path=use.name)
         elif obstacle not in ("no-pool", "root-pool", "local-pools"):
             offer = offers.pools[use.pool]
             findings.refuse("storage", obstacle, name=offer.name, group=offer.group, state=offer.state)
         elif use.kind == DATASET and not offers.is_single:
-            findings.refuse("storage", "local-dataset", zone=zone.name, dataset=use.name, pool=first)
+            findings.refuse("storage", "local-dataset", zone=zone.name, dataset=use.name)
         elif not offers.is_single:
             findings.warn("storage", "local-path", zone=zone.name, path=use.name)
     return list(dict.fromkeys(pools))
 
 
 def check_pools(zone: ZoneOffer, pools: Sequence[str], offers: Offers, findings: Findings) -> None:
-    """Refuse a pool that could not be exported, or whose start could fail and so stop the running zone."""
+    """Refuse a pool that could not move with all its data, or whose start could fail and so stop the running zone."""
+    for use in zone.storage:
+        if use.is_manual and use.pool in pools:
+            findings.refuse("storage", "manual-mount", dataset=use.dataset, path=use.name)
     for pool in (offers.pools[name] for name in pools if name in offers.pools):
         others = [name for name in pool.zones if name != zone.name]
         if others:
@@ -66,6 +89,15 @@ def check_pools(zone: ZoneOffer, pools: Sequence[str], offers: Offers, findings:
         if pool.unmounted and zone.running_on:
             commands = "\n".join(f"zfs mount {shlex.quote(name)}" for name in pool.unmounted)
             findings.refuse("storage", "unmounted", pool=pool.name, node=zone.node, run=commands)
+        if pool.unloaded_keys and zone.running_on:
+            findings.refuse("storage", "unloaded-key", dataset=pool.unloaded_keys[0], node=zone.node)
+        needed = next((name for name in pool.prompt_keys if _is_used_by(zone, name)), "")
+        if needed:
+            findings.refuse("storage", "prompt-key", dataset=needed)
+
+
+def _is_used_by(zone: ZoneOffer, dataset: str) -> bool:
+    return any(is_in_tree(use.dataset, dataset) or is_in_tree(dataset, use.dataset) for use in zone.storage)
 
 
 def _find_obstacle(use: StorageUse, offers: Offers) -> str:

@@ -3,10 +3,12 @@
 import re
 import shlex
 from pathlib import PurePosixPath
-from typing import Mapping, NamedTuple, Sequence
+from typing import Iterator, Mapping, NamedTuple, Sequence
 
+from sundog.config.fields import ROOT_POOL
 from sundog.control.replies.inventory import HostPool, HostZone
 from sundog.resource.parts import zone_file
+from sundog.solaris.storage.dataset_trees import is_in_tree
 from sundog.solaris.zone.brands import get_brand
 
 ZONEPATH = "zonepath"
@@ -16,6 +18,15 @@ PATH = "path"  # a directory or device of the host
 _OWN_POOL_RESOURCES = ("rootzpool", "zpool")
 #: Only for these brands does `zoneadm move` copy a dataset to another pool.
 _SOLARIS_BRANDS = ("solaris", "solaris10")
+#: For each zonecfg resource that can name storage: the property that selects it, and those that name the storage.
+_STORAGE_PROPERTIES = {
+    "attr": ("name", ("value",)),  # the disks of a bhyve or kvm guest
+    "dataset": ("name", ("name",)),
+    "device": ("match", ("match",)),
+    "fs": ("dir", ("special", "raw")),
+}
+_DISK_ATTR = re.compile(r"bootdisk|disk\d*")
+_DISK_VALUE = re.compile(r"(?:/dev/zvol/r?dsk/)?([^/,][^,]*)")  # a volume, and then options
 _VOLUME_URI = re.compile(r"dev:/*(?:dev/)?zvol/r?dsk/(.+)")
 
 
@@ -23,6 +34,7 @@ class StorageUse(NamedTuple):
     kind: str
     name: str
     dataset: str  # "" for a path in the boot environment, or outside ZFS
+    is_manual: bool = False  # an import would not mount the dataset
 
     @property
     def pool(self) -> str:
@@ -37,25 +49,50 @@ def find_dataset(path: str, mountpoints: Mapping[str, str]) -> str:
 
 def list_uses(zone: HostZone, pools: Sequence[HostPool]) -> list[StorageUse]:
     """Return the zone's storage, beginning with its zonepath. `pools` are those of the zone's node."""
-    mountpoints = {name: place for pool in pools for name, place in pool["file_systems"].items()}
-    root_pool = next((pool["name"] for pool in pools if pool["is_root"]), "rpool")
+    manual = {
+        name: place
+        for pool in pools
+        for name, place in pool.get("manual_mounts", {}).items()
+        if not (zone["path"] and is_in_tree(place, f"{zone['path']}/root"))  # the zone's boot mounts those
+    }
+    mountpoints = {name: place for pool in pools for name, place in pool["file_systems"].items()} | manual
+    root_pool = next((pool["name"] for pool in pools if pool["is_root"]), ROOT_POOL)
     text = zone["config"].replace("%{zonename}", zone["name"]).replace("%{global-rootzpool}", root_pool)
-    uris = (_VOLUME_URI.fullmatch(entry.get("storage", "")) for _, entry in zone_file.zone_resources(text))
-    datasets = [*zone_file.ZoneFile.datasets(text), *(uri[1] for uri in uris if uri)]
-    zonepaths = [zone["path"]] if get_brand(zone["brand"]).files else []
-    uses = [
-        *(StorageUse(ZONEPATH, path, find_dataset(path, mountpoints)) for path in zonepaths),
-        *(StorageUse(DATASET, name, name) for name in datasets if name),
-        *(StorageUse(PATH, path, find_dataset(path, mountpoints)) for path in zone_file.host_paths(text)),
-    ]
+    uses = []
+    if get_brand(zone["brand"]).files:
+        holder = find_dataset(zone["path"], mountpoints)
+        uses.append(StorageUse(ZONEPATH, zone["path"], holder, holder in manual))
+    datasets = [*zone_file.ZoneFile.datasets(text), *_list_guest_volumes(zone["brand"], text)]
+    uses += [StorageUse(DATASET, name, name) for name in datasets if name]
+    for path in zone_file.host_paths(text):
+        # A lofs mount also shows the file systems below its source.
+        below = [name for name, place in mountpoints.items() if is_in_tree(place, path.rstrip("/"))]
+        uses += [StorageUse(PATH, path, name, name in manual) for name in (find_dataset(path, mountpoints), *below)]
     return list(dict.fromkeys(uses))
+
+
+def _list_guest_volumes(brand: str, config: str) -> Iterator[str]:
+    for kind, properties in zone_file.zone_resources(config):
+        if uri := _VOLUME_URI.fullmatch(properties.get("storage", "")):
+            yield uri[1].replace("%{id}", properties.get("id", ""))
+        is_disk = brand in ("bhyve", "kvm") and kind == "attr" and _DISK_ATTR.fullmatch(properties.get("name", ""))
+        if is_disk and (volume := _DISK_VALUE.match(properties.get("value", ""))):
+            yield volume[1]
+
+
+def list_unchecked_devices(config: str) -> list[str]:
+    """Return the storage URIs and the device patterns that name no volume. No preflight looks for them."""
+    devices = [properties for kind, properties in zone_file.zone_resources(config) if kind in ("device", "suspend")]
+    names = [properties.get("storage") or properties.get("match", "") for properties in devices]
+    checked = zone_file.host_paths(config)
+    return [name for name in names if name and name not in checked and "zvol/" not in name]
 
 
 def has_own_pools(config: str) -> bool:
     return any(kind in _OWN_POOL_RESOURCES for kind, _ in zone_file.zone_resources(config))
 
 
-def list_move_commands(zone: str, brand: str, dataset: str) -> list[str]:
+def list_move_commands(zone: str, brand: str, dataset: str, config: str = "") -> list[str]:
     """Return the commands that move a running zone to POOL. `dataset` is the one mounted at its zonepath, if any.
 
     On illumos, `zoneadm move` only changes the mount point of such a dataset, which stays in its pool (zoneadm's zfs.c,
@@ -64,7 +101,9 @@ def list_move_commands(zone: str, brand: str, dataset: str) -> list[str]:
     """
     zoneadm = f"zoneadm -z {zone}"
     steps = [f"{zoneadm} move /POOL/{zone}"]
+    moved = {zone_file.zonepath(zone, config): f"/POOL/{zone}"}
     if dataset and brand not in _SOLARIS_BRANDS:
+        moved.update({start + dataset: f"{start}POOL/{zone}" for start in ("", "/dev/zvol/dsk/", "/dev/zvol/rdsk/")})
         snapshot = shlex.quote(f"{dataset}@move")
         steps = [
             f"zfs snapshot -r {snapshot}",
@@ -75,4 +114,19 @@ def list_move_commands(zone: str, brand: str, dataset: str) -> list[str]:
             f"zonecfg -z {zone} set zonepath=/POOL/{zone}",
             f"{zoneadm} attach -F",
         ]
+    steps += [f"zonecfg -z {zone} {shlex.quote(edit)}" for edit in _list_renames(config, moved)]
     return [f"{zoneadm} shutdown", *steps, f"{zoneadm} boot"]
+
+
+def _list_renames(config: str, moved: Mapping[str, str]) -> Iterator[str]:
+    """Yield the zonecfg subcommands without which the zone would keep writing to the originals of what has moved."""
+    for kind, properties in zone_file.zone_resources(config):
+        selector, names = _STORAGE_PROPERTIES.get(kind, ("", ()))
+        settings = [
+            f'set {name}="{new}{properties[name].removeprefix(old)}"'
+            for name in names
+            for old, new in moved.items()
+            if old and properties.get(name, "").startswith(f"{old}/")
+        ]
+        if settings:
+            yield "; ".join([f'select {kind} {selector}="{properties.get(selector, "")}"', *settings, "end"])
