@@ -172,6 +172,10 @@ def run(args: Optional[Sequence[str]] = None) -> int:
         with closing(session):
             status: Any = command.main(args=arguments, prog_name="sundog", obj=session, standalone_mode=False)
     except click.ClickException as error:
+        if isinstance(error, click.NoSuchOption):
+            from sundog.cli.parts.suggestions import explain_option
+
+            error = explain_option(error, arguments)
         if session.json:
             click.echo(as_json(SundogError(error.format_message(), help_command(error), code="usage").answer()))
         else:

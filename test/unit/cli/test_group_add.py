@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from sundog import polling
 from sundog.cli.local import config_file
 from sundog.cli.parts import config_change, dialogue
 from sundog.core.group.readiness import Finding
@@ -124,4 +125,26 @@ def test_a_refusal_shows_its_commands(cluster, add):
     cluster.answers["inventory"] = running(SHARED.replace("autoboot=false", "autoboot=true"), path="/export/web1")
     code, _, err = add()
     assert code == 1
-    assert {"    zonecfg -z web1 set autoboot=false", "    zoneadm -z web1 move /POOL/web1"} <= set(err.splitlines())
+    assert {"    zonecfg -z web1 set autoboot=false", "    zoneadm -z web1 move /POOL/web1 &&"} <= set(err.splitlines())
+
+
+@pytest.mark.parametrize("leader, status", [("n1", 0), (None, 1)])
+def test_a_cluster_that_is_starting_gets_time_to_elect_a_leader(cluster, add, monkeypatch, leader, status):
+    def attempts(timeout_s, interval_s):
+        yield
+        cluster.status["leader"] = leader
+        yield
+
+    cluster.status["leader"] = None
+    monkeypatch.setattr(polling, "attempts", attempts)
+    assert add("--dry-run")[0] == status
+
+
+def test_the_last_lines_say_what_comes_next(cluster, add):
+    assert "can be added" in add("--dry-run")[1].splitlines()[-1]
+    assert "zones/web1.cfg" in add("--yes")[1].splitlines()[-2]
+
+
+def test_a_refusal_is_not_buried_in_risks(cluster, add):
+    assert "risk:" in add("--dry-run")[2]
+    assert "risk:" not in add("--standby", "n1", "--standby", "n9")[2]

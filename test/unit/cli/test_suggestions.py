@@ -57,6 +57,7 @@ def suggest(capsys, invoked):
         ("group freeze db", "group suspend"),
         ("group unfreeze db", "group resume"),
         ("node evacuate n1", "node drain"),
+        ("node freeze n1", "group suspend, node drain"),
         ("replica status", "replica list"),
         ("site failback", "site switchover"),
         ("hagrp -offline db -sys n1", "group offline"),
@@ -123,3 +124,20 @@ def test_the_help_of_a_test_command_leads_to_its_row(name):
     page = "docs/failover-tests.md"
     assert page in sundog.get_command(click.Context(sundog), name).help
     assert f"| [`sundog {name}`]" in (Path(__file__).parents[3] / page).read_text(encoding="utf-8")
+
+
+@pytest.mark.parametrize(
+    "typed, words",
+    [
+        ("group remove web", "cluster.yaml is stopped"),
+        ("node freeze n1", "moves every group"),
+        ("resource offline web.zone", "all resources"),
+        ("group switch web -to n1", "--node"),
+        ("group move web -to n1", "--node"),
+        ("group online web -sys n1", "--node"),
+        ("import vcs", "docs/from-veritas-and-solaris-cluster.md"),
+    ],
+)
+def test_the_answer_says_how_sundog_differs(typed, words, capsys, invoked):
+    assert run(typed.split()) == 2 and not invoked
+    assert words in capsys.readouterr().err

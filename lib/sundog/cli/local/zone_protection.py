@@ -9,13 +9,13 @@ import os
 import textwrap
 from typing import TYPE_CHECKING, Any, Mapping, NamedTuple, Sequence
 
-from sundog import runtime
+from sundog import polling, runtime
 from sundog.cli.local import config_file
 from sundog.cli.parts import config_change, dialogue
 from sundog.cli.parts.command_context import Failed, Session
 from sundog.config import yaml_editor
 from sundog.config.install import FILE
-from sundog.config.validation_errors import SEVERITY_LABELS
+from sundog.config.validation_errors import RISK, SEVERITY_LABELS
 from sundog.console.builder.wizards.add_group import plan_group
 from sundog.control.client import FENCE_TEST_TIMEOUT_S, Refused
 from sundog.core.group import readiness
@@ -34,6 +34,8 @@ if TYPE_CHECKING:
 #: The coordinator's own time limit for the inventory, plus a margin.
 _INVENTORY_TIMEOUT_S = 120.0
 _ADOPTION_TIMEOUT_S = 300.0
+_CLUSTER_START_TIMEOUT_S = 60.0
+_POLL_S = 0.5
 _NOTHING_APPLIED = msg("nothing was applied")
 
 
@@ -65,21 +67,25 @@ def protect_zone(session: Session, request: ZoneRequest, dry_run: bool, yes: boo
     _show_plan(session, request, plan)
     _check_nodes(session, request.group, plan)
     if dry_run:
-        session.print_result(_NOTHING_APPLIED, {"ok": True, **session.facts})
+        text = msg("group {group} can be added; this dry run has changed nothing", group=request.group)
+        session.print_result(text, {"ok": True, **session.facts})
         return
     if not yes:
         _confirm(session, request, plan)
     _apply(session, plan, comment)
     with continues_after_interrupt(request.group):
         text = _await_adoption(session, request.group, plan.node)
-    session.print_result(join("\n", [text, *_verify_standbys(session, request.group)]), {"ok": True, **session.facts})
+    file = plan.wizard["group"]["resources"]["zone"]["config"]
+    hint = msg("from now on, change the zone in {file} of 'sundog export DIR', not with zonecfg", file=file)
+    lines = [text, hint, *_verify_standbys(session, request.group)]
+    session.print_result(join("\n", lines), {"ok": True, **session.facts})
 
 
 def _make_plan(session: Session, request: ZoneRequest) -> ZonePlan:
     status = session.control.status()
     if status.get("platform", SOLARIS.name) != SOLARIS.name:
         raise Failed(msg("only Solaris and illumos have zones"))
-    if not status["leader"]:
+    if not status["leader"] and not _wait_for_cluster(session):
         raise Failed(msg("there is no leader"), msg("see 'sundog status'"))
     exported = session.control.ask(op="export")
     if os.access(config_file.path(), os.R_OK):
@@ -92,6 +98,16 @@ def _make_plan(session: Session, request: ZoneRequest) -> ZonePlan:
     wizard = plan_group({**exported["files"], FILE: exported["source"]}, inventory, answers, only_adopts=True)
     zone: Plain = next((one for one in wizard["offers"]["zones"] if one["name"] == request.zone), {})
     return ZonePlan(wizard, exported["version"], zone.get("node", ""), zone.get("group", ""))
+
+
+def _wait_for_cluster(session: Session) -> bool:
+    """Give nodes that have just been enabled time to join. Return whether there is a leader."""
+    for _ in polling.attempts(_CLUSTER_START_TIMEOUT_S, _POLL_S):
+        session.step(msg("waiting for the cluster to start"))
+        status = session.control.status()
+        if status["lease_s"] and status["leader"] and all(node["state"] == "up" for node in status["nodes"].values()):
+            break
+    return bool(status["leader"])
 
 
 def _show_plan(session: Session, request: ZoneRequest, plan: ZonePlan) -> None:
@@ -107,7 +123,8 @@ def _show_plan(session: Session, request: ZoneRequest, plan: ZonePlan) -> None:
     for gap in wizard["offers"]["gaps"]:
         session.warn(msg("{node}: warning: {text}", node=gap["node"], text=gap["error"]))
     for finding in wizard["findings"]:
-        session.warn(_format_finding(finding))
+        if wizard["files"] or finding["severity"] != RISK:
+            session.warn(_format_finding(finding))
     if not wizard["files"]:
         raise Failed(_NOTHING_APPLIED, msg("see docs/protect-a-zone.md"))
 

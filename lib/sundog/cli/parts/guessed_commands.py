@@ -1,5 +1,7 @@
 """The words that users of Veritas, Solaris Cluster, pcs and svcadm try in place of Sundog's commands."""
 
+from sundog.messages import msg
+
 #: Programs whose name may precede a guess.
 PROGRAMS = ("sundog", "pcs", "crm", "svcadm")
 
@@ -40,7 +42,7 @@ GUESSES = {
     "group online": "start|enable, group|resource online|start|enable|up",
     "group offline": "stop|disable, group|resource offline|stop|disable|down",
     "group clear": "group|resource clear|cleanup|clean|failcount",
-    "group suspend": f"group {_SUSPEND}",
+    "group suspend": f"group {_SUSPEND}, node freeze",
     "group resume": f"group {_RESUME}",
     "resource suspend": f"resource {_SUSPEND}",
     "resource resume": f"resource {_RESUME}",
@@ -90,3 +92,15 @@ GUESSES = {
     "drill": "test|firedrill|fire-drill, group|replica|site drill",
     "trial": "test|selftest|self-test",
 }
+
+#: What a suggested command does beyond the guess, or how it is used.
+NOTES = {
+    "apply": msg("Edit an exported copy first. A group or resource that you remove from cluster.yaml is stopped."),
+    "group move": msg("Name the node with --node."),
+    "group offline": msg("That stops all resources of the group."),
+    "node drain": msg("A drain moves every group off the node."),
+}
+#: The options with which Veritas names a node.
+NODE_OPTIONS = ("-to", "-sys")
+#: The products for which the manual has a guide instead of an importer.
+GUIDED_PRODUCTS = ("vcs", "veritas", "infoscale", "solaris-cluster", "suncluster")

@@ -10,7 +10,7 @@ from typing import Iterable, Sequence
 import click
 
 from sundog.cli.parts import completion
-from sundog.cli.parts.guessed_commands import GUESSES, PROGRAMS, SUBJECTS
+from sundog.cli.parts.guessed_commands import GUESSES, GUIDED_PRODUCTS, NODE_OPTIONS, NOTES, PROGRAMS, SUBJECTS
 from sundog.messages import join, msg
 
 Phrase = tuple[str, ...]
@@ -118,6 +118,8 @@ def refuse_guess(root: click.Group, context: click.Context, args: Sequence[str])
         if found:
             raise click.UsageError(_describe_guess(typed, found), inner)
         return
+    if name == "import" and args[1].lower() in GUIDED_PRODUCTS:
+        inner.fail(msg("There is no importer for that product; see docs/from-veritas-and-solaris-cluster.md."))
     is_vague = found == [f"{name} --help"] and args[1] not in _HELP_WORDS
     is_any_name = is_vague and not vocabulary.is_known(args[1]) and not args[1].startswith("-")
     if name == "fence" and (is_any_name or _may_be_node(context, args[1], vocabulary)):
@@ -138,4 +140,13 @@ def _describe_guess(typed: str, commands: Sequence[str]) -> str:
     if not commands:
         return msg("No such command {word!r}.", word=typed)
     hint = join(msg(" or "), (f"'sundog {command}'" for command in commands))
-    return msg("No such command {word!r}. Did you mean {hint}?", word=typed, hint=hint)
+    question = msg("No such command {word!r}. Did you mean {hint}?", word=typed, hint=hint)
+    return join(" ", [question, *(NOTES[command] for command in commands if command in NOTES)])
+
+
+def explain_option(error: click.NoSuchOption, args: Sequence[str]) -> click.UsageError:
+    """Return a clearer error for an option of Veritas, of which click reports only the first letter."""
+    option = next((word for word in args if word in NODE_OPTIONS and word.startswith(error.option_name)), "")
+    if not option or error.ctx is None or not any("--node" in one.opts for one in error.ctx.command.params):
+        return error
+    return click.UsageError(msg("Use --node in place of {option}.", option=option), error.ctx)

@@ -68,7 +68,8 @@ async def clear_result(call: ClientCall, group: str, node: str, by: str) -> Answ
 
 
 def _require_group(call: ClientCall, name: str, node: str) -> Group:
-    group, _ = require_replica(call.daemon, name)
+    remedy = msg("test it with 'sundog preflight {name}', or with a switchover", name=name)
+    group, _ = require_replica(call.daemon, name, remedy)
     if node and node not in group.nodes:
         raise BadRequest(
             msg("{node} is not among the nodes of group {name}", node=quoted(node), name=name),

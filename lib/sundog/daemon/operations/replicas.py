@@ -34,13 +34,14 @@ class NotReplicated(SundogError):
     code = "not-replicated"
 
 
-def require_replica(daemon: Daemon, name: str) -> tuple[Group, ReplicaSpec]:
+def require_replica(daemon: Daemon, name: str, remedy: str = "") -> tuple[Group, ReplicaSpec]:
     group = daemon.rollout.cluster.groups.get(name)
     if group is None:
         raise UnknownGroup(msg("there is no group {group}", group=quoted(name)), msg("see 'sundog group list'"))
     if group.replica is None:
         raise NotReplicated(
-            msg("group {name} has no resource of type zfs-replica", name=name), msg("see 'sundog replica list'")
+            msg("group {name} has no resource of type zfs-replica", name=name),
+            remedy or msg("see 'sundog replica list'"),
         )
     return group, group.replica
 
