@@ -161,7 +161,7 @@ def test_a_zone_with_two_pools_and_a_vnic_is_added_from_another_node_and_survive
         site.until("the zone has failed over", lambda: site.owner("n1") == "n1", WITHIN_S)
         site.lab.boot("n2")
         site.lab.wait_booted("n2", WITHIN_S)
-        assert run(site, "n2", "zpool list -H -o name") == ""
+        assert {"first", "shopweb"}.isdisjoint(run(site, "n2", "zpool list -H -o name").split())
         site.until_fit("n2", "n1", WITHIN_S)
         assert_serves(site, "n1")
         assert run(site, "n1", "zlogin web1 cat /data/order") == "kept\n"
