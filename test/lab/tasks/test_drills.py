@@ -62,8 +62,9 @@ def hold_drill(site):
     until_holding(site)
 
 
-def test_zone_boots_without_its_network(lab):
+def test_zone_boots_without_its_network(lab, example_platform):
     site = ReplicaSite(lab, NODES, "web")
+    ZONE.adapt_to(site, example_platform)
     ZONE.follow(site, "Install the zone")
     ZONE.follow(site, "Apply the configuration")
     site.until_in_step("n1")
