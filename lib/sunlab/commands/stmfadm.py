@@ -125,7 +125,7 @@ def list_units(host: Comstar, call: Invocation) -> None:
                 "Product ID": "COMSTAR         ",
                 "Serial Num": "not set",
                 "Write Protect": "Disabled",
-                "Writeback Cache": "Enabled",
+                "Writeback Cache": "Disabled",  # the default for a volume; the lab ignores wcd
                 "Access State": "Active",
             }
         )
@@ -270,7 +270,8 @@ def select_views(host: Comstar, call: Invocation) -> dict[int, tuple[str, str, i
         raise ComstarError(f"{guid.lower()}: no views found")
     views = {entry: view for entry, view in host.stored.views[guid].items() if call.operand in ("", str(entry))}
     if not views:
-        raise ComstarError(f"{guid.lower()}, {call.operand}: not found")
+        separator = ":" if call.verb == "remove" else ","
+        raise ComstarError(f"{guid.lower()}{separator} {call.operand}: not found")
     return views
 
 

@@ -112,6 +112,13 @@ def test_each_view_is_a_property_group_of_the_service(host: Target, unit: str) -
     assert "Couldn't find property group" in host.fails(f"svcprop -p {group} svc:/system/stmf")
 
 
+@row("STMF-VIEW-03", "stmfadm.c, listViewFunc, removeViewFunc")
+def test_missing_view_entry_is_an_error(host: Target, unit: str) -> None:
+    host.do(f"stmfadm add-view {unit}")
+    assert host.fails(f"stmfadm list-view -l {unit} 5") == f"stmfadm: {unit.lower()}, 5: not found\n"
+    assert host.fails(f"stmfadm remove-view -l {unit} 5") == f"stmfadm: {unit.lower()}: 5: not found\n"
+
+
 @row("STMF-GROUP-01", "stmf/lun_map.c, stmf_add_group_member")
 def test_target_joins_only_one_group_and_only_while_offline(host: Target, unit: str) -> None:
     host.do(f"itadm create-target -n {IQN} && stmfadm create-tg conf && stmfadm create-tg conf2")
@@ -160,6 +167,11 @@ def test_unit_grows_only_with_modify_lu_and_keeps_that_size(host: Target, unit: 
     import_again = f"stmfadm delete-lu {unit} && stmfadm import-lu {DEVICE} && stmfadm list-lu -v"
     assert f": {8 << 20}\n" in host.do(f"zfs set volsize=16m {VOLUME} && {import_again}")
     assert f": {16 << 20}\n" in host.do(f"stmfadm modify-lu -s 16M {unit} && {import_again}")
+
+
+@row("STMF-LU-05", "stmf_sbd/sbd.c, sbd_create_register_lu")
+def test_new_unit_on_a_volume_has_its_write_cache_disabled(host: Target, unit: str) -> None:
+    assert "    Writeback Cache   : Disabled\n" in host.do(f"stmfadm list-lu -v {unit}")
 
 
 @row("ZFS-VOLUME-01", "zfs(8), list, get and User Properties")
