@@ -109,8 +109,13 @@ class GroupUnits:
         return ""
 
     def killed_at(self, resource: str) -> Optional[float]:
-        """Return when the processes that the resource's stop leaves will be killed, or None if it is not stopping."""
-        one = next(one for one in self.group.resources if one.name == resource)
+        """Return when the processes that the resource's stop leaves will be killed, or None if it is not stopping.
+
+        The list of such processes can outlast the stop, so the resource may be starting again, or have been removed.
+        """
+        one = next((one for one in self.group.resources if one.name == resource), None)
+        if one is None or self.states.get(one.unit(self.group.name)) != UnitStatus(RUNNING, in_transition=True):
+            return None
         since = self._in_transition_since.get(one.unit(self.group.name))
         return None if since is None else since + progress.kill_timeout_s(one) * self._effective_multiplier
 

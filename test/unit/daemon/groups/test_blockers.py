@@ -7,6 +7,7 @@ import pytest
 
 from sundog.config.model import Group, Resource
 from sundog.daemon.groups import stop_blockers as group_stop_blockers
+from sundog.daemon.groups.unit_states import GroupUnits
 from sundog.errors import SundogError
 from sundog.fmris import fmri_of
 from sundog.kinds import Condition, State
@@ -16,6 +17,7 @@ from sundog.resource.parts import stop_blockers
 from sundog.solaris.host import Host
 from sundog.solaris.storage import fuser
 from sundog.system.run import CommandNotRun, CommandResult
+from sundog.units import RUNNING, WAITING, UnitStatus
 from unit import scripted
 
 APP = Resource("app", "exec", (), exec_type.Params(start="/opt/app/start"))
@@ -107,3 +109,14 @@ def test_pool_that_cannot_be_checked_does_not_hide_a_lost_one(monkeypatch: pytes
     assert group_stop_blockers.find_unstoppable(host, group) == "logs: no disks"
     with pytest.raises(SundogError):
         group_stop_blockers.find_unstoppable(host, GROUP)
+
+
+@pytest.mark.parametrize(
+    ("resource", "state", "is_killed"),
+    [("app", RUNNING, True), ("app", WAITING, False), ("removed", RUNNING, False)],
+    ids=["stopping", "starting again", "removed by a change"],
+)
+def test_lingering_processes_have_a_deadline_only_while_their_resource_stops(resource, state, is_killed):
+    units = GroupUnits(GROUP, wording=None)
+    units._update_states(0.0, dict.fromkeys(units.names, UnitStatus(state, in_transition=True)))
+    assert (units.killed_at(resource) is not None) == is_killed
