@@ -152,7 +152,7 @@ class MethodCall:
             host = self.make_host()
             host.variables = reply.get("variables") or {}
             resource_type.start(host, params, permit)
-            self.identities = read_new_identities(resource_type, params, permit)
+            self.identities = read_new_identities(resource_type, params, permit, reply.get("identify") is True)
 
     def stop(self) -> None:
         if self.type_name != "group":
@@ -252,10 +252,15 @@ class MethodCall:
         return reply.get("again") is not False
 
 
-def read_new_identities(resource_type: Any, params: Any, permit: Permit) -> dict[str, str]:
-    """Return the identities of a started resource, or nothing if the cluster has already recorded them."""
+def read_new_identities(resource_type: Any, params: Any, permit: Permit, is_unchecked: bool = False) -> dict[str, str]:
+    """Return the identities of a started resource, or nothing if the cluster has already recorded them.
+
+    The ledger drops its hints for the standbys while a group is offline. The first health check renews them, so a
+    resource without checks reports at every start.
+    """
     keys = [f"{value.exclusive} {value.identity}" for value in params if getattr(value, "exclusive", "")]
-    if not hasattr(resource_type, "known") or all(key in permit.known for key in keys):
+    recorded = {} if is_unchecked else permit.known
+    if not hasattr(resource_type, "known") or all(key in recorded for key in keys):
         return {}
     try:
         return dict(resource_type.known(make_default_host(), params))

@@ -181,6 +181,14 @@ def test_start_reports_the_pool_identity_unless_the_cluster_has_it(
     assert [outcome.get("known") for outcome in coordinator.outcomes()] == [{"pool tank": "17"}, None]
 
 
+def test_start_renews_the_hints_of_a_pool_without_health_checks(coordinator, tmp_path, monkeypatch):
+    identities = {"pool tank": "17", "program hint mounts tank": "/tank"}
+    fake_zpool_type(monkeypatch, lambda *_: identities)
+    coordinator.permit = {**GRANTED, "known": {"pool tank": "17"}, "identify": True}
+    assert method.main(["zpool", "start", "group=web", "resource=data", "pool=tank"], str(tmp_path / "control")) == 0
+    assert [outcome.get("known") for outcome in coordinator.outcomes()] == [identities]
+
+
 def test_pool_starts_even_if_its_identity_cannot_be_read(
     coordinator: Coordinator, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

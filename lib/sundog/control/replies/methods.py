@@ -30,6 +30,7 @@ class PermitReply(Reply):
     ]
     replica: NotRequired[Annotated[ReplicaTerms, "Only for a group with a replicated dataset."]]
     may_finish_later: NotRequired[Annotated[bool, "The start may leave a DNS update to the health checks."]]
+    identify: NotRequired[Annotated[bool, "No health check reports the resource's identities, so the start does."]]
     shared_replicas: NotRequired[Annotated[list[str], "The replicated datasets on a shared pool that the group uses."]]
     variables: NotRequired[
         Annotated[dict[str, str], "The environment variables of the start command, if the resource has one."]

@@ -1,8 +1,9 @@
 """Answers the start and stop methods of resources, which ask for permits and report their outcomes."""
 
 import dataclasses
-from typing import Protocol
+from typing import Optional, Protocol
 
+from sundog.config.model import Resource
 from sundog.daemon.coordinator_interface import ControlSocket, Coordinator
 from sundog.daemon.groups.durations import MethodDurations
 from sundog.daemon.groups.execution import GroupExecutor
@@ -44,6 +45,8 @@ async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) 
     daemon.durations.record_begin(group, resource)
     daemon.health_tracker.record_start(group, resource)
     shared = _list_shared_replicas(daemon, group)
+    starting = _find_resource(daemon, group, resource)
+    may_finish_later = starting is not None and starting.watch.on and trait(starting.type, "MAY_FINISH_LATER")
     return {
         "ok": True,
         "epoch": permit.epoch,
@@ -51,15 +54,16 @@ async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) 
         "why": permit.reason,
         "known": dict(permit.identities),
         **({} if permit.replica is None else {"replica": dataclasses.asdict(permit.replica)}),
-        **({"may_finish_later": True} if _may_finish_later(daemon, group, resource) else {}),
+        **({"may_finish_later": True} if may_finish_later else {}),
+        **({"identify": True} if starting is not None and not starting.watch.on else {}),
         **({"shared_replicas": shared} if shared else {}),
     }
 
 
-def _may_finish_later(daemon: MethodRequestContext, group: str, resource: str) -> bool:
+def _find_resource(daemon: MethodRequestContext, group: str, resource: str) -> Optional[Resource]:
     track = daemon.execution.tracks.get(group)
     resources = track.group.resources if track is not None else ()
-    return any(one.name == resource and one.watch.on and trait(one.type, "MAY_FINISH_LATER") for one in resources)
+    return next((one for one in resources if one.name == resource), None)
 
 
 def _list_shared_replicas(daemon: MethodRequestContext, name: str) -> list[str]:
