@@ -49,7 +49,7 @@ UNSHARED_DIR = "/var/run/sundog/nfs-unshared"
 #: Has a file for each started resource, which names the directory whose client records it has restored.
 RESTORED_DIR = "/var/run/sundog/nfs-restored"
 COPY_TIMEOUT_S = 20.0
-#: A server that has run for longer has too little of its grace period of 90 s left for the clients of another group.
+#: A server that has run for longer has too little of its grace period (60 s on illumos) left for further clients.
 JOINS_GRACE_WITHIN_S = 30.0
 #: Run as `sh -c SCRIPT sundog STATE OLD_STATE COPY`. The first two directories may be missing on a host without an
 #: NFS server. During the grace period, a client that has not reconnected yet is only in OLD_STATE. Each client's file
