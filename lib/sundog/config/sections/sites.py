@@ -2,7 +2,7 @@
 
 from ipaddress import ip_address, ip_network
 
-from sundog.config.fields import Name, Word
+from sundog.config.fields import Name, PoolName, Word
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector
 from sundog.config.validation_errors import RISK, WARNING
 from sundog.messages import msg
@@ -129,7 +129,7 @@ def _check_spanning_pools(top: ParsedSection, report: ProblemCollector) -> None:
     for group, spec in top.record("groups").records():
         sites = sorted({site_of[node.value] for node in spec.value("nodes", ()) if node.value in site_of})
         for resource, params in spec.record("resources").records():
-            if len(sites) > 1 and params.value("type", "") == "zpool" and "pool" in params:
+            if len(sites) > 1 and isinstance(params.value("pool"), PoolName):
                 report.say(
                     params["pool"].mark,
                     msg(

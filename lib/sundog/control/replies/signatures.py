@@ -12,6 +12,7 @@ from sundog.control.replies import (
     forecasts,
     groups,
     history,
+    inventory,
     monitors,
     nodes,
     quorum,
@@ -119,6 +120,8 @@ class RequestFunction(Protocol):
     def __call__(self, *args: Any, op: Literal["diff"], **fields: Any) -> configuration.DiffReply: ...
     @overload
     def __call__(self, *args: Any, op: Literal["export"], **fields: Any) -> configuration.ExportReply: ...
+    @overload
+    def __call__(self, *args: Any, op: Literal["inventory"], **fields: Any) -> inventory.InventoryReply: ...
     @overload
     def __call__(self, *args: Any, op: Literal["versions"], **fields: Any) -> configuration.VersionsReply: ...
     @overload
