@@ -26,6 +26,8 @@ SEEDS = {
     "coordinator restarts while the owner is silent": 26990149,
     "stop of a group that has failed while monitord was away": 26990469,
     "ordered start fails while the ledger is slow to record that": 26990244,
+    "paused owner greets a new coordinator and resets itself": 135,
+    "the next leader has heard the owner only as a follower": 20,
 }
 
 

@@ -16,6 +16,7 @@ _BACKLOG_S = 0.1
 class BootContacts:
     def __init__(self) -> None:
         self._heard: dict[str, dict[str, float]] = {}  # by node and boot ID
+        self._first_heard: dict[str, float] = {}  # by node
         self._leader = ""
         self._leader_since = _NEVER
         self._vouched_at = _NEVER  # the last frame of a lost leader that would have noticed any silent node
@@ -34,6 +35,7 @@ class BootContacts:
         return abs(heard_at - self._resumed_at) < _BACKLOG_S
 
     def record_frame(self, node: str, boot_id: str, now: float) -> None:
+        self._first_heard.setdefault(node, now)
         boots = self._heard.setdefault(node, {})
         boots[boot_id] = now
         if len(boots) > _BOOTS_KEPT:
@@ -61,5 +63,7 @@ class BootContacts:
         Only the leader gets every heartbeat. A member that this node does not hear ran as long as the leader kept it.
         """
         heard_at = self.heard_at(node, boot_id)
+        if heard_at < self._first_heard.get(node, _NEVER) + _BACKLOG_S:
+            heard_at = _NEVER  # a host that wakes from a pause answers the waiting greetings, and then resets itself
         at = self._vouched_at if heard_at < self._vouched_at - wait_s else heard_at
         return None if at == _NEVER else at
