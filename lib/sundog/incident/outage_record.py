@@ -341,9 +341,12 @@ class _GroupState:
             return
         is_stop_pending = self._open is not None and self._open.is_only_ordered
         outage = self._begin(step, loss)
-        is_taken_offline = entry_fields.entry_cause(step.entry).code == codes.OFFLINE_REQUESTED
+        cause = entry_fields.entry_cause(step.entry).code
+        is_taken_offline = cause == codes.OFFLINE_REQUESTED
         if is_stop_pending and is_taken_offline and "heard_s" in step.entry and self._losses.has_failed(outage.node):
             outage.is_planned = False  # no takeover follows that would name the failure
+        if cause == codes.NODE_REBOOTED:
+            return  # the owner has rejoined with its records
         # The next owner cannot repeat a check whose failure the lost owner never passed on.
         known = step.entry.get("seen", _NEVER)
         outage.failed_checks = {name: order for name, order in outage.failed_checks.items() if order <= known}
