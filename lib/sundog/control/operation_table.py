@@ -855,9 +855,11 @@ OPERATIONS: dict[str, Operation] = {
             "bad": RequestField("flag", False),
             "has_passed": RequestField("flag", False),
             "failing_s": RequestField("real", 0),
+            "message": OPTIONAL_TEXT,
         },
         "Reports each bad result of a health check, and the first other result after it, to date an "
-        "outage. `has_passed`: the check has been good since its start; `failing_s`: as in `found`",
+        "outage. `has_passed`: the check has been good since its start; `failing_s`: as in `found`; "
+        "`message`: what a bad result has found",
     ),
     "verified-monitors": Operation(
         COMMAND,

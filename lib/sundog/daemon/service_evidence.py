@@ -20,7 +20,7 @@ from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.planned_waits import PlannedWait, find_planned_wait
 from sundog.incident.outage_record import Outage
 from sundog.journal.writer import make_entry
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.scripts.variables import RECONFIGURED
 from sundog.system import host_speed
 
@@ -59,6 +59,7 @@ class VerdictRecorder:
 
     def _reset_outage(self) -> None:
         self.is_open = False  # the history awaits the end of an outage
+        self.first_results: dict[str, str] = {}  # the messages of the checks that failed right after their start
         self._is_unplanned = False
         self._awaited: set[str] = set()  # the checks that have kept it open
         # the failed checks that this node has recorded, each with the planned work that explains it
@@ -222,7 +223,9 @@ class VerdictRecorder:
         run = self._checks.bad_results.find(self._group, check)
         assert run is not None
         self._answered = None  # this may reopen the outage whose end was recorded
+        self.first_results[check] = run.message
         reason = msg("health check {check} has not passed since it failed", check=check)
+        reason = join(": ", filter(None, (reason, run.message)))
         node = self._daemon.name
         text = msg("group {group} does not serve on {node}: {reason}", group=self._group, node=node, reason=reason)
         cause = Cause(codes.OTHER, detail=reason)

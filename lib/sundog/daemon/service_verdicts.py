@@ -22,7 +22,7 @@ from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.health_reports.exception_guard import HEALTH, HISTORY, InternalErrors
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.service_evidence import VerdictRecorder
-from sundog.messages import msg
+from sundog.messages import join, msg
 
 
 class _Assignment:
@@ -186,12 +186,13 @@ class ServiceVerdicts:
         if outage.is_planned:
             return before._replace(warming_up=before.warming_up | outage.failed_checks)
         resources = {one.name: one.resource for one in track.group.monitors}
+        unproven = msg("it has not passed its health check since the outage began")
         recalled = {
             name: Cause(
                 codes.RESOURCE_FAILED,
                 resource=resources.get(name, name),
                 monitor=name if name in resources else "",
-                detail=msg("it has not passed its health check since the outage began"),
+                detail=join(": ", filter(None, (unproven, assignment.recorder.first_results.get(name)))),
             )
             for name in outage.failed_checks
         }

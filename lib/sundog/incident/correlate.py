@@ -317,7 +317,7 @@ class _Correlator:
                 return
             if state == SERVES and outage is not None and outage.last > self._place:
                 if not entry.get("own"):  # It is online, but does not serve yet.
-                    reason = incident.group_causes.get(name, reason)
+                    reason = group.why if group.code == SERVICE_WAITS else incident.group_causes.get(name, reason)
                     self._change(incident, name, STARTING if incident.asked else ILL, at, entry, reason)
                 return
             if state not in (SERVES, OFF) and not planned:
@@ -344,9 +344,13 @@ class _Correlator:
         return entry
 
     def _on_bad_start(self, name: str, at: float, entry: Entry) -> None:
-        """Reopen the group's last incident if its start turns out not to have restored the service."""
+        """Add to the group's last incident why its start has not restored the service. That may reopen it."""
         incident = self._of_group.get(name)
-        if incident is not None and name not in incident.away and self._outages.find(name, self._place):
+        if incident is None or not self._outages.find(name, self._place):
+            return
+        group = incident.groups[name]
+        follows_start = group.state == STARTING or group.code == "GROUP-ONLINE"
+        if group.is_settled or (follows_start and not incident.asked):
             state = STARTING if incident.asked else ILL
             self._change(incident, name, state, at, entry, entry_fields.entry_reason(entry))
 

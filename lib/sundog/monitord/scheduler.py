@@ -527,7 +527,7 @@ class CheckScheduler:
             text=clean_text(probe_result.text), warning=clean_text(probe_result.warning)
         )
         if self._is_blocked_by_start(item, now, probe_result):
-            text = msg("it is still starting: {text}", text=probe_result.warning or probe_result.text)
+            text = msg("it is still starting: {text}", text=probe_result.warning or _describe_finding(probe_result))
             probe_result = probe_result._replace(state=UNKNOWN, text=text, warning="")
         if probe_result.state == BAD:
             item.bad_at = min(item.bad_at, now)
@@ -678,6 +678,7 @@ class CheckScheduler:
                     "bad": is_bad,
                     "has_passed": item.has_been_good and served_at >= item.since,
                     "failing_s": round(now - max(served_at, item.since), 3),
+                    "message": clean_text(_describe_finding(probe_result)) if is_bad else "",
                 }
             )
         item.was_bad = is_bad
@@ -754,3 +755,7 @@ class CheckScheduler:
                 seen.add(name)
                 names += items[name].spec.needs
                 yield items[name]
+
+
+def _describe_finding(result: ProbeResult) -> str:
+    return result.unavailable.detail if result.unavailable else result.text

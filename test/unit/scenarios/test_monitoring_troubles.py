@@ -45,6 +45,7 @@ def test_failover_to_a_server_that_commits_nothing_is_sent_with_the_diagnosis(tm
         await sleep(45)
         assert {mail.message.level for mail in mailbox} == {"critical"}
         assert "query finds no-commit" in mailbox[-1].message.text
+        assert "query finds no-commit" in (await service.cluster["n2"].sundog("health")).out
 
     run_with_alerts(tmp_path, "witness", scene)
 

@@ -16,6 +16,7 @@ class BadRun(NamedTuple):
     #: The last good result and the first bad one after it, even if the check was reset since, as by an aborted stop.
     onset: Optional[tuple[float, float]]
     is_over: bool = False
+    message: str = ""  # of its first result
 
 
 class BadResults:
@@ -25,14 +26,15 @@ class BadResults:
     def find(self, group: str, check: str) -> Optional[BadRun]:
         return self._runs.get((group, check))
 
-    def add(self, group: str, check: str, now: float, since: float, has_passed: bool) -> bool:
+    def add(self, group: str, check: str, now: float, since: float, has_passed: bool, message: str = "") -> bool:
         """Record a bad result, and return whether it begins a run."""
         run = self.find(group, check)
         if run is not None and abs(run.since - since) < _SAME_INSTANT_S:
             self._runs[group, check] = run._replace(last_at=now, is_over=False)
             return False
         earlier = None if run is None or run.is_over else run.onset
-        self._runs[group, check] = BadRun(since, has_passed, now, now, (since, now) if has_passed else earlier)
+        onset = (since, now) if has_passed else earlier
+        self._runs[group, check] = BadRun(since, has_passed, now, now, onset, message=message)
         return True
 
     def end(self, group: str, check: str) -> None:

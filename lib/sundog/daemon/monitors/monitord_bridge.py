@@ -404,7 +404,7 @@ class HealthTracker:
             take(result)
 
     def record_evidence(
-        self, group: str, epoch: int, check: str, is_bad: bool, has_passed: bool, failing_s: float
+        self, group: str, epoch: int, check: str, is_bad: bool, has_passed: bool, failing_s: float, message: str = ""
     ) -> None:
         """Record a single result from monitord. It may date an outage, but starts no recovery."""
         online = self._online.get(group)
@@ -412,7 +412,7 @@ class HealthTracker:
         if not is_bad:
             self.bad_results.end(group, check)
         elif online is not None and online.epoch == epoch and check in decisive_checks(online.group):
-            is_first = self.bad_results.add(group, check, now, now - failing_s, has_passed)
+            is_first = self.bad_results.add(group, check, now, now - failing_s, has_passed, message)
             if is_first and not has_passed:
                 self.on_bad_start(group, check)
 

@@ -75,9 +75,16 @@ async def receive_check_result(
 
 
 async def receive_check_evidence(
-    call: ClientCall, group: str, epoch: int, resource: str, bad: bool, has_passed: bool, failing_s: float
+    call: ClientCall,
+    group: str,
+    epoch: int,
+    resource: str,
+    bad: bool,
+    has_passed: bool,
+    failing_s: float,
+    message: str = "",
 ) -> Answer:
-    call.daemon.health_tracker.record_evidence(group, epoch, resource, bad, has_passed, max(failing_s, 0))
+    call.daemon.health_tracker.record_evidence(group, epoch, resource, bad, has_passed, max(failing_s, 0), message)
     return {"ok": True}
 
 
