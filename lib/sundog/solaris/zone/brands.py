@@ -40,6 +40,7 @@ class Brand(NamedTuple):
     smf: bool = True  # the zone's services are visible from the global zone
     ipadm: bool = True  # `zlogin ZONE ipadm` reports the zone's addresses
     limitations: tuple[tuple[str, str], ...] = ()  # warnings of `sundog check`, each with its remedy
+    moves_between_pools: bool = False  # `zoneadm move` copies the dataset at the zonepath to another pool
 
 
 BRANDS: dict[str, Brand] = {
@@ -47,6 +48,7 @@ BRANDS: dict[str, Brand] = {
         (_LAST_BOOTED_NO_CLONE, (*_UPDATE, *_LAST_BOOTED_NO_CLONE), _LAST_BOOTED, (*_UPDATE, *_LAST_BOOTED)),
         mark_args=("unavailable",),
         packaged=True,
+        moves_between_pools=True,
     ),
     "solaris-kz": Brand(
         (_NO_OPTIONS,),
@@ -57,7 +59,7 @@ BRANDS: dict[str, Brand] = {
         ipadm=False,
         limitations=(_NO_SMF,),
     ),
-    "solaris10": Brand(mark_args=("unavailable",), ipadm=False),
+    "solaris10": Brand(mark_args=("unavailable",), ipadm=False, moves_between_pools=True),
     "ipkg": Brand(stale_path="var/pkg/linked", roots=True, packaged=True, refreshes_catalogs=True),
     "lipkg": Brand(stale_path="var/pkg/linked", roots=True, packaged=True, refreshes_catalogs=True),
     "sparse": Brand(roots=True, packaged=True, refreshes_catalogs=True),

@@ -16,8 +16,6 @@ DATASET = "dataset"  # a file system or volume that the zone is given
 PATH = "path"  # a directory or device of the host
 #: With these resources, Solaris itself imports and exports a zone's pools.
 _OWN_POOL_RESOURCES = ("rootzpool", "zpool")
-#: Only for these brands does `zoneadm move` copy a dataset to another pool.
-_SOLARIS_BRANDS = ("solaris", "solaris10")
 #: For each zonecfg resource that can name storage: the property that selects it, and those that name the storage.
 _STORAGE_PROPERTIES = {
     "attr": ("name", ("value",)),  # the disks of a bhyve or kvm guest
@@ -102,7 +100,7 @@ def list_move_commands(zone: str, brand: str, dataset: str, config: str = "") ->
     zoneadm = f"zoneadm -z {zone}"
     steps = [f"{zoneadm} move /POOL/{zone}"]
     moved = {zone_file.zonepath(zone, config): f"/POOL/{zone}"}
-    if dataset and brand not in _SOLARIS_BRANDS:
+    if dataset and not get_brand(brand).moves_between_pools:
         moved.update({start + dataset: f"{start}POOL/{zone}" for start in ("", "/dev/zvol/dsk/", "/dev/zvol/rdsk/")})
         snapshot = shlex.quote(f"{dataset}@move")
         steps = [
