@@ -473,6 +473,9 @@ class Group:
     def depends_on_site(self) -> bool:
         return any(resource.site_params for resource in self.resources)
 
+    def find_resource(self, name: str) -> Optional[Resource]:
+        return next((resource for resource in self.resources if resource.name == name), None)
+
     def at_site(self, site: str) -> "Group":
         """Return the group with its parameters at a site. A site that has none gets those of the first one."""
         if not self.depends_on_site:

@@ -36,7 +36,7 @@ def current_results(results: Mapping[str, Recheck], ledger: Ledger, node: str) -
 
 def resources_to_recheck(group: Group, resource: str) -> tuple[Resource, ...]:
     """Return the resource and its dependencies, or all resources of the group if it has none with that name."""
-    failed = next((candidate for candidate in group.resources if candidate.name == resource), None)
+    failed = group.find_resource(resource)
     if failed is None:
         return group.resources
     names = {failed.name, *transitive_dependencies(group, failed)}

@@ -92,7 +92,7 @@ def has_working_part(group: Group, stopped: Collection[str]) -> bool:
 
 def first_round_pause_s(group: Group, failed: str, has_working_follower: bool) -> float:
     """Return the pause after the first round of a group in which something still runs."""
-    resource = next((one for one in group.resources if one.name == failed), None)
+    resource = group.find_resource(failed)
     is_spared = has_working_follower or resource is None or _may_serve_without(group, resource)
     return _SPARED_S if is_spared else LONGEST_PAUSE_S
 

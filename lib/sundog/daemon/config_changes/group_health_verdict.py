@@ -135,7 +135,7 @@ def _effective_checks(status: OwnerStatus) -> Iterator[tuple[str, OwnerStatus]]:
 
 def _evaluate_check(group: Group, name: str, row: OwnerStatus, online_s: float, has_started: bool) -> GroupHealth:
     monitor = next((item for item in group.monitors if item.name == name), None)
-    resource = next((item for item in group.resources if item.name == (monitor.resource if monitor else name)), None)
+    resource = group.find_resource(monitor.resource if monitor else name)
     if resource is None:
         return GroupHealth()  # the check belongs to a later configuration
     check = msg("monitor {name}", name=name) if monitor else msg("the health check of {name}", name=name)

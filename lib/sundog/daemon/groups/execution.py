@@ -355,7 +355,7 @@ class GroupExecutor:
     def command_variables(self, group: str, name: str, method: str) -> dict[str, str]:
         """Return the variables of a resource's start or stop command; nothing if its type runs no such command."""
         track = self.tracks.get(group)
-        resource = next((one for one in track.group.resources if one.name == name), None) if track else None
+        resource = track.group.find_resource(name) if track else None
         if track is None or resource is None or not trait(resource.type, "RUNS_COMMANDS"):
             return {}
         if method == "stop":

@@ -113,7 +113,7 @@ class GroupUnits:
 
         The list of such processes can outlast the stop, so the resource may be starting again, or have been removed.
         """
-        one = next((one for one in self.group.resources if one.name == resource), None)
+        one = self.group.find_resource(resource)
         if one is None or self.states.get(one.unit(self.group.name)) != UnitStatus(RUNNING, in_transition=True):
             return None
         since = self._in_transition_since.get(one.unit(self.group.name))

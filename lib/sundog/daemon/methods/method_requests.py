@@ -1,9 +1,8 @@
 """Answers the start and stop methods of resources, which ask for permits and report their outcomes."""
 
 import dataclasses
-from typing import Optional, Protocol
+from typing import Protocol
 
-from sundog.config.model import Resource
 from sundog.daemon.coordinator_interface import ControlSocket, Coordinator
 from sundog.daemon.groups.durations import MethodDurations
 from sundog.daemon.groups.execution import GroupExecutor
@@ -45,7 +44,8 @@ async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) 
     daemon.durations.record_begin(group, resource)
     daemon.health_tracker.record_start(group, resource)
     shared = _list_shared_replicas(daemon, group)
-    starting = _find_resource(daemon, group, resource)
+    track = daemon.execution.tracks.get(group)
+    starting = track.group.find_resource(resource) if track else None
     may_finish_later = starting is not None and starting.watch.on and trait(starting.type, "MAY_FINISH_LATER")
     return {
         "ok": True,
@@ -58,12 +58,6 @@ async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) 
         **({"identify": True} if starting is not None and not starting.watch.on else {}),
         **({"shared_replicas": shared} if shared else {}),
     }
-
-
-def _find_resource(daemon: MethodRequestContext, group: str, resource: str) -> Optional[Resource]:
-    track = daemon.execution.tracks.get(group)
-    resources = track.group.resources if track is not None else ()
-    return next((one for one in resources if one.name == resource), None)
 
 
 def _list_shared_replicas(daemon: MethodRequestContext, name: str) -> list[str]:

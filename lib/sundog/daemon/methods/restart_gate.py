@@ -44,7 +44,7 @@ class RestartGate:
         Raises NotPermitted if the refusal counts as a failed start.
         """
         track = self._daemon.execution.tracks.get(group)
-        resource = next((one for one in track.group.resources if one.name == name), None) if track else None
+        resource = track.group.find_resource(name) if track else None
         if (
             track is None
             or resource is None

@@ -82,7 +82,7 @@ def locate_processes(manager: ServiceManager, group: Group, monitor: Monitor) ->
 
     Other processes may well be asleep while the server is only slow, for example if the server is on another host.
     """
-    resource = next((one for one in group.resources if one.name == monitor.resource), None)
+    resource = group.find_resource(monitor.resource)
     if resource is None or MONITORS.hook(monitor.type, "HAS_NO_SERVER"):
         return {}
     location = _locate_resource(manager, group, resource)

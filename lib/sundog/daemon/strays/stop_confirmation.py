@@ -65,7 +65,7 @@ class StopConfirmer:
     async def before_start(self, group: str, name: str) -> None:
         """Raise NotPermitted if a resource of an online group is about to be restarted although it still runs."""
         configured = self._daemon.rollout.cluster.groups.get(group)
-        one = next((one for one in configured.resources if one.name == name), None) if configured else None
+        one = configured.find_resource(name) if configured else None
         runs = False
         if one is not None and self._is_online_here(group) and self._probes.is_trusted(group, one):
             result = await self._probe(group, one, _BEFORE_START_S)
