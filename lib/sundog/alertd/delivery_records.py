@@ -37,6 +37,11 @@ class Deliveries:
         last = self.last(alert, key)
         return last.serial if last else 0
 
+    def count_messages(self, key: str, state: str) -> int:
+        """Return how many messages the receivers that have this state have got at least, or 0 if none has it."""
+        latest = (self.last(alert, key) for alert in self.records)
+        return min((last.number + 1 for last in latest if last and last.state == state), default=0)
+
     def add(self, alert: str, message: Message, state: str) -> None:
         serial = self.serial(alert, message.key) + 1
         self._put(alert, message.key, Delivery(serial, state, message.number, message.resolved))

@@ -95,6 +95,7 @@ class AlertDispatcher:
         self._read_history(now, wall)
         for channel in self._channels.values():
             channel.update(now)
+        self._notes.follow_deliveries(self._deliveries)
         due = list(self._notes.due(cluster.name, now, wall))
         if status is not None:
             self._answered_at = now

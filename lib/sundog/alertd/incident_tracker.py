@@ -13,6 +13,7 @@ import os
 from itertools import takewhile
 from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
+from sundog.alertd.delivery_records import Deliveries
 from sundog.alertd.group_states import GroupStates, list_recovered_groups
 from sundog.alertd.messages import (
     DueMessage,
@@ -113,6 +114,13 @@ class IncidentTracker:
 
     def follow_groups(self, groups: GroupStates) -> None:
         self._groups = groups
+
+    def follow_deliveries(self, deliveries: Deliveries) -> None:
+        """Count the messages that only other nodes have made, or this node's next one would seem outdated."""
+        for name, note in self._notes.items():
+            count = deliveries.count_messages(name, note.state)
+            if 0 < note.messages < count:
+                self._notes[name] = note._replace(messages=count)
 
     def list_unfinished(self) -> set[str]:
         """Return the IDs of the incidents that await a message, have an open alert, or show that such a one flaps."""

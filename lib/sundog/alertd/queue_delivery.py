@@ -200,13 +200,8 @@ class AlertChannel:
         if last.state == item.state:
             # Nodes may differ by one in their count. A difference of two means that the state changed and changed back.
             return last.number >= item.message.number - 1
-        if (
-            last.resolved
-            and not item.message.resolved
-            and not item.message.problem
-            and last.number >= item.message.number
-        ):
-            return True  # This node's history is behind, as on a full disk.
+        if last.resolved and not item.message.problem and last.number >= item.message.number:
+            return True  # One of the two histories is behind or has gaps, as on a full disk.
         if is_late:
             # This node missed a part of the incident, so it sends only to close an open alert.
             return last.resolved or not item.message.resolved

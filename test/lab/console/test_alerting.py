@@ -69,7 +69,7 @@ class Alerting(Site):
 
         self.until(f"{opened['key']} is resolved", lambda: any(one["resolved"] for one in messages()), WITHIN_S)
         self.until("nothing waits", is_idle, WITHIN_S)
-        assert sorted(one["resolved"] for one in messages()) == [False, True]
+        assert sorted(one["resolved"] for one in messages()) == [False, True], "\n".join(map(self.told, NODES))
 
     def leader_and_follower(self):
         leader = self.until("a node leads", lambda: self.status("n1").get("leader"), WITHIN_S)

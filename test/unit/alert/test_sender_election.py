@@ -267,3 +267,27 @@ def test_the_pings_stop_while_no_node_can_deliver_an_alert(pinged):
     pinged.refuse = lambda *_: None
     assert pings(pinged, 480)
     assert [message.kinds for _, message in pinged.sent if not message.is_ping] == [("well",)]
+
+
+def test_recovery_is_sent_once_although_a_full_disk_has_lost_entries(site):
+    site.happens(fails(2))
+    site.until(30)
+    site.happens(serves(30), fails(31), on=["n1", "n3"])
+    site.happens(serves(32))
+    site.until(200)
+    assert [message.level for _, message in site.sent] == ["critical", "ok"]
+
+
+def test_node_that_missed_a_message_still_reports_a_relapse(site):
+    site["n2"].is_hung = True
+    site.happens(fails(2))
+    site.until(40)
+    site.happens(serves(40))
+    site["n2"].is_hung = False
+    site.until(60)
+    site["n1"].is_hung = site["n3"].is_hung = True
+    site.happens(fails(60))
+    site.until(90)
+    site.happens(serves(90))
+    site.until(200)
+    assert [message.level for _, message in site.sent] == ["critical", "ok", "critical", "ok"]
