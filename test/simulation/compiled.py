@@ -134,6 +134,9 @@ def _expand_dataclass(node: ast.ClassDef) -> None:
     ]
     if "dataclass" not in kinds:
         lines += ["def __hash__(self) -> int:", f"    return hash(({''.join(f'self.{name}, ' for name in names)}))"]
+    if "NamedTuple" in kinds:
+        values = ", ".join(f"changes.get('{name}', self.{name})" for name in names)
+        lines += [f"def _replace(self, **changes: Any) -> '{node.name}':", f"    return {node.name}({values})"]
     node.decorator_list = []
     node.bases = []
     node.body = [member for member in node.body if member not in fields] + ast.parse("\n".join(lines)).body
@@ -164,7 +167,7 @@ def _init_parameter(field: ast.AnnAssign) -> str:
 def _init_assignment(field: ast.AnnAssign) -> str:
     name = ast.unparse(field.target)
     given = _field_options(field)
-    default = given["default"] if "default" in given else f"{given.get('default_factory')}()"
+    default = given["default"] if "default" in given else f"({given.get('default_factory')})()"
     value = f"{default} if {name} is None else {name}" if given else name
     return f"self.{name}: {ast.unparse(field.annotation)} = {value}"
 
