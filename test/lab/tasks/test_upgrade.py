@@ -267,13 +267,15 @@ def test_start_that_leaves_no_process_needs_no_edit_and_a_dead_server_still_fail
     package = tmp_path / "package"
     image.install_product(package)
     slow = Site(old.lab, NODES, "slow")
-    for group, node in (("slow", "n1"), ("guarded", "n1"), ("daemon", "n1"), ("quick", "n3")):
-        Site(old.lab, NODES, group).until_owner("n2", node)
-    servers = [old.sh(node, "pgrep -f 'slee[p] 100000'") for node in NODES]
     # A method that begins amid the replacement of its files fails. `slow` avoids that, and the others are suspended.
-    old.sh("n1", "touch /var/tmp/hold")
-    for group in ("guarded", "quick"):
+    # `quick` comes first, because 0.1.0 would begin its recovery within seconds.
+    for group, node in (("quick", "n3"), ("guarded", "n1")):
+        Site(old.lab, NODES, group).until_owner("n2", node)
         old.sh("n1", f"sundog group suspend {group} --for 1h --reason upgrade")
+    for group in ("slow", "daemon"):
+        Site(old.lab, NODES, group).until_owner("n2", "n1")
+    servers = [old.sh(node, "pgrep -f 'slee[p] 100000'") for node in NODES]
+    old.sh("n1", "touch /var/tmp/hold")
     old.until("the start of slow waits", lambda: old.sh("n1", "ls /var/tmp/held", check=False))
     for node in ("n3", "n1", "n2"):
         pid = old.pid(node)
