@@ -2,7 +2,8 @@
 
 The finding starts no recovery, so it is counted apart from the health state of monitord/health_state.py. It is
 confirmed by the check's `tries`, or by a later result when it has lasted for `TOLERATED_S`. Bad results that last that
-long are such a finding too: more tries delay the recovery, and must not hide the outage.
+long are such a finding too: more tries delay the recovery, and must not hide the outage. Bad results next to a finding
+count among its tries, so that a change of the symptom does not delay the report.
 """
 
 from typing import NamedTuple, Optional
@@ -38,14 +39,19 @@ def next_availability(
     is_lasting = now >= first_try_at + TOLERATED_S
     if result.unavailable is not None:
         after = before._replace(first_try_at=first_try_at)
+        if not before.tries_used and now >= first_try_at + pause_s / 2:
+            after = after._replace(tries_used=1)  # a bad result came first
         if now >= before.next_try_at:
-            after = after._replace(tries_used=before.tries_used + 1, next_try_at=now + pause_s)
+            after = after._replace(tries_used=after.tries_used + 1, next_try_at=now + pause_s)
         is_confirmed = before.confirmed is not None or after.tries_used >= tries or is_lasting
         return after._replace(confirmed=result.unavailable if is_confirmed else None)
     if result.starved or result.timed_out:
         return before
     if result.state == BAD:
-        failing = Unavailability("failing", result.text) if is_lasting else None
-        return before._replace(first_try_at=first_try_at, confirmed=before.confirmed or failing)
+        after = before._replace(first_try_at=first_try_at)
+        if before.tries_used and now >= before.next_try_at - pause_s / 2:  # a regular check may come a little early
+            after = after._replace(tries_used=before.tries_used + 1, next_try_at=now + pause_s)
+        failing = Unavailability("failing", result.text) if is_lasting or after.tries_used >= tries else None
+        return after._replace(confirmed=before.confirmed or failing)
     # The server has given another reply, such as a refusal of the monitor's password.
     return Availability(now)

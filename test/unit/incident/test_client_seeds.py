@@ -28,6 +28,7 @@ SEEDS = {
     "ordered start fails while the ledger is slow to record that": 26990244,
     "paused owner greets a new coordinator and resets itself": 135,
     "the next leader has heard the owner only as a follower": 20,
+    "server commits nothing, and then stops answering": 257,
 }
 
 

@@ -4,6 +4,7 @@ import pytest
 
 from sundog.control.operation_table import parse_request
 from sundog.core.messages.check_result import from_request
+from sundog.monitord.availability import Availability, next_availability
 from sundog.monitord.health_state import BAD, GOOD, UNKNOWN, ProbeResult
 from sundog.unavailability import Unavailability
 from unit.monitord.test_scheduler import WELL, World, resource
@@ -61,6 +62,14 @@ def test_finding_that_ends_before_the_last_try_is_no_outage(finding, tries, last
         server.answer(finding, lasts_s)
     assert any(one.warning for one in server.results)
     assert not any(one.unavailable for one in server.results)
+
+
+@pytest.mark.parametrize("first, second", [(NO_COMMIT, REFUSED), (REFUSED, NO_COMMIT)], ids=["finding", "bad"])
+def test_tries_with_different_symptoms_confirm_the_outage(first, second):
+    evidence = next_availability(Availability(), first, 100.0, 2, 5.0)
+    assert not next_availability(evidence, second, 100.1, 2, 5.0).confirmed
+    assert not next_availability(evidence, second, 105.0, 3, 5.0).confirmed
+    assert next_availability(evidence, second, 104.99, 2, 5.0).confirmed
 
 
 def test_timeout_keeps_the_finding_and_another_reply_ends_it():
