@@ -51,6 +51,8 @@ PAUSED = "paused"
 _CHANGE = "/"
 #: After waiting this long for a service of the host, a start is stalled, and a restart has failed.
 HOST_SERVICE_WAIT_S = 20.0
+#: In an online group, a request to start that the service manager has not accepted is repeated after this long.
+_REQUEST_RETRY_S = 2.0
 
 
 class GroupStateMachine(PartialGroup):
@@ -70,6 +72,8 @@ class GroupStateMachine(PartialGroup):
         self.activation: Optional[events.Activated] = None  # the result of the last start of the whole group
         self._polled_at = 0.0
         self._dispensable: Collection[str] = ()  # as in Activate
+        self._unaccepted: set[Unit] = set()  # still disabled, because the request to start them has failed
+        self._request_failed_at = 0.0
         self._begin_order()
 
     def _begin_order(self, left: Mapping[Unit, str] = {}) -> None:
@@ -265,6 +269,9 @@ class GroupStateMachine(PartialGroup):
 
     def handle_request_failure(self, now: float, reason: str, enabling: bool) -> list[GroupAction]:
         """Handle a request that the service manager did not accept. The failure of a superseded order is ignored."""
+        if enabling:
+            self._unaccepted = set(self.enabling)
+            self._request_failed_at = now
         if enabling != self.is_starting:
             return []
         if self.is_starting:
@@ -314,6 +321,7 @@ class GroupStateMachine(PartialGroup):
         """Take the current states of all units, and return the resulting actions."""
         self._update_states(now, states)
         self._polled_at = now
+        self._unaccepted &= self.enabling
         if self._clearing:
             return self._poll_clearing(now)
         if self.is_starting:
@@ -499,8 +507,12 @@ class GroupStateMachine(PartialGroup):
         if self._blocking_failures():
             return list(self.report_failed_unit())
         self._reported.discard("failed")
+        if self._unaccepted and self._polled_at >= self._request_failed_at + _REQUEST_RETRY_S:
+            units = self._unaccepted - self._kept_stopped()
+            self._unaccepted = set()
+            return [self._enable(tuple(unit for unit in self._units if unit in units))] if units else []
         group_unit = self.states[self.group.unit]
-        if group_unit.state == STOPPED and not group_unit.in_transition:
+        if group_unit.state == STOPPED and not group_unit.in_transition and self.group.unit not in self._unaccepted:
             return self._report_once("operator-disabled", events.OperatorDisabled(name))
         return []
 
@@ -578,8 +590,10 @@ class GroupStateMachine(PartialGroup):
     def _start_again(self) -> list[GroupAction]:
         group_unit = self.group.unit
         # The group's unit is not part of a restart, so it stays disabled if an operator disabled it in the meantime.
-        self.direct_stop, self._enabled_seen = None, group_unit not in self._scope
-        left_out = self._kept_stopped() | ({group_unit} - set(self._scope))
+        scope = {*self._scope, *self._unaccepted}
+        self._unaccepted = set()
+        self.direct_stop, self._enabled_seen = None, group_unit not in scope
+        left_out = self._kept_stopped() | ({group_unit} - scope)
         return [self._enable(tuple(unit for unit in self._units if unit not in left_out))]
 
     def _report_once(self, topic: str, finding: GroupAction) -> list[GroupAction]:
