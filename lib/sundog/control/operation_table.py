@@ -838,12 +838,14 @@ OPERATIONS: dict[str, Operation] = {
             "question": OPTIONAL_TEXT,
             "unverified": RequestField("flag", False),
             "failing_s": RequestField("real", 0),
+            "clock": RequestField("real", 0),
             "unavailable": OPTIONAL_TEXT,
             "unavailable_detail": OPTIONAL_TEXT,
         },
         "Reports a confirmed health state; `resource` may be a monitor. `question`: the key of the health "
         "check, from `watched`; `unverified`: the monitor is new and has had no good result; `failing_s`: "
-        "the seconds since it last found no fault; `unavailable`: the code of the reason why clients cannot work",
+        "the seconds since it last found no fault, up to `clock` on the host's monotonic clock; "
+        "`unavailable`: the code of the reason why clients cannot work",
     ),
     "check-evidence": Operation(
         MONITOR,
@@ -855,10 +857,11 @@ OPERATIONS: dict[str, Operation] = {
             "bad": RequestField("flag", False),
             "has_passed": RequestField("flag", False),
             "failing_s": RequestField("real", 0),
+            "clock": RequestField("real", 0),
             "message": OPTIONAL_TEXT,
         },
         "Reports each bad result of a health check, and the first other result after it, to date an "
-        "outage. `has_passed`: the check has been good since its start; `failing_s`: as in `found`; "
+        "outage. `has_passed`: the check has been good since its start; `failing_s` and `clock`: as in `found`; "
         "`message`: what a bad result has found",
     ),
     "verified-monitors": Operation(

@@ -131,7 +131,7 @@ class CheckLoop:
         self._scheduler.orders.clear()
         for requests in (self._scheduler.evidence, self._scheduler.reports):
             if requests:
-                self._sender.send(requests)
+                self._sender.send([{**request, "clock": now} for request in requests])
                 requests.clear()
         if self._scheduler.samples:
             self._store_samples(now)

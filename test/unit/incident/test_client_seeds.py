@@ -29,6 +29,8 @@ SEEDS = {
     "paused owner greets a new coordinator and resets itself": 135,
     "the next leader has heard the owner only as a follower": 20,
     "server commits nothing, and then stops answering": 257,
+    "svcadm fails to enable a group after an aborted stop": 287,
+    "bad results wait for a stalled coordinator": 315,
 }
 
 

@@ -66,10 +66,16 @@ async def stream_health_checks(call: ClientCall) -> None:
             await call.await_while_connected(changed.wait())
 
 
+def _add_delay(call: ClientCall, failing_s: float, clock: float) -> float:
+    """Return `failing_s` as of now. The request may have waited for a stalled coordinator."""
+    delay_s = call.control.loop.time() - clock if clock else 0.0
+    return max(failing_s, 0) + max(delay_s, 0)
+
+
 async def receive_check_result(
-    call: ClientCall, group: str, epoch: int, resource: str, failing_s: float, **fields: Any
+    call: ClientCall, group: str, epoch: int, resource: str, failing_s: float, clock: float = 0, **fields: Any
 ) -> Answer:
-    call.daemon.health_tracker.good_at[group, resource] = call.control.loop.time() - max(failing_s, 0)
+    call.daemon.health_tracker.good_at[group, resource] = call.control.loop.time() - _add_delay(call, failing_s, clock)
     call.daemon.health_tracker.record_result(group, epoch, resource, check_result.from_request(fields))
     return {"ok": True}
 
@@ -83,8 +89,10 @@ async def receive_check_evidence(
     has_passed: bool,
     failing_s: float,
     message: str = "",
+    clock: float = 0,
 ) -> Answer:
-    call.daemon.health_tracker.record_evidence(group, epoch, resource, bad, has_passed, max(failing_s, 0), message)
+    failing_s = _add_delay(call, failing_s, clock)
+    call.daemon.health_tracker.record_evidence(group, epoch, resource, bad, has_passed, failing_s, message)
     return {"ok": True}
 
 
