@@ -164,6 +164,30 @@ def test_group_instance_is_enabled_again_after_an_aborted_operator_stop(track: G
     assert track.handle_poll(4, UP) == []
 
 
+def fail_the_request_after_an_aborted_stop(track):
+    track.handle_poll(1, DOWN)
+    assert track.abort_stop(3, BUSY) == [Enable((DATA, IP, GROUP))]
+    assert track.handle_request_failure(1, "repository server unavailable", True)[0].aborted
+
+
+def test_failed_request_to_start_is_repeated_and_is_no_order_of_an_operator(track):
+    fail_the_request_after_an_aborted_stop(track)
+    assert track.handle_poll(2, DOWN) == []
+    assert track.handle_poll(3, DOWN) == [Enable((DATA, IP, GROUP))]
+    assert track.handle_request_failure(3, "repository server unavailable", True) == []
+    assert track.handle_poll(5, states("online", "disabled", "disabled")) == [Enable((IP, GROUP))]
+    assert track.handle_poll(6, UP) == []
+    assert track.handle_poll(7, states("online", "online", "disabled")) == [OperatorDisabled("web")]
+
+
+def test_restart_after_a_failed_request_also_enables_the_group_instance(track):
+    fail_the_request_after_an_aborted_stop(track)
+    track.restart(3, "ip")
+    assert track.handle_poll(2, DOWN) == [DirectStop("web", 3, ("ip",))]
+    assert track.finish_direct_stop(True, "") == [Enable((DATA, IP, GROUP))]
+    assert comes_back(track) == [Restarted("web", 3, "ip", True)]
+
+
 def test_successful_graceful_stop_stops_the_group(track: GroupStateMachine) -> None:
     track.deactivate(3, gentle=True)
     assert track.handle_poll(1, DOWN) == [Deactivated("web", 3, True)]
