@@ -253,11 +253,11 @@ class VerdictRecorder:
         self._write("SERVICE-UP", text, Cause(codes.RECOVERED), {"checks": sorted(awaited)}, **ages)
 
     def _is_start_unregistered(self, running_s: float) -> bool:
-        """Return whether the ledger is slow to end the outage of a group that runs, as during an election."""
+        """Return whether the ledger is slow to register that the group runs, as during an election."""
         if self._daemon.node.ledger.groups[self._group].state != STARTING or round(running_s, 3) < _LEDGER_DELAY_S:
             return False
         is_recorded = self._up_at > self._daemon.loop.time() - running_s
-        return not is_recorded and self._history.outages.find_open(self._group) is not None
+        return not is_recorded
 
     def _record_verification(self, assessment: ServiceAssessment, checks: Sequence[CheckEvidence]) -> None:
         """Make the downtime a lower bound if it has ended with a start that no prompt check has confirmed."""

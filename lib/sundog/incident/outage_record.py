@@ -264,7 +264,9 @@ class _GroupState:
         self._has_owner_reported = True
         outage = self._open
         passed = set(entry_fields.names_in(step.entry, "checks"))
-        if outage is not None and not outage.is_only_ordered and passed.issuperset(outage.failed_checks):
+        is_over = outage is not None and not outage.is_only_ordered and passed.issuperset(outage.failed_checks)
+        was_offline = outage is None and not self._node and self._code in _STARTS
+        if is_over or was_offline:
             self._end(step, step.entry["node"], entry_fields.silent_s(step.entry))
         started_at = step.at - entry_fields.silent_s(step.entry)
         is_same_start = started_at < self._served_at + _AT_ONCE_S

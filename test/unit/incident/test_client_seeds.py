@@ -31,6 +31,7 @@ SEEDS = {
     "server commits nothing, and then stops answering": 257,
     "svcadm fails to enable a group after an aborted stop": 287,
     "bad results wait for a stalled coordinator": 315,
+    "owner is lost after a requested start that the ledger never registered": 348,
 }
 
 
