@@ -73,10 +73,15 @@ class Params(NamedTuple):
 
 
 def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
-    """On Solaris 11.4, each zone also has an instance of its own, whose stop shuts the zone down."""
-    return host_dependencies.stop_before(
-        ZONES_SERVICE, f"svc:/system/zones/zone:{params.zone}", *host_dependencies.DISK_SERVICES
-    )
+    """On Solaris 11.4, each zone also has an instance of its own, whose stop shuts the zone down.
+
+    Not every zone name is valid in an FMRI. One begins with a letter, and has no dot on illumos (uu_ident.c), which is
+    the system without the brand "solaris".
+    """
+    allows_dots = os.path.isdir(os.path.join(BRANDS_DIR, "solaris"))
+    is_valid = params.zone[0].isalpha() and (allows_dots or "." not in params.zone)
+    own_instance = [f"svc:/system/zones/zone:{params.zone}"] if is_valid else []
+    return host_dependencies.stop_before(ZONES_SERVICE, *own_instance, *host_dependencies.DISK_SERVICES)
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:

@@ -9,7 +9,8 @@ from sundog import resource
 from sundog.config.model import Group, Resource
 from sundog.method_args import build_params, format_param
 from sundog.resource import zone
-from sundog.resource.parts import smf_instances, zone_shutdown_retry
+from sundog.resource.parts import host_dependencies, smf_instances, zone_shutdown_retry
+from sunlab.smf.configd.fmri import is_valid_name
 from unit.scripted import contract, host
 
 NOTHING = (0, "", "")
@@ -53,6 +54,17 @@ def test_only_what_is_outside_the_clusters_zones_blocks_their_storage(type_name,
         "process 312 (sh) of ann sits in /tank/z",
         "/tank/z/www is mounted on /zones/other/root/www (lofs)",
     ]
+
+
+@pytest.mark.parametrize("brand", ["ipkg", "solaris"])
+@pytest.mark.parametrize("name", ["web1", "www.example.com", "1012--vm.example.net", "7b6f2c1e-0d4a-4c55-9e1b-3f8a"])
+def test_smf_accepts_the_dependencies_of_a_zone_with_any_name(name, brand, tmp_path, monkeypatch):
+    (tmp_path / brand).mkdir()
+    monkeypatch.setattr(zone, "BRANDS_DIR", str(tmp_path))
+    params = build_params(zone.Params, {"zone": name, "config": "z.cfg"})
+    instances = [one.rpartition(":")[2] for one in host_dependencies.list_services(zone.in_smf(params))]
+    assert all(is_valid_name(one, dots=brand == "solaris") for one in instances)
+    assert (name in instances) == is_valid_name(name, dots=brand == "solaris")
 
 
 @pytest.mark.parametrize(
