@@ -169,8 +169,8 @@ def resources_to_stop(old: Cluster, new: Cluster, name: str, node: Optional[str]
         stopping |= dependents
 
 
-def _check_and_recovery_settings(group: Group) -> Mapping[str, tuple[Watch, Steps]]:
-    return {resource.name: (resource.watch, resource.steps) for resource in group.resources}
+def _check_and_recovery_settings(group: Group) -> Mapping[str, tuple[Watch, Steps, bool]]:
+    return {resource.name: (resource.watch, resource.steps, resource.critical) for resource in group.resources}
 
 
 def _files_read_at_start(cluster: Cluster, resource: Resource) -> list[str]:

@@ -61,7 +61,7 @@ def resource_values(top: ParsedSection) -> Iterator[ResourceValue]:
 
 def values_of_resource(group: str, resource: str, params: ParsedSection) -> Iterator[ResourceValue]:
     for key, found in params.items():
-        if key in ("type", "needs", "watch", "recovery"):
+        if key in COMMON_RESOURCE_KEYS:
             continue
         for item in found.value if isinstance(found.value, tuple) else (found,):
             if isinstance(item.value, Field):

@@ -32,6 +32,7 @@ from sundog.config.plugin_sections import find_resource_trait
 from sundog.config.schema_shapes import TOP, ParsedSection, ProblemCollector, SiteValues
 from sundog.config.script_files import ScriptFile, decode_script
 from sundog.config.sections import (
+    _critical,
     alerts,
     cluster_links,
     clusterpro_names,
@@ -171,6 +172,7 @@ def validate(
         ping_tie_breaker.check(top, report)
         host_protection.check(top, report)
         recovery.check(top, report)
+        _critical.check(top, report)
         monitors.check(top, report)
         alerts.check(top, report)
         cluster_links.check(top, report, DEFAULT_KEY_FILE)
@@ -332,8 +334,10 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
 
 def build_group(name: str, spec: ParsedSection, types: Mapping[str, type], inherited: Steps, timing: Timing) -> Group:
     steps = recovery.build_recovery_policy(spec.record("recovery"), inherited)
+    section = spec.record("resources")
     resources = tuple(
-        build_resource(name, resource, params, types, steps) for resource, params in spec.record("resources").records()
+        replace(build_resource(name, resource, params, types, steps), critical=_critical.is_critical(resource, section))
+        for resource, params in section.records()
     )
     group = Group(
         name,

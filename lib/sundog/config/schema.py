@@ -2,7 +2,7 @@
 
 from typing import Mapping
 
-from sundog.config.fields import AbsPath, Address, Duration, Name, Network, Word
+from sundog.config.fields import AbsPath, Address, Boolean, Duration, Name, Network, Word
 from sundog.config.plugin_sections import PluginSections as PluginSections
 from sundog.config.plugin_sections import field_defaults as field_defaults
 from sundog.config.plugin_sections import params_section as params_section
@@ -78,7 +78,7 @@ RECOVERY = Section(
     }
 )
 #: The keys that every resource has, whatever its type.
-COMMON_RESOURCE_KEYS = ("type", "needs", "watch", "recovery")
+COMMON_RESOURCE_KEYS = ("type", "needs", "watch", "recovery", "critical")
 #: The maximum number of sections that a message suggests for a misplaced key.
 MAX_SUGGESTED_SECTIONS = 3
 TIMING = Section({"timeout": Key(Scalar(Timeout))})
@@ -132,6 +132,7 @@ def resource_section(params: type) -> Section:
         params,
         {
             "needs": Key(ListOf(Scalar(Name))),
+            "critical": Key(Scalar(Boolean), since=6),
             "watch": Key(recovery.WATCH, since=2),
             "recovery": Key(recovery.RECOVERY, since=2),
         },

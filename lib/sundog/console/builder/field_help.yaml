@@ -368,6 +368,11 @@ resource.needs:
   title: Depends on
   meaning: the resources of the same group that must be online first
   manual: reference/configuration.html#groups
+resource.critical:
+  title: Critical
+  meaning: "`false` if the resource's own failure must never move the group; it is then restarted where it is"
+  default: "`true`"
+  manual: reference/recovery.html#critical-resources
 resource.watch:
   title: Health check
   meaning: the timing of the resource's health check; `off` disables it
