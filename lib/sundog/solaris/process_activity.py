@@ -7,6 +7,7 @@ from typing import Collection
 
 from sundog.platforms.host_activity import IDLE_LOAD, HostActivity, ProcessActivity
 from sundog.solaris import process_contracts
+from sundog.system._zone_selector import select_zones
 from sundog.system.process_usage import read_usage
 from sundog.system.run import CommandFailed, Run
 
@@ -25,7 +26,10 @@ _RUN_ON_LAST_CLOSE = 0x00200000
 
 def list_zone_pids(run: Run, zone: str) -> list[int]:
     """Return the pids of a zone's processes. Raises CommandFailed."""
-    result = run([PGREP, "-z", zone], timeout_s=QUERY_TIMEOUT_S)
+    selector = select_zones(run, [zone])
+    if not selector:
+        return []
+    result = run([PGREP, "-z", selector], timeout_s=QUERY_TIMEOUT_S)
     if result.timed_out or result.rc not in (0, 1):
         raise CommandFailed(result)
     return [int(word) for word in result.out.split() if word.isdigit()]

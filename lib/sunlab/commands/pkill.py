@@ -22,6 +22,14 @@ def pids_in_zone(zone: str) -> list[int]:
     return pids
 
 
+def _resolve_zone(word: str) -> str:
+    """Return the zone that -z names. The ID of a running zone comes before a name (libzonecfg.c, zone_get_id)."""
+    from sunlab.zones import registry
+
+    running = {name: registry.running(name) for name in registry.index() if name != "global"}
+    return next((name for name, state in running.items() if state and str(state.number) == word), word)
+
+
 def has_matching_name(pid: int, pattern: str) -> bool:
     """Return whether the base name of the process's argv[0] matches the pattern."""
     with open(f"/proc/{pid}/cmdline", "rb") as file:
@@ -52,7 +60,7 @@ def main(argv: list[str]) -> int:
     if "-z" not in argv:
         os.execv(PROCPS, ["pkill", *argv])
     index = argv.index("-z")
-    zone = argv[index + 1]
+    zone = _resolve_zone(argv[index + 1])
     rest = argv[:index] + argv[index + 2 :]
     signum = signal.SIGTERM
     if rest[0].startswith("-"):

@@ -6,7 +6,8 @@ from sundog.config.fields import DIGITS, Field, strangers
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
 from sundog.monitor.parts.connection import CheckContext
-from sundog.system.run import CommandResult, run
+from sundog.system._zone_selector import select_zones
+from sundog.system.run import CommandFailed, CommandResult, run
 from sundog.text import clean
 
 KSTAT = "/usr/bin/kstat"
@@ -129,7 +130,13 @@ def list_pids(call: CheckContext, name: Optional[str] = None) -> list[str]:
     """Return the pids in the monitor's zone or the global zone, optionally by program name. Raises
     `CheckInconclusive`.
     """
-    zone = ("-z", call.zone or "global")
+    try:
+        selector = select_zones(lambda argv, **_: run_command(call, *argv), [call.zone or "global"])
+    except CommandFailed as error:
+        raise CheckInconclusive(msg("the processes cannot be counted: {output}", output=error.what)) from None
+    if not selector:
+        return []
+    zone = ("-z", selector)
     result = run_command(call, PGREP, *(("-x", *zone, name.replace(".", "[.]")) if name else zone))
     if result.rc not in (0, 1):
         raise CheckInconclusive(
