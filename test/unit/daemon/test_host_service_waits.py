@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from sundog.daemon.groups.state_machine import HOST_SERVICE_WAIT_S
+from sundog.daemon.groups._start_step import HOST_SERVICE_WAIT_S
 from sundog.units import SERVICE_DISABLED, SERVICE_FAILED
 from virtual.cluster import run_cluster
 from virtual.shapes import SHAPES

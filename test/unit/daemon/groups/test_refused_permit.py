@@ -7,7 +7,8 @@ import pytest
 
 from sundog.config.model import Group, Resource
 from sundog.core.messages.events import Activated, Deactivated
-from sundog.daemon.groups.state_machine import DirectStop, Disable, GroupStateMachine
+from sundog.daemon.groups.state_machine import GroupStateMachine
+from sundog.daemon.groups.state_machine_types import DirectStop, Disable
 from sundog.resource import exec as exec_type
 from unit.daemon.fake_manager import parse_status
 

@@ -1,7 +1,7 @@
 """Tracks the resources without which a group counts as online: those kept stopped, and those being added. Pure."""
 
 from dataclasses import replace
-from typing import Collection
+from typing import Collection, Mapping
 
 from sundog.config.model import Group
 from sundog.daemon.groups.method_outcomes import MethodOutcomes
@@ -23,23 +23,44 @@ class PartialGroup(GroupUnits):
 
     def __init__(self, group: Group, wording: Wording) -> None:
         super().__init__(group, wording)
-        self._outcomes = MethodOutcomes(self.names)
+        self.outcomes = MethodOutcomes(self.names)
         self.starts = StartHistory()
-        self._forget_absent()
+        self.forget_absent()
+        self.unaccepted: set[Unit] = set()  # still disabled, because the request to start them has failed
+        self.reported: set[str] = set()  # the findings that the core has had since the last order
 
-    def _forget_absent(self) -> None:
+    @property
+    def all_units(self) -> tuple[Unit, ...]:
+        return self._units
+
+    def list_units(self, names: Collection[str]) -> tuple[Unit, ...]:
+        return tuple(unit for unit, name in self.names.items() if name in names)
+
+    def begin_order(self, left: Mapping[Unit, str]) -> None:
+        """Forget the errors, reports and timers of the previous order, except for the leftovers in `left`."""
+        self.outcomes.reset_errors(left)
+        self.reported.clear()
+        self._reset_timers()
+
+    def report_once(self, topic: str, finding: GroupAction) -> list[GroupAction]:
+        if topic in self.reported:
+            return []
+        self.reported.add(topic)
+        return [finding]
+
+    def forget_absent(self) -> None:
         """Forget which resources are left out, so that the next start includes the whole group."""
         self._not_added: set[Unit] = set()  # added units whose start has failed
         self.starts.withheld.clear()
-        self._set_adding(())
+        self.set_adding(())
 
-    def _set_adding(self, adding: tuple[Unit, ...]) -> None:
+    def set_adding(self, adding: tuple[Unit, ...]) -> None:
         """Set the resources that are being added.
 
         They get no health checks until they have started, so that a mistake in one cannot restart or fail over the
         group.
         """
-        self._adding = adding
+        self.adding = adding
         group = self.group
         absent = {self.names[unit] for unit in adding}
         self.checked_group = (
@@ -54,18 +75,18 @@ class PartialGroup(GroupUnits):
 
     def is_being_added(self, resource: str) -> bool:
         """Return whether the resource was added to the running group and has never started."""
-        return any(self.names[unit] == resource for unit in self._adding)
+        return any(self.names[unit] == resource for unit in self.adding)
 
-    def _kept_stopped(self) -> set[Unit]:
+    def kept_stopped(self) -> set[Unit]:
         """Return the units that a restart of other resources does not start."""
         return {unit for unit, name in self.names.items() if name in self.starts.withheld} | self._not_added
 
-    def _not_awaited(self, restarted: str) -> set[Unit]:
+    def not_awaited(self, restarted: str) -> set[Unit]:
         """Return the units that the group does not wait for: those kept stopped or being added, and their dependents.
 
         The resource `restarted` is awaited even if it is being added.
         """
-        absent = {self.names[unit] for unit in self._adding if self.names[unit] != restarted}
+        absent = {self.names[unit] for unit in self.adding if self.names[unit] != restarted}
         names = set().union(
             *(
                 with_dependents(self.group, name)
@@ -75,7 +96,7 @@ class PartialGroup(GroupUnits):
         )
         return {unit for unit in self._units if self.names.get(unit) in names or names and unit not in self.names}
 
-    def _release(self, restarted: Collection[str], retried: Collection[str]) -> None:
+    def release(self, restarted: Collection[str], retried: Collection[str]) -> None:
         """Let resources start that were kept stopped.
 
         A resource whose addition failed starts only if it is in `retried`.
@@ -83,40 +104,40 @@ class PartialGroup(GroupUnits):
         self.starts.release(restarted)
         self._not_added = {unit for unit in self._not_added if self.names[unit] not in retried}
 
-    def _blocking_failures(self) -> list[Unit]:
+    def blocking_failures(self) -> list[Unit]:
         """Return the failed units that count as a failure of the group."""
-        return [unit for unit in self.failed_units() if unit not in self._adding and unit not in self._kept_stopped()]
+        return [unit for unit in self.failed_units() if unit not in self.adding and unit not in self.kept_stopped()]
 
     def finish_additions(self) -> list[GroupAction]:
         """Count the added resources that have started as a part of the group."""
         findings: list[GroupAction] = []
-        for unit in self._adding:
+        for unit in self.adding:
             if self.states[unit] == UnitStatus(RUNNING):
-                self._set_adding(tuple(other for other in self._adding if other != unit))
+                self.set_adding(tuple(other for other in self.adding if other != unit))
                 self._not_added.discard(unit)
                 findings.append(ResourceAdded(self.names[unit]))
         return findings
 
-    def _poll_adding(self) -> list[GroupAction]:
+    def poll_adding(self) -> list[GroupAction]:
         findings = self.finish_additions()
-        for unit in self._adding:
+        for unit in self.adding:
             if unit in self._not_added:
                 continue
             if self.states[unit] == UnitStatus(FAILED):
                 self._not_added.add(unit)
                 findings.append(
-                    ResourceAdded(self.names[unit], self.describe_failure(unit, self._outcomes.start_failures()))
+                    ResourceAdded(self.names[unit], self.describe_failure(unit, self.outcomes.start_failures()))
                 )
             elif self.states[unit] == UnitStatus(STOPPED):
-                findings.append(self._enable((unit,)))  # the request has failed
+                findings.append(self.enable((unit,)))  # the request has failed
         return findings
 
-    def _poll_withheld(self) -> list[GroupAction]:
+    def poll_withheld(self) -> list[GroupAction]:
         """Stop the withheld units that have failed. A service manager may take a refused restart as a failure."""
         units = tuple(unit for unit in self.failed_units() if self.names.get(unit) in self.starts.withheld)
         return [Disable(units, "")] if units else []
 
-    def _enable(self, units: tuple[Unit, ...]) -> Enable:
+    def enable(self, units: tuple[Unit, ...]) -> Enable:
         self.enabling.update(units)
         self.starts.record_order(
             [

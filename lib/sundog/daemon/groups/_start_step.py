@@ -1,0 +1,155 @@
+"""The step of an operation that starts units: it clears their failures, requests them, and awaits them. Pure."""
+
+from typing import Collection, NamedTuple, Optional, Union
+
+from sundog.core.messages import events
+from sundog.core.recovery.retries import has_working_part
+from sundog.daemon.groups._partial_group import PartialGroup
+from sundog.daemon.groups.layered_stop import STUCK_S
+from sundog.daemon.groups.leftover_resources import METHOD_FAILED, command_resources
+from sundog.daemon.groups.state_machine_types import DirectStop, Disable, GroupAction, ServiceAwaited, with_dependents
+from sundog.messages import join, msg
+from sundog.system import host_speed
+from sundog.units import RUNNING, STOPPED, HostServiceProblem, Unit, UnitStatus
+
+#: After waiting this long for a service of the host, a start is stalled, and a restart has failed.
+HOST_SERVICE_WAIT_S = 20.0
+
+
+class StartResult(NamedTuple):
+    """The result of a start, with the fields of `Activated`."""
+
+    ok: bool
+    reason: str = ""
+    resource: str = ""
+    detail: str = ""
+
+
+StartProgress = Union[StartResult, list[GroupAction]]
+
+
+class StartStep:
+    """Starts the units in `scope`, after it has cleared the failures of those in `broken`."""
+
+    def __init__(self, units: PartialGroup, epoch: int, scope: tuple[Unit, ...], broken: Collection[Unit]) -> None:
+        self._units = units
+        self._epoch = epoch
+        self._scope = scope
+        self._broken = tuple(broken)
+        self.direct_stop: Optional[DirectStop] = None  # the direct stops in progress
+        self.has_requested = False
+        self.has_waited_long = False  # for a service of the host
+        self._is_deferred = True  # `begin` has not been called
+        self._is_request_seen = False
+        self._awaiting_since: Optional[float] = None
+        units.begin_order({unit: METHOD_FAILED for unit in broken if unit in units.names})
+
+    def begin(self) -> list[GroupAction]:
+        """Begin the start. Without this call, it begins when no service of the host is pending."""
+        self._is_deferred = False
+        return [Disable(self._broken, "")] if self._broken else self.request()
+
+    def request(self) -> list[GroupAction]:
+        """Request the start from the service manager."""
+        units = self._units
+        group_unit = units.group.unit
+        # The group's unit is not part of a restart, so it stays disabled if an operator disabled it in the meantime.
+        scope = {*self._scope, *units.unaccepted}
+        units.unaccepted = set()
+        self.direct_stop = None
+        self.has_requested = True
+        self._is_request_seen = group_unit not in scope
+        left_out = units.kept_stopped() | ({group_unit} - scope)
+        return [units.enable(tuple(unit for unit in units.all_units if unit not in left_out))]
+
+    def poll(self, now: float, restarted: str, is_alone: bool, dispensable: Collection[str]) -> StartProgress:
+        """Return the result of the start, or else the next actions.
+
+        `restarted` names the resource of a restart, which `is_alone` unless the whole group restarts.
+        """
+        if not self.has_requested:
+            return [] if self._is_deferred else self._poll_clearing(now)
+        units = self._units
+        awaited = units.states.keys() - units.not_awaited(restarted)
+        failed = [unit for unit in units.failed_units() if unit in awaited] if self._is_request_seen else []
+        names = {units.names.get(unit, "") for unit in failed}
+        absent = set().union(*(with_dependents(units.group, name) for name in names))
+        own = with_dependents(units.group, restarted)
+        if failed and names.issubset(dispensable) and has_working_part(units.group, names):
+            awaited = {unit for unit, name in units.names.items() if name not in absent}
+        elif failed and is_alone and "" not in names and own.isdisjoint(absent):
+            awaited &= set(units.list_units(own))  # the next poll reports the other failure
+        elif failed:
+            return self._describe_failure(failed[0])
+        if all(units.states[unit].state == RUNNING for unit in awaited):
+            return StartResult(True)
+        group_status = units.states[units.group.unit]
+        if group_status == UnitStatus(STOPPED) and self._is_request_seen:
+            return units.report_once("operator-disabled", events.OperatorDisabled(units.group.name))
+        self._is_request_seen = self._is_request_seen or group_status.is_requested
+        if units.is_stuck(now, STUCK_S) and not units.is_reading_services:
+            states = units.describe_not_in_state(RUNNING)
+            return StartResult(
+                False, msg("stuck for {seconds:g} s: {states}", seconds=host_speed.scale(STUCK_S), states=states)
+            )
+        return []
+
+    def _describe_failure(self, unit: Unit) -> StartResult:
+        units = self._units
+        errors = units.outcomes.start_failures()
+        resource = units.names.get(unit, "")
+        reason = units.describe_failure(unit, errors)
+        detail = errors[unit] if resource and errors.get(unit) else reason
+        problem = (units.service_problems or {}).get(unit)
+        notes = [problem.describe()] if problem else []
+        return StartResult(False, join("; ", [reason, *notes]), resource, join("; ", [detail, *notes]))
+
+    def _poll_clearing(self, now: float) -> list[GroupAction]:
+        """Wait for the broken units to stop, then stop their commands directly.
+
+        A stop clears the failure, but the service manager then forgets the processes that a failed stop has left.
+        """
+        units = self._units
+        if self.direct_stop is not None:
+            return []
+        if any(units.states[unit] != UnitStatus(STOPPED) for unit in self._broken):
+            if not units.is_stuck(now, STUCK_S):
+                return []
+            units.unchanged_since = now
+            return [Disable(self._broken, "")]
+        group = units.group
+        commands = tuple(one.name for one in command_resources(group) if one.unit(group.name) in self._broken)
+        if not commands:
+            return self.request()
+        self.direct_stop = DirectStop(group.name, self._epoch, commands)
+        return [self.direct_stop]
+
+    # ---- the services of the host
+
+    def list_awaited_services(self) -> list[HostServiceProblem]:
+        """Return the pending services of the host that delay this start."""
+        pending = self._units.list_pending_services()
+        if self._is_deferred or not pending:
+            return pending
+        blocked = {unit.resource for unit in self._units.list_blocked_units()}
+        return [one for one in pending if one.resource in blocked]
+
+    def follow_services(self, now: float, may_give_up: bool) -> StartProgress:
+        """Act on a new reading of the host's services."""
+        awaited = self.list_awaited_services()
+        if not awaited:
+            self._awaiting_since = None
+            self.has_waited_long = False
+            if not self._is_deferred:
+                return []
+            self._units.begin_order({})
+            return self.begin()
+        self._units.unchanged_since = None
+        if self._awaiting_since is None:
+            self._awaiting_since = now
+            return [ServiceAwaited(awaited[0])]
+        limit_s = host_speed.scale(HOST_SERVICE_WAIT_S) * self._units.timeout_multiplier
+        self.has_waited_long = now - self._awaiting_since >= limit_s
+        if self.has_waited_long and may_give_up:
+            return StartResult(False, awaited[0].describe(), awaited[0].resource)
+        return []
