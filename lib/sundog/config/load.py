@@ -33,6 +33,7 @@ from sundog.config.schema_shapes import TOP, ParsedSection, ProblemCollector, Si
 from sundog.config.script_files import ScriptFile, decode_script
 from sundog.config.sections import (
     _critical,
+    _monitor_targets,
     alerts,
     cluster_links,
     clusterpro_names,
@@ -183,11 +184,12 @@ def validate(
     if top is None or report.failed:
         return ValidationResult(None, problems)
     cluster = replace(build_cluster(top, types, text, files), setting_formats=report.setting_formats)
+    _monitor_targets.check(top, cluster, report)
     if asks_host:
         report.problems += host_review.review_resources(top, cluster, name)
         if host_review.is_solaris_host():
             group_checks.check_unfenced_ufs(top, report)
-        problems = tuple(sorted(dict.fromkeys(report.problems), key=lambda problem: problem.mark))
+    problems = tuple(sorted(dict.fromkeys(report.problems), key=lambda problem: problem.mark))
     return ValidationResult(None if report.failed else cluster, problems)
 
 
@@ -297,7 +299,7 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
         links=heartbeat_links.build(top.record("links"), top),
         groups=placement.resolve_rules(
             {
-                name: replicas.with_routes(build_group(name, spec, types, steps, timing), top, timing)
+                name: replicas.with_routes(build_group(name, spec, types, steps, timing, files), top, timing)
                 for name, spec in top.record("groups").records()
             }
         ),
@@ -332,19 +334,27 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
     return placement.with_node_sites(cluster)
 
 
-def build_group(name: str, spec: ParsedSection, types: Mapping[str, type], inherited: Steps, timing: Timing) -> Group:
+def build_group(
+    name: str,
+    spec: ParsedSection,
+    types: Mapping[str, type],
+    inherited: Steps,
+    timing: Timing,
+    _files: Mapping[str, str] = {},
+) -> Group:
     steps = recovery.build_recovery_policy(spec.record("recovery"), inherited)
     section = spec.record("resources")
     resources = tuple(
         replace(build_resource(name, resource, params, types, steps), critical=_critical.is_critical(resource, section))
         for resource, params in section.records()
     )
+    at_all_sites = site_values.with_site_params(Group(name, (), resources), spec).resources
     group = Group(
         name,
         model_value(spec.value("nodes")),
         resources,
         model_value(spec.value("failback", Group.failback)),
-        monitors.build(spec.record("monitors"), resources),
+        monitors.build(spec.record("monitors"), at_all_sites, _files),
         placement.build(spec),
         replicas.build(name, spec, timing),
         drills.build(spec),

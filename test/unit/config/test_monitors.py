@@ -18,7 +18,7 @@ TEXT = (
     resources:
       db: {type: exec, start: /opt/db, recovery: {restarts: 5}}
       ip: {type: floating-ip, address: 10.0.0.100/24}
-      server: {type: service, fmri: "svc:/network/http:apache24"}
+      server: {type: service, fmri: "svc:/network/http:apache24", needs: [db]}
       late: {type: floating-ip, address: 10.0.0.101/24}
     monitors: {%s}
 """

@@ -1,12 +1,13 @@
 """The `monitors` of groups and of the host. The keys of each type are defined in sundog/monitor/."""
 
 from dataclasses import replace
-from typing import Any, Mapping, Sequence
+from typing import Mapping, Optional, Sequence
 
-from sundog.config.fields import Command, Duration, Fmri, Name, UnitName, ZoneName, quoted
+from sundog.config.fields import Duration, Name, ZoneName, quoted
 from sundog.config.model import Monitor, Resource, Steps, Watch
 from sundog.config.schema_shapes import Key, ParsedSection, ProblemCollector, Scalar, closest_match
-from sundog.config.sections import recovery, single_mode
+from sundog.config.sections import _monitor_targets, recovery, single_mode
+from sundog.config.sections._monitor_targets import MonitorTarget, MonitorTargets
 from sundog.config.validation_errors import WARNING
 from sundog.kinds import MONITORS
 from sundog.messages import msg
@@ -74,7 +75,7 @@ def _check_types(monitors: ParsedSection, report: ProblemCollector) -> None:
         reason = (
             ""
             if report.failed or not hasattr(kind, "objection")
-            else kind.objection(_build_params(spec), spec.value("zone", ""))
+            else kind.objection(_monitor_targets.build_params(spec), spec.value("zone", ""))
         )
         if reason:
             report.say(
@@ -147,87 +148,64 @@ def _check_host_monitors(top: ParsedSection, report: ProblemCollector) -> None:
             )
 
 
-def build(section: ParsedSection, resources: Sequence[Resource] = ()) -> tuple[Monitor, ...]:
+def build(
+    section: ParsedSection, resources: Sequence[Resource] = (), _files: Mapping[str, str] = {}
+) -> tuple[Monitor, ...]:
     """Build the monitors of a group with these resources. Without resources, build the host monitors."""
-    built = {name: _build_monitor(name, params, resources) for name, params in section.records()}
+    search = MonitorTargets(resources, _files)
+    targets = _monitor_targets.find_targets(section, resources, search)
+    ambiguous = {name for name, target in targets.items() if search.has_neighbours(target.candidates)}
+    built = {name: _build_monitor(name, spec, targets.get(name), name in ambiguous) for name, spec in section.records()}
     return tuple(
-        _build_combination(monitor, section.record(name), [built[member] for member in monitor.members], resources)
-        if monitor.members
-        else monitor
-        for name, monitor in built.items()
+        _with_slowest_timing(monitor, [built[member] for member in monitor.members]) if monitor.members else monitor
+        for monitor in built.values()
     )
 
 
-def _build_combination(
-    monitor: Monitor, spec: ParsedSection, members: Sequence[Monitor], resources: Sequence[Resource]
-) -> Monitor:
-    """Build a combined monitor.
-
-    Its default resource is that of its first member. It takes the timing of its slowest member, because it needs that
-    long to verify a restart.
-    """
+def _with_slowest_timing(monitor: Monitor, members: Sequence[Monitor]) -> Monitor:
+    """A combination takes the timing of its slowest member, because it needs that long to verify a restart."""
     slowest = max(members, key=lambda member: member.start_wait_s + member.watch.confirmation_s(member.tries))
-    return replace(
-        _build_monitor(monitor.name, spec, resources, members[0].resource),
-        watch=slowest.watch,
-        tries=slowest.tries,
-        start_wait_s=slowest.start_wait_s,
-    )
+    return replace(monitor, watch=slowest.watch, tries=slowest.tries, start_wait_s=slowest.start_wait_s)
 
 
-def _build_params(spec: ParsedSection) -> Any:
-    return MONITORS.module(str(spec.value("type"))).Params(
-        **{
-            key: tuple(item.value for item in found.value) if isinstance(found.value, tuple) else found.value
-            for key, found in spec.items()
-            if key != "type" and key not in KEYS
-        }
-    )
-
-
-def _build_monitor(
-    name: str, spec: ParsedSection, resources: Sequence[Resource], default_resource: str = ""
-) -> Monitor:
+def _build_monitor(name: str, spec: ParsedSection, target: Optional[MonitorTarget], is_ambiguous: bool) -> Monitor:
+    """`is_ambiguous` means that the target may be a healthy neighbour of the resource that the monitor checks."""
     kind = MONITORS.module(str(spec.value("type")))
-    zone = str(spec.value("zone", ""))
+    restart_scope = str(spec.record("recovery").value("restart_scope", Monitor.restart_scope))
 
     def seconds(key: str, default_s: float) -> float:
         return float(spec.value(key).seconds if key in spec else getattr(kind, f"{key.upper()}_S", default_s))
 
-    resource_name = ""
     inherited = Steps()
-    selected = next(
-        (candidate for candidate in resources if candidate.name == spec.value("resource", default_resource)), None
-    ) or next((candidate for candidate in resources if f"zone {zone}" in candidate.holds), None)
-    if resources:
-        resource = selected or default_resource_of(resources)
-        resource_name = resource.name
-        inherited = replace(resource.steps, restarts=getattr(kind, "RESTARTS", resource.steps.restarts))
+    if target is not None:
+        inherited = replace(target.resource.steps, restarts=getattr(kind, "RESTARTS", target.resource.steps.restarts))
+    steps = recovery.build_recovery_policy(spec.record("recovery"), inherited)
+    if is_ambiguous and restart_scope != "group":
+        # Only the actions on the whole group that the monitor itself asks for remain.
+        steps = recovery.build_recovery_policy(spec.record("recovery"), replace(inherited, moves=0, final="nothing"))
+        steps = replace(steps, restarts=0)
     watch = Watch(True, seconds("every", Monitor.watch.every_s), seconds("within", Monitor.watch.within_s))
     return Monitor(
         name,
         str(spec.value("type")),
-        _build_params(spec),
-        resource_name,
+        _monitor_targets.build_params(spec),
+        target.resource.name if target else "",
         recovery.add_retry_settings(watch, spec),
         spec.value("tries", Monitor.tries),
         seconds("start_wait", Monitor.start_wait_s),
-        zone,
-        recovery.build_recovery_policy(spec.record("recovery"), inherited),
+        str(spec.value("zone", "")),
+        steps,
         getattr(kind, "COMPARED", False),
-        selected is None,
-        restart_scope=str(spec.record("recovery").value("restart_scope", Monitor.restart_scope)),
+        target is None or len(target.candidates) != 1,
+        restart_scope=restart_scope,
     )
 
 
 def default_resource_of(resources: Sequence[Resource]) -> Resource:
     """Return the group's last resource that runs programs (a command, service or zone), or else its last resource."""
-    return ([resource for resource in resources if runs_programs(resource)] or list(resources))[-1]
+    return _monitor_targets.choose_last(resources)
 
 
 def runs_programs(resource: Resource) -> bool:
     """Return whether the resource's parameters name a command, a service or a zone of its own."""
-    return any(
-        isinstance(value, (Command, Fmri, UnitName)) or getattr(value, "exclusive", "") == "zone"
-        for value in resource.param_values
-    )
+    return _monitor_targets.runs_programs(resource)
