@@ -5,6 +5,7 @@ from typing import Any, Mapping, Optional, Sequence
 from sundog import alert
 from sundog.alert import Message
 from sundog.alert.parts.sanitize import sanitized
+from sundog.health._application_sentence import describe_applications
 from sundog.incident import render
 from sundog.incident.outcome_sentences import join_names
 
@@ -51,11 +52,25 @@ class GroupStates:
         return self._amend(message, groups, sorted({*kinds, alert.UNKNOWN}), "warning")
 
     def qualify(self, message: Message) -> Message:
-        """Turn the OK about a node or a device into a warning while a group does not serve. It still resolves."""
+        """Add the present state to a message that is about to be sent.
+
+        The OK about a node or a device becomes a warning while a group does not serve. It still resolves.
+        """
         groups = list(self._unserved)
         if message.level != "ok" or message.groups or not groups:
-            return message
+            return self._name_applications(message)
         return self._amend(message, groups, message.kinds, "warning")
+
+    def _name_applications(self, message: Message) -> Message:
+        """Say which applications serve, in those groups of an incident that serve in part."""
+        states = {name: self._unserved[name].get("applications", {}) for name in self.select_unserved(message.groups)}
+        sentences = {name: sentence for name, one in states.items() if (sentence := describe_applications(one))}
+        if message.problem or not sentences:
+            return message
+        headline = "; ".join([message.headline, *sentences.values()]) if len(states) == 1 else message.headline
+        lines = [f"Applications of {name}: {sentence}" for name, sentence in sentences.items()]
+        facts = {**message.facts, "headline": headline}
+        return sanitized(message._replace(headline=headline, text="\n".join([*lines, "", message.text]), facts=facts))
 
     def _amend(self, message: Message, groups: list[str], kinds: Sequence[str], severity: str) -> Message:
         headline = f"not confirmed to serve: {join_names(groups)}; {message.headline}"

@@ -218,7 +218,7 @@ class ServiceVerdicts:
         if assignment.verdict is not None and assessment == assignment.assessment:
             return
         assignment.assessment = assessment
-        assignment.verdict = Verdict(assessment.state, assessment.cause, assignment.epoch)
+        assignment.verdict = Verdict(assessment.state, assessment.cause, assignment.epoch, assessment.resource_states)
         self._checks.await_checks(group, assessment.awaited_checks)
         if assignment.units.has_run:
             self._daemon.loop.call_soon(self._daemon.submit, ServiceAssessed(group, assignment.epoch, assessment))

@@ -23,7 +23,8 @@ def write_report(report: NodeReport) -> dict[str, Any]:
     plain["problems"] = [problem[:_REPORTED_FIELDS] for problem in report.problems]
     if report.verdicts is not None:
         plain["verdicts"] = {
-            group: [one.state, one.cause.as_json(), one.epoch] for group, one in report.verdicts.items()
+            group: [one.state, one.cause.as_json(), one.epoch, one.resource_states]
+            for group, one in report.verdicts.items()
         }
     return plain
 
@@ -62,7 +63,10 @@ def read_report(plain: Mapping[str, Any]) -> NodeReport:
 def _read_verdicts(plain: Optional[Mapping[str, Any]]) -> Optional[dict[str, Verdict]]:
     if plain is None:
         return None
-    return {str(group): Verdict(str(row[0]), codes.from_json(row[1]), int(row[2])) for group, row in plain.items()}
+    return {
+        str(group): Verdict(str(row[0]), codes.from_json(row[1]), int(row[2]), *map(_texts, row[3:4]))
+        for group, row in plain.items()
+    }
 
 
 def read_drill_results(plain: Mapping[str, Any]) -> dict[str, DrillResult]:

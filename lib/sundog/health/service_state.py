@@ -4,7 +4,7 @@ The owner decides whether a running group serves (core/group/service_verdict.py)
 run. This module only chooses between the two, and answers "unknown" if neither is current.
 """
 
-from typing import NamedTuple, Optional
+from typing import Mapping, NamedTuple, Optional
 
 from sundog.core.cause import codes
 from sundog.core.cause.sentences import render_cause
@@ -12,6 +12,8 @@ from sundog.core.group.service_verdict import FAILED, INTERRUPTED, SERVING, UNVE
 from sundog.core.lead import config_change_probation
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry, Ledger
+from sundog.health._application_sentence import describe_applications
+from sundog.health._applications import assess_applications
 from sundog.health._legacy_reports import derive_verdict
 from sundog.health.evidence import Evidence, NodeReport
 from sundog.messages import join, msg
@@ -44,6 +46,7 @@ class ServiceState(NamedTuple):
     reason: str = ""
     is_planned: bool = False
     resource: str = ""  # the resource that the owner's verdict names
+    applications: Mapping[str, str] = {}  # the state of each, if the group has several and does not serve as a whole
 
 
 NOT_ASSESSED = ServiceState(UNKNOWN, UNKNOWN, NO_REPORT, msg("an internal error keeps its health from being assessed"))
@@ -70,6 +73,16 @@ def read_with_quorum(group: str, evidence: Evidence) -> ServiceState:
         return _unknown(OWNER_DOWN, join("; ", (msg("its owner {owner} is down", owner=entry.owner), waits)))
     if entry.state != ONLINE:
         return _read_transition(group, entry, evidence)
+    service = _read_online_group(group, entry, evidence)
+    verdict = _find_verdict(group, entry, evidence)
+    if verdict is None or service.state in (SERVING, UNKNOWN) or group not in evidence.cluster.groups:
+        return service
+    applications = assess_applications(evidence.cluster.groups[group], verdict.resource_states)
+    reason = join("; ", filter(None, (service.reason, describe_applications(applications))))
+    return service._replace(reason=reason, applications=applications) if applications else service
+
+
+def _read_online_group(group: str, entry: GroupEntry, evidence: Evidence) -> ServiceState:
     service = _read_owners_report(group, entry, evidence)
     # Heartbeats bring the owner's verdict to the ledger even if its reports do not arrive. The leader adds why the
     # group stays on its node.
@@ -87,10 +100,14 @@ def read_with_quorum(group: str, evidence: Evidence) -> ServiceState:
 def find_failure(group: str, evidence: Evidence) -> codes.Cause:
     """Return the cause that names the group's failed resource and monitor: the owner's, or else the ledger's."""
     entry = evidence.ledger.groups.get(group, NEW_ENTRY)
+    verdict = _find_verdict(group, entry, evidence)
+    return verdict.cause if verdict is not None and verdict.state == FAILED else entry.cause
+
+
+def _find_verdict(group: str, entry: GroupEntry, evidence: Evidence) -> Optional[Verdict]:
+    """Return the owner's verdict on the present epoch, if a current report has it."""
     verdict = (evidence.reports.get(entry.owner or "", NodeReport()).verdicts or {}).get(group)
-    if verdict is not None and verdict.epoch == entry.epoch and verdict.state == FAILED:
-        return verdict.cause
-    return entry.cause
+    return verdict if verdict is not None and verdict.epoch == entry.epoch else None
 
 
 def is_serving(state: str) -> Optional[bool]:

@@ -81,6 +81,13 @@ class ServiceStatus(TypedDict):
     planned: Annotated[bool, "True if the state follows from an operator's request or from an ordinary start."]
     since: Annotated[str, "The time since which the replying coordinator has seen this state, in UTC."]
     since_s: Annotated[float, "Seconds since then."]
+    applications: NotRequired[
+        Annotated[
+            dict[str, str],
+            "Only while an online group with several applications does not serve as a whole: "
+            "`serving`, `down` or `unverified` for each application.",
+        ]
+    ]
     resumed: NotRequired[Annotated[str, "While it serves: when this coordinator last saw an interruption end, in UTC."]]
     resumed_s: NotRequired[Annotated[float, "Seconds since then."]]
     last_known: NotRequired[Annotated[LastKnownService, "Only if the state is `unknown`."]]

@@ -39,6 +39,7 @@ class Verdict(NamedTuple):
     state: str
     cause: Cause
     epoch: int
+    resource_states: Mapping[str, str] = {}  # as in ServiceAssessment; empty in the verdict of 0.4.0
 
     @property
     def is_planned(self) -> bool:
@@ -139,7 +140,22 @@ def assess_service(
         stopped=frozenset(one.resource for one in stopped),
         excused=excused,
         unsettled=frozenset(unsettled),
+        resource_states=_assess_resources(stoppages, doubted, failures),
     )
+
+
+def _assess_resources(
+    stoppages: Sequence[Stoppage], doubted: Sequence[CheckEvidence], failures: Mapping[str, Cause]
+) -> dict[str, str]:
+    """Return the worst state of each resource that is stopped, or has a check that does not pass."""
+    causes: dict[str, list[Cause]] = {}
+    for check, cause in zip(doubted, _explain_checks(doubted, failures)):
+        causes.setdefault(check.resource, []).append(cause)
+    for one in stoppages:
+        # While an operation lasts, the resources that it has stopped are listed too. The others serve.
+        if one.cause.resource or one.cause.code != codes.RESOURCES_CHANGING:
+            causes.setdefault(one.cause.resource, []).append(one.cause)
+    return {name: _STATES[_find_worst(found).code] for name, found in causes.items()}
 
 
 def _explain_checks(doubted: Iterable[CheckEvidence], failures: Mapping[str, Cause]) -> Iterator[Cause]:

@@ -23,6 +23,8 @@ class ServiceAssessment(NamedTuple):
     #: The resources that are stopped or unhealthy, or whose checks will tell soon. Recovery waits only for these.
     #: "" stands for the group as a whole.
     unsettled: frozenset[str] = frozenset()
+    #: The state of each resource that is not known to serve. "" stands for the group as a whole.
+    resource_states: Mapping[str, str] = {}
 
     @property
     def awaited_checks(self) -> frozenset[str]:

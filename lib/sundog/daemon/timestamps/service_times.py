@@ -61,6 +61,8 @@ class ServiceTimes:
             "since": format_utc(onset.since),
             "since_s": round(now - onset.at, 1),
         }
+        if service.applications:
+            status["applications"] = dict(service.applications)
         if service.state == SERVING and group in self._resumed:
             status["resumed"] = format_utc(self._resumed[group].since)
             status["resumed_s"] = round(now - self._resumed[group].at, 1)

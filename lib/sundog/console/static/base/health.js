@@ -144,7 +144,9 @@ export function lastKnownState(cluster, name, { isBrief = false } = {}) {
 export function resourceState(service, name, reported, health) {
   if (service?.state === "unknown") return "unknown";
   if (health === "bad") return "unhealthy";
-  return reported === "online" && service?.resource === name ? service.label : reported;
+  if (reported !== "online") return reported;
+  if (service?.resource === name) return service.label;
+  return { down: "down", unverified: "unverified" }[service?.applications?.[name]] ?? reported;
 }
 
 /** Returns {stateLabel, tone}. Stale data or a silent node is never "healthy". */
