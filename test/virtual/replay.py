@@ -2,13 +2,14 @@
 
 from pathlib import Path
 
+from virtual.containment.sequence import ContainmentSequence
 from virtual.fault_script import read_lines
 from virtual.forecast.sequence import ForecastSequence
 from virtual.judge.sequence import JudgedSequence
 from virtual.storm import Storm
 
 _REGRESSIONS = Path(__file__).parents[1] / "data/fault-scripts"
-_KINDS = {kind.judge: kind for kind in (Storm, JudgedSequence, ForecastSequence)}
+_KINDS = {kind.judge: kind for kind in (Storm, JudgedSequence, ForecastSequence, ContainmentSequence)}
 
 
 def list_regressions(judge):

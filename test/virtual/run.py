@@ -4,6 +4,7 @@ test/virtual/run --seeds 100 --new-seeds
 test/virtual/run --seed 17 --trace
 test/virtual/run --client --seeds 20
 test/virtual/run --forecast --seeds 20
+test/virtual/run --containment --seeds 20
 test/virtual/run --replay seed-client-17.jsonl --trace
 """
 
@@ -19,6 +20,7 @@ from contextlib import redirect_stderr
 from pathlib import Path
 
 from simulation.checks.exemptions import format_counts
+from virtual.containment.sequence import ContainmentSequence
 from virtual.forecast.sequence import ForecastSequence
 from virtual.judge.sequence import JudgedSequence
 from virtual.replay import load_run, run_as_scripted
@@ -73,6 +75,7 @@ def main():
     judge = parser.add_mutually_exclusive_group()
     judge.add_argument("--forecast", action="store_true", help="compare forecasts with real failovers and moves")
     judge.add_argument("--client", action="store_true", help="compare health and downtime with what a client sees")
+    judge.add_argument("--containment", action="store_true", help="count what one faulty application costs the others")
     options = parser.parse_args()
     if options.seeds < 1:
         parser.error("--seeds must be at least 1")
@@ -88,6 +91,8 @@ def main():
         kind, command = JudgedSequence, f"{command} --client"
     if options.forecast:
         kind, command = ForecastSequence, f"{command} --forecast"
+    if options.containment:
+        kind, command = ContainmentSequence, f"{command} --containment"
     outcomes = Counter()
     failed = 0
     finished = 0

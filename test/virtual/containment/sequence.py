@@ -1,0 +1,233 @@
+"""One seeded hour in which one application has a lasting fault. Clients judge what that costs the healthy ones."""
+
+import asyncio
+import random
+from collections import Counter
+from contextlib import ExitStack
+from functools import partial
+from unittest.mock import patch
+
+from sundog.config.model import NEW_CLUSTER_TIMEOUT_S
+from sundog.errors import SundogError
+from sundog.monitord.health_state import BAD, GOOD, ProbeResult
+from virtual import threads
+from virtual.alerts import ALERTS
+from virtual.cluster import run_cluster
+from virtual.containment.clients import Clients
+from virtual.containment.layout import (
+    SHAPES,
+    Application,
+    build_source,
+    draw_applications,
+    list_needed,
+    slow_down_checks,
+)
+from virtual.fault_script import FaultScript
+
+#: The faults of a start or a check.
+NO_START = "no start"
+SLOW_FAILURE = "no start, after a long wait"
+CRASHES = "crashes after each start"
+NO_ANSWER = "no answer"
+#: The application works, and an operator restarts it. This shows a fault of the stop alone.
+RESTARTED = "restarted by an operator"
+#: The states of the stop. If only the command fails, a kill still ends the application.
+STOPS = "stops"
+COMMAND_FAILS = "the stop command fails"
+UNSTOPPABLE = "cannot be stopped"
+
+FAULT_S = 3600.0
+_BOOT_S = 120.0
+_SLOW_FAILURE_S = 200.0
+#: The longest interruption of a healthy application, and the longest wait for the repaired one.
+_RETURN_S = 60.0
+#: An hour at the shipped pace takes over a minute of processor time, nearly all of it for routine work. A slow run
+#: has this `timing.timeout`, these intervals, fewer checks and no alerts. Recovery keeps its limits and pauses.
+_SLOW_TIMEOUT_S = 60.0
+_SLOW_INTERVALS = {
+    "sundog.daemon.groups.state_poller.POLL_INTERVAL_S": 4.0,
+    "sundog.daemon.health_reports.exchange._ASSESS_INTERVAL_S": 10.0,
+    "sundog.daemon.health_reports.exchange.REFRESH_S": 60.0,
+    "sundog.daemon.health_reports.aggregator.REPORT_LIFETIME_S": 210.0,
+    "sundog.daemon.standby_readiness.PREFLIGHT_INTERVAL_S": 120.0,
+    "sundog.daemon.protection.failfast_settings.POLL_INTERVAL_S": 20.0,
+    "sundog.daemon.standby_readiness._REPORT_INTERVAL_S": 10.0,
+    "sundog.daemon.strays.local_scan.TICK_S": 10.0,
+    "sundog.monitord.loop.TICK_S": 4.0,
+    "sundog.monitord.loop.KEEPALIVE_INTERVAL_S": 4.0,
+}
+
+
+class ContainmentSequence:
+    """`given` has parameters of the script by name. The seed chooses the others."""
+
+    judge = "containment"
+    shapes = SHAPES
+
+    def __init__(self, seed, replayed=(), **given):
+        self.seed = seed
+        self.script = FaultScript(self.judge, seed, random.Random(f"containment {seed}"), replayed or [given])
+        self.exemptions = Counter()
+        script = self.script
+        self.shape = script.choice("shape", list(SHAPES))
+        drawn = [Application(*one) for one in script.draw("applications", draw_applications)]
+        faulty = drawn[script.draw("faulty", lambda random: random.randrange(len(drawn)))]
+        self.stop = script.choice("stop", [STOPS, STOPS, COMMAND_FAILS, UNSTOPPABLE])
+        faults = [NO_START, SLOW_FAILURE, CRASHES, NO_ANSWER, NO_ANSWER]
+        self.fault = script.choice("trouble", faults if self.stop == STOPS else [*faults, RESTARTED])
+        self.is_everywhere = script.choice("is_everywhere", [True, True, False])
+        self._fault_s = script.draw("fault_s", lambda _: FAULT_S)
+        self._is_slow = script.draw("is_slow", lambda _: True)
+        self._timeout_s = _SLOW_TIMEOUT_S if self._is_slow else NEW_CLUSTER_TIMEOUT_S
+        self._affected = {str(one) for one in drawn if one.group == faulty.group and _needs(drawn, one, faulty)}
+        is_critical = script.choice("is_critical", [True, False])
+        self.applications = [one._replace(is_critical=is_critical or str(one) not in self._affected) for one in drawn]
+        self.faulty = self.applications[drawn.index(faulty)]
+        self._broken_on = set()
+        script.replayed = list(replayed)
+
+    def run(self, folder):
+        source = build_source(self.shape, self.applications, self._timeout_s)
+        source = slow_down_checks(source, self.faulty) if self._is_slow else ALERTS + source
+        with ExitStack() as patches:
+            for name, value in _SLOW_INTERVALS.items() if self._is_slow else ():
+                patches.enter_context(patch(name, value))
+            run_cluster(folder, source, self._play, seed=self.seed, boots=False, within_s=self._fault_s + 3600)
+
+    def format_trace(self):
+        return "\n".join(self.cluster.trace).replace(str(self.cluster.tmp_path), "")
+
+    async def _play(self, cluster):
+        self.cluster = cluster
+        self.clients = Clients(cluster, self.applications, self._is_defective)
+        for machine in cluster.machines:
+            self._prepare(machine)
+        cluster.boot()
+        await cluster.until(lambda: all(map(self.clients.is_served, self.applications)), 120 + self._timeout_s)
+        self.clients.poll()
+        await asyncio.sleep(self.script.uniform("healthy_s", 5, 90))
+        await self._begin_fault()
+        await asyncio.sleep(self._fault_s)
+        violations = await self._judge_status()
+        violations += await self._end_fault()
+        violations += self._judge_interruptions()
+        violations += [f"crash: {text}" for one in cluster.machines for text in one.service_log if "Traceback" in text]
+        assert not violations, "\n  ".join([self._describe(), *violations])
+
+    def _describe(self):
+        kind = "critical" if self.faulty.is_critical else "not critical"
+        return (
+            f"{self.faulty} ({kind}): {self.fault}; {self.stop}; on {'all nodes' if self.is_everywhere else 'one node'}"
+        )
+
+    # ---- the applications
+
+    def _prepare(self, machine):
+        machine.reboot_s = _BOOT_S
+        machine.run_check = partial(self._run_check, machine, machine.run_check)
+        for application in self.applications:
+            machine.resource(application.group, application.name).start_s = 0.5
+        self._find_faulty(machine).during_start = partial(self._begin_start, machine)
+
+    def _find_faulty(self, machine):
+        return machine.resource(self.faulty.group, self.faulty.name)
+
+    def _is_defective(self, machine, application):
+        return application is self.faulty and self.fault != RESTARTED and machine.name in self._broken_on
+
+    def _run_check(self, machine, run_check, order):
+        name = order.resource.removesuffix("-page")
+        application = next((one for one in self.applications if (one.group, one.name) == (order.group, name)), None)
+        if application is None or (application.has_monitor and not order.spec.is_monitor):
+            return run_check(order)
+        return ProbeResult(GOOD) if self.clients.is_answering(machine, application) else ProbeResult(BAD, "no answer")
+
+    def _begin_start(self, machine):
+        if machine.name not in self._broken_on:
+            return
+        if self.fault == CRASHES:
+            self.cluster.scheduler.call_later(2, partial(self._crash, machine))
+        elif self.fault in (NO_START, SLOW_FAILURE):
+            threads.sleep(_SLOW_FAILURE_S if self.fault == SLOW_FAILURE else 0.2)
+            raise SundogError("no licence")
+
+    def _crash(self, machine):
+        if machine.is_on and machine.name in self._broken_on:
+            machine.smf.end_processes(self.faulty.group, self.faulty.name)
+
+    # ---- the fault
+
+    async def _begin_fault(self):
+        owner = self.cluster[self.cluster.owner(self.faulty.group)]
+        owner.note(f"FAULT {self._describe()}")
+        for machine in self.cluster.machines if self.is_everywhere else [owner]:
+            self._broken_on.add(machine.name)
+            self._set_stop(machine, self.stop)
+        if self.fault == RESTARTED:
+            await owner.sundog("resource", "restart", str(self.faulty))
+        elif self.fault != NO_ANSWER:
+            self._crash(owner)
+
+    def _set_stop(self, machine, stop):
+        resource = self._find_faulty(machine)
+        resource.stop_error = "" if stop == STOPS else "the stop command exited with 1"
+        resource.survives_kill = stop == UNSTOPPABLE
+
+    async def _end_fault(self):
+        """Repair the application, and return a violation unless it then serves again."""
+        self.cluster.note("client", "the fault ends")
+        self._broken_on.clear()
+        for machine in self.cluster.machines:
+            self._set_stop(machine, STOPS)
+        if any(one.resets for one in self.cluster.machines):
+            self.exemptions["cleared after a reset"] += 1
+            await self._find_running().sundog("group", "clear", self.faulty.group)
+        limit_s = _RETURN_S + (_SLOW_FAILURE_S if self.fault == SLOW_FAILURE else 0)
+        await asyncio.sleep(limit_s)
+        return [
+            f"kept down: {one} does not serve {limit_s:g} s after the repair"
+            for one in self.applications
+            if not self.clients.is_served(one)
+        ]
+
+    def _find_running(self):
+        return next(one for one in self.cluster.machines if one.is_running)
+
+    # ---- the rules
+
+    async def _judge_status(self):
+        """Each node's status must say that the healthy applications serve, and must not say so of the others."""
+        violations = []
+        for machine in self.cluster.machines:
+            groups = (await machine.status())["groups"] if machine.is_running else {}
+            for application in (one for one in self.applications if one.group in groups):
+                service = groups[application.group]["service"]
+                state = service.get("applications", {}).get(application.name, service["state"])
+                if (state == "serving") != self.clients.is_served(application) and self._is_steady(application):
+                    violations.append(f"status: {machine.name} says that {application} is {state}")
+        return violations
+
+    def _is_steady(self, application):
+        """Return whether the client's result has stood for long enough that every node must know it."""
+        seen = self.clients.interruptions[str(application)]
+        changed_at = (seen[-1].ended_at or seen[-1].began_at) if seen else 0.0
+        return self.cluster.scheduler.now > changed_at + _RETURN_S
+
+    def _judge_interruptions(self):
+        can_be_contained = not self.faulty.is_critical and self.stop != UNSTOPPABLE
+        limit_s = _RETURN_S + (self._timeout_s if any(one.resets for one in self.cluster.machines) else 0)
+        violations = []
+        for application in self.applications:
+            seen = self.clients.interruptions[str(application)]
+            if str(application) in self._affected:
+                continue
+            is_bystander = application.group != self.faulty.group and self.stop != UNSTOPPABLE
+            if len(seen) > (0 if can_be_contained or is_bystander else 1):
+                violations.append(f"interrupted: {application}, {len(seen)} times: {', '.join(map(str, seen[:4]))}")
+            elif seen and (seen[0].ended_at is None or seen[0].ended_at > seen[0].began_at + limit_s):
+                violations.append(f"too long: {application} is down {seen[0]}")
+        return violations
+
+
+def _needs(applications, application, other):
+    return other.name in list_needed(applications, application)
