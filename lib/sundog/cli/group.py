@@ -97,7 +97,8 @@ def force_option(handler: Callable[..., Any]) -> Callable[..., Any]:
 
 @command.command(epilog=EXITS)
 @click.argument("name")
-@click.option("--zone", required=True, metavar="ZONE", help="The zone, which may be running on any node.")
+@click.option("--zone", "zones", multiple=True, metavar="ZONE", help="A zone that runs on any node; may be repeated.")
+@click.option("--pool", "pools", multiple=True, metavar="POOL", help="All running zones of a pool; may be repeated.")
 @click.option(
     "--standby",
     "standbys",
@@ -112,24 +113,39 @@ def force_option(handler: Callable[..., Any]) -> Callable[..., Any]:
 @json_option
 @pass_session
 def add(
-    session: Session, name: str, zone: str, standbys: Sequence[str], dry_run: bool, yes: bool, comment: str
+    session: Session,
+    name: str,
+    zones: Sequence[str],
+    pools: Sequence[str],
+    standbys: Sequence[str],
+    dry_run: bool,
+    yes: bool,
+    comment: str,
 ) -> None:
-    """Protect a running zone, without stopping it.
+    """Protect running zones, without stopping them.
 
-    The command finds the zone's pools and addresses, shows the new group NAME and the readiness of its standbys, and
-    asks before it applies the group. A script must pass --yes. You need the right 'configure'.
+    The command finds the zones' pools and addresses, shows the group NAME and the readiness of its standbys, and asks
+    before it applies the group. If NAME exists, the zones join it. A script must pass --yes. You need the right
+    'configure'.
 
-    The exit status is 1 if the zone cannot move, or if no standby is ready.
+    Zones that share a group are marked as not critical, so that the failure of one does not move the others. A zone
+    that is not running is neither added nor booted.
+
+    The exit status is 1 if a zone cannot move, or if no standby is ready.
 
     \b
     Examples:
       sundog group add web --zone web1 --dry-run
-      sundog group add web --zone web1
+      sundog group add web --zone web1 --zone wiki
+      sundog group add hosting --pool tank
     """
+    if not zones and not pools:
+        raise click.UsageError(msg("name the zones with --zone, or their pool with --pool"))
     from sundog.cli.local import zone_protection  # imported late: the wizard is slow to import
 
     session.record_change(False)
-    zone_protection.protect_zone(session, zone_protection.ZoneRequest(name, zone, standbys), dry_run, yes, comment)
+    request = zone_protection.ZoneRequest(name, zones[0] if zones else "", standbys, zones[1:], pools)
+    zone_protection.protect_zone(session, request, dry_run, yes, comment)
 
 
 @command.command("list", epilog=EXITS)

@@ -16,6 +16,7 @@ from typing import Any, NamedTuple, Optional, Sequence, Union
 
 from yaml.nodes import CollectionNode, MappingNode, Node, ScalarNode, SequenceNode
 
+from sundog.config._yaml_keyword import Keyword
 from sundog.config.validation_errors import ConfigError
 from sundog.config.yaml_parser import compose
 from sundog.errors import ConfigProblem
@@ -383,6 +384,8 @@ def _flow(value: Any) -> str:
         return "{" + ", ".join(f"{_flow(key)}: {_flow(child)}" for key, child in value.items()) + "}"
     if isinstance(value, list):
         return "[" + ", ".join(map(_flow, value)) + "]"
+    if isinstance(value, Keyword):
+        return str(value)
     return str(value) if _BARE.fullmatch(value) else json.dumps(value, ensure_ascii=not value.isprintable())
 
 

@@ -16,6 +16,7 @@ from sundog.solaris import smf
 from sundog.solaris.storage import encryption_keys, mnttab, zfs, zpool
 from sundog.solaris.storage.path_sets import PathSet
 from sundog.solaris.zone import zones
+from sundog.support._address_probes import add_address_checks
 from sundog.system.run import Run
 from sundog.system.run import run as run_command
 
@@ -105,7 +106,7 @@ def _find_manual_mounts(systems: Sequence[zfs.ZfsFileSystem], mounts: Sequence[m
 
 def list_zones(run: Run, clustered_zones: Sequence[str]) -> list[HostZone]:
     """Return the zones that are configured here. Raises SundogError."""
-    return [
+    found = [
         HostZone(
             name=name,
             state=zone.state,
@@ -115,6 +116,8 @@ def list_zones(run: Run, clustered_zones: Sequence[str]) -> list[HostZone]:
         )
         for name, zone in zones.list_zones(run).items()
     ]
+    add_address_checks(run, found)
+    return found
 
 
 def list_addresses(run: Run) -> list[HostAddress]:

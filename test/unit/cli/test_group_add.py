@@ -11,6 +11,7 @@ from sundog.core.group.readiness import Finding
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401  (fixtures)
 from unit.console.builder.inventories import BASE
 from unit.console.builder.test_running_zone import SHARED, running
+from unit.console.builder.test_several_zones import site
 
 SOURCE = f"# our shop\n{BASE}"
 READY = {"checked": True, "errors": [], "warnings": []}
@@ -143,6 +144,35 @@ def test_a_cluster_that_is_starting_gets_time_to_elect_a_leader(cluster, add, mo
 def test_the_last_lines_say_what_comes_next(cluster, add):
     assert "can be added" in add("--dry-run")[1].splitlines()[-1]
     assert "zones/web1.cfg" in add("--yes")[1].splitlines()[-2]
+
+
+@pytest.mark.parametrize("options", [["--pool", "shopweb"], ["--zone", "web1", "--zone", "wiki", "--zone", "web1"]])
+def test_several_zones_are_added_at_once_and_a_later_one_joins_them(cluster, sundog, options):  # noqa: F811
+    def add_to_web(*options):
+        code, out, _ = sundog("group", "add", "web", "--yes", "--json", *options)
+        if changes(cluster):
+            cluster.answers["export"].update({key: changes(cluster)[-1][key] for key in ("source", "files")})
+        return code, *(json.loads(out)[key] for key in ("zones", "extended", "changed"))
+
+    cluster.answers["inventory"] = site("web1", "wiki", halted=["old"])
+    assert add_to_web(*options) == (0, ["web1", "wiki"], False, True)
+    cluster.answers["inventory"] = site("web1", "wiki", "mail", halted=["old"])
+    assert add_to_web("--pool", "shopweb", "--standby", "n1") == (1, ["mail"], True, False)
+    cluster.answers["diff"]["diff"]["groups"][0]["action"] = "restart"
+    assert add_to_web("--pool", "shopweb") == (1, ["mail"], True, False)
+    cluster.answers["diff"]["diff"]["groups"][0]["action"] = "extend"
+    assert add_to_web("--pool", "shopweb") == (0, ["mail"], True, True)
+    assert add_to_web("--pool", "shopweb") == (0, ["mail", "web1", "wiki"], False, False)
+    assert [(sent["stop"], "old" in sent["source"].replace("holders", "")) for sent in changes(cluster)] == [
+        (False, False)
+    ] * 2
+
+
+@pytest.mark.parametrize(
+    "options, status", [([], 2), (["--pool", "shopdb"], 1), (["--zone", "web1", "--zone", "x"], 1)]
+)
+def test_nothing_is_added_unless_all_zones_are_found(cluster, sundog, options, status):  # noqa: F811
+    assert (sundog("group", "add", "web", "--yes", *options)[0], changes(cluster)) == (status, [])
 
 
 def test_a_refusal_is_not_buried_in_risks(cluster, add):

@@ -1,6 +1,6 @@
-"""Carries out `sundog group add`: plans a running zone's group with the console's wizard, and applies it.
+"""Carries out `sundog group add`: plans the group of running zones with the console's wizard, and applies it.
 
-The group adopts the zone and its pools. Nothing here removes the group again, because that would stop the zone.
+The group, which may exist already, adopts the zones and their pools. Nothing here stops a zone.
 """
 
 from __future__ import annotations
@@ -27,6 +27,7 @@ from sundog.procedures.group_wait import await_success, require_group, wait_for_
 from sundog.procedures.session import continues_after_interrupt
 from sundog.terminal import formatting
 from sundog.terminal._status_notes import smf_setup_failure_lines
+from sundog.text import printable
 
 if TYPE_CHECKING:
     from sundog.control.replies.configuration import ConfigurationCheck, ConfigurationDiff
@@ -41,15 +42,17 @@ _NOTHING_APPLIED = msg("nothing was applied")
 
 class ZoneRequest(NamedTuple):
     group: str
-    zone: str
+    zone: str  # may be empty if there are `pools`
     standbys: Sequence[str]  # empty: the wizard chooses them
+    more_zones: Sequence[str] = ()
+    pools: Sequence[str] = ()  # each stands for its running zones
 
 
 class ZonePlan(NamedTuple):
     wizard: Plain  # the result of `plan_group`
     base_version: int
-    node: str  # where the zone runs
-    present_group: str  # the group that has the zone already
+    node: str  # where the zones run
+    present_group: str  # the group that has the first zone already
 
     def change_fields(self) -> Plain:
         files = dict(self.wizard["files"])
@@ -61,13 +64,16 @@ def protect_zone(session: Session, request: ZoneRequest, dry_run: bool, yes: boo
     session.facts.update(group=request.group, zone=request.zone, dry_run=dry_run)
     plan = _make_plan(session, request)
     if plan.present_group and plan.present_group == request.group:
-        text = msg("zone {zone} is already in group {group}", zone=request.zone, group=request.group)
+        zones = ", ".join(session.facts["zones"])
+        text = msg("group {group} already has {zones}", group=request.group, zones=zones)
         session.print_result(text, {"ok": True, **session.facts})
         return
     _show_plan(session, request, plan)
     _check_nodes(session, request.group, plan)
     if dry_run:
         text = msg("group {group} can be added; this dry run has changed nothing", group=request.group)
+        if plan.wizard["extends"]:
+            text = msg("group {group} can be extended; this dry run has changed nothing", group=request.group)
         session.print_result(text, {"ok": True, **session.facts})
         return
     if not yes:
@@ -75,8 +81,10 @@ def protect_zone(session: Session, request: ZoneRequest, dry_run: bool, yes: boo
     _apply(session, plan, comment)
     with continues_after_interrupt(request.group):
         text = _await_adoption(session, request.group, plan.node)
-    file = plan.wizard["group"]["resources"]["zone"]["config"]
-    hint = msg("from now on, change the zone in {file} of 'sundog export DIR', not with zonecfg", file=file)
+    files = [keys["config"] for keys in plan.wizard["group"]["resources"].values() if keys["type"] == "zone"]
+    hint = msg("from now on, change the zone in {file} of 'sundog export DIR', not with zonecfg", file=files[0])
+    if len(files) > 1:
+        hint = msg("from now on, change each zone in its file below zones/ of 'sundog export DIR', not with zonecfg")
     lines = [text, hint, *_verify_standbys(session, request.group)]
     session.print_result(join("\n", lines), {"ok": True, **session.facts})
 
@@ -92,12 +100,35 @@ def _make_plan(session: Session, request: ZoneRequest) -> ZonePlan:
         config_file.load_active(session)  # the change would overwrite unapplied edits
     step = msg("asking the nodes for their pools and zones")
     inventory = session.ask_as_step(_INVENTORY_TIMEOUT_S, step, op="inventory")
-    answers = {"kind": "zone", "zone": request.zone, "name": request.group}
+    base = {**exported["files"], FILE: exported["source"]}
+    offers = plan_group(base, inventory, {})["offers"]
+    zones = {zone["name"]: zone for zone in offers["zones"]}
+    names = _list_zones(request, offers)
+    names = [name for name in names if zones.get(name, {}).get("group") != request.group] or names
+    answers = {"kind": "zone", "zone": names[0], "zone_more": ",".join(names[1:]), "name": request.group}
     if request.standbys:
         answers["nodes"] = ",".join(request.standbys)
-    wizard = plan_group({**exported["files"], FILE: exported["source"]}, inventory, answers, only_adopts=True)
-    zone: Plain = next((one for one in wizard["offers"]["zones"] if one["name"] == request.zone), {})
-    return ZonePlan(wizard, exported["version"], zone.get("node", ""), zone.get("group", ""))
+    wizard = plan_group(base, inventory, answers, only_adopts=True)
+    session.facts.update(zone=names[0], zones=names, extended=bool(wizard["extends"]))
+    first = zones.get(names[0], {})
+    return ZonePlan(wizard, exported["version"], first.get("node", ""), first.get("group", ""))
+
+
+def _list_zones(request: ZoneRequest, offers: Plain) -> list[str]:
+    """Return the named zones, and the running zones of the named pools. Raises Failed if a pool has none."""
+    names = [request.zone, *request.more_zones] if request.zone or not request.pools else list(request.more_zones)
+    running = {zone["name"] for zone in offers["zones"] if zone["running_on"]}
+    users = {pool["name"]: [name for name in pool["zones"] if name in running] for pool in offers["pools"]}
+    for pool in request.pools:
+        if not users.get(pool):
+            reasons = [msg("{node}: {text}", node=gap["node"], text=gap["error"]) for gap in offers["gaps"]]
+            others = ", ".join(name for name in users if users[name]) or msg("none")
+            raise Failed(
+                join("; ", [msg("no running zone was found on pool {pool}", pool=printable(pool)), *reasons]),
+                msg("these pools have running zones: {pools}", pools=others),
+            )
+        names += users[pool]
+    return list(dict.fromkeys(names))
 
 
 def _wait_for_cluster(session: Session) -> bool:
@@ -114,11 +145,19 @@ def _show_plan(session: Session, request: ZoneRequest, plan: ZonePlan) -> None:
     """Show the group and the wizard's findings. Raises Failed if the wizard refuses the zone."""
     wizard = plan.wizard
     session.facts.update(findings=wizard["findings"], gaps=wizard["offers"]["gaps"])
+    if wizard["extends"] and request.standbys:
+        raise Failed(
+            msg("group {group} exists, so --standby does not apply", group=request.group),
+            msg("omit the option, or change the group's 'nodes' with 'sundog apply'"),
+        )
     if wizard["files"]:
         session.facts.update(node=plan.node, addresses=wizard["addresses"], definition=wizard["group"])
-        session.report(msg("zone {zone} runs on {node}", zone=request.zone, node=plan.node))
+        for zone in wizard["zones"]:
+            session.report(msg("zone {zone} runs on {node}", zone=zone, node=plan.node))
         if wizard["addresses"]:
-            session.report(msg("its addresses move with it: {addresses}", addresses=", ".join(wizard["addresses"])))
+            session.report(msg("these addresses move too: {addresses}", addresses=", ".join(wizard["addresses"])))
+        if wizard["extends"]:
+            session.report(msg("group {group} keeps running, and gets these parts:", group=request.group))
         session.report("\n" + yaml_editor.block_text({"groups": {request.group: wizard["group"]}}))
     for gap in wizard["offers"]["gaps"]:
         session.warn(msg("{node}: warning: {text}", node=gap["node"], text=gap["error"]))
@@ -146,7 +185,8 @@ def _check_nodes(session: Session, group: str, plan: ZonePlan) -> None:
     session.facts["standbys"] = rows
     if rows:
         session.report(formatting.readiness_table(rows))
-    if len(change["hosts"]) > 1 and not any(row["state"] == "ready" for row in rows):
+    needs_standby = bool(rows) or (len(change["hosts"]) > 1 and not plan.wizard["extends"])
+    if needs_standby and not any(row["state"] == "ready" for row in rows):
         raise Failed(msg("nothing was applied: no standby is ready"), msg("remove the cause, and repeat this command"))
 
 
@@ -158,7 +198,10 @@ def _list_adoption_obstacles(change: ConfigurationDiff, group: str, node: str) -
     reasons = [one.text for one in findings if one.is_obstacle and (one.code, one.resource) not in adopted]
     if not reasons and (not check["checked"] or group in check.get("unfit", ())):
         reasons = check["warnings"]
-    if not reasons and not any(one["group"] == group and one["to"] == node for one in change["groups"]):
+    impacts = [one for one in change["groups"] if one["group"] == group and one["to"] == node]
+    if not reasons and any(one.get("action") in ("restart", "move") for one in impacts):
+        reasons = [msg("the change would interrupt the group; make it in cluster.yaml, with 'sundog apply'")]
+    if not reasons and not impacts:
         reasons = [msg("the group would not start there; see 'sundog status' for a drain, a suspension or a stop")]
     return [msg("{node} cannot adopt the zone: {reason}", node=node, reason=reason) for reason in reasons]
 
@@ -176,7 +219,10 @@ def _confirm(session: Session, request: ZoneRequest, plan: ZonePlan) -> None:
     if not config_change.is_interactive(session):
         raise Failed(_NOTHING_APPLIED, msg("add --yes to confirm"))
     session.close()
-    if not dialogue.confirm(msg("The zone keeps running. Add group {group}?", group=request.group), err=True):
+    question = msg("No zone is stopped. Add group {group}?", group=request.group)
+    if plan.wizard["extends"]:
+        question = msg("No zone is stopped. Extend group {group}?", group=request.group)
+    if not dialogue.confirm(question, err=True):
         raise Failed(_NOTHING_APPLIED)
     # The question may have been open for hours.
     if _make_plan(session, request).wizard["files"] != plan.wizard["files"]:
@@ -222,8 +268,8 @@ def _verify_standbys(session: Session, group: str) -> list[str]:
         session.report(formatting.readiness_table(standbys))
     if not ready:
         raise Failed(
-            msg("group {group} was added and is online, but no standby is ready", group=group),
+            msg("the change was applied and group {group} is online, but no standby is ready", group=group),
             msg("remove the cause, and run 'sundog preflight {group}'", group=group),
         )
     command = f"sundog group move {group} --node {ready[0]}"
-    return [msg("to test a switchover, which restarts the zone, run '{command}'", command=command)]
+    return [msg("to test a switchover, which restarts the group's zones, run '{command}'", command=command)]

@@ -30,6 +30,13 @@ class HostZone(TypedDict):
     path: Annotated[str, "Its zonepath."]
     brand: Annotated[str, "Its brand."]
     config: Annotated[str, "The output of `zonecfg export`. Empty if a group has the zone."]
+    address_checks: NotRequired[
+        Annotated[
+            dict[str, str],
+            "For each address in `config` of a running zone, the first probe that it answers: `ping`, `tcp:PORT`, "
+            "`ping-inside` (from the zone itself), or none (empty).",
+        ]
+    ]
 
 
 class HostAddress(TypedDict):

@@ -135,14 +135,16 @@ def _add_findings(result: NodeCheckResult, group: str, findings: Sequence[Findin
         result["unfit"].append(group)
     for one in (one for one in findings if one.code != readiness.ADOPTABLE):
         text = msg("group {group}: {text}", group=group, text=str(one))
-        if one.code == readiness.DATA_MISSING:
+        stray = adoptable.get(one.resource)
+        if stray and is_active and one.code == readiness.ACTIVE_HERE:  # the running group adopts the added resource
+            result["warnings"].append(describe_adoption(group, str(stray._replace(remedy=""))))
+        elif one.code == readiness.DATA_MISSING:
             result.setdefault("missing_data", {})[group] = str(one)
         elif one.is_resource_warning:
             result["warnings"].append(text)
         elif is_active or one.code == readiness.CONFLICT:
             result["errors"].append(text)
         else:
-            stray = adoptable.get(one.resource)
             # A type without codes shows by its stop command that it means the same thing.
             if stray and (one.code == readiness.ACTIVE_HERE or one.remedy == stray.remedy != ""):
                 text = describe_adoption(group, str(stray._replace(remedy="")))

@@ -4,6 +4,7 @@ import pytest
 
 from sundog.daemon.operations.inventory import combine_replies
 from sundog.solaris.storage import encryption_keys
+from sundog.support import _address_probes
 from sundog.support.inventory import of_this_host
 from sundog.system.run import CommandResult
 from unit.scripted import repeat_columns
@@ -52,6 +53,21 @@ def test_a_host_lists_its_pools_zones_and_services():
 def test_a_pool_that_another_host_has_not_exported_is_marked(monkeypatch, listing, is_held):
     monkeypatch.setitem(OUTPUTS, "zpool import", f"   pool: shop\n     id: 22\n{listing}")
     assert [(one["state"], one["is_held"]) for one in take()["pools"]] == [("ONLINE", False), ("ONLINE", is_held)]
+
+
+@pytest.mark.parametrize(
+    "answers, check",
+    [({"ping", 80}, "ping"), ({80, "zlogin"}, "tcp:80"), ({"zlogin"}, "ping-inside"), (set(), "")],
+)
+def test_the_address_of_a_running_zone_is_probed_until_something_answers(monkeypatch, answers, check):
+    def run(argv, *, timeout_s):
+        return CommandResult(tuple(argv), int(argv[0].rpartition("/")[2] not in answers), "", "", False, 0.0)
+
+    monkeypatch.setattr(_address_probes, "_is_listening", lambda address, port: port in answers)
+    config = "create -b\nadd net\nset allowed-address=192.0.2.5/24\nend\n"
+    zones = [{"name": state, "state": state, "brand": "sparse", "config": config} for state in ("running", "installed")]
+    _address_probes.add_address_checks(run, zones)
+    assert [zone.get("address_checks") for zone in zones] == [{"192.0.2.5": check}, None]
 
 
 def test_a_part_that_fails_has_an_error_and_leaves_the_others():

@@ -5,6 +5,7 @@ import subprocess
 import pytest
 
 from sundog.console.builder.wizards.add_group import plan_group
+from sundog.resource.parts._zone_addresses import list_numeric
 from unit.console.builder.inventories import BASE, ZONE_CONFIG, pool, shop_inventory, zone
 
 MAIN = "cluster.yaml"
@@ -22,7 +23,8 @@ def running(config=SHARED, **fields):
     """Zone web1 runs on n2, which has also imported shopdb. n3 does not see that pool."""
     inventory = shop_inventory(config)
     owner = inventory["nodes"]["n2"]
-    owner["zones"][0].update({"state": "running", **fields})
+    checks = dict.fromkeys(list_numeric(config), "ping")
+    owner["zones"][0].update({"state": "running", "address_checks": checks, **fields})
     owner["pools"][2] = pool("shopdb", "2", {"shopdb": "/shopdb"})
     return inventory
 
@@ -126,11 +128,11 @@ def test_the_way_out_of_the_root_pool_depends_on_the_brand(brand, step):
 
 
 @both_users
-@pytest.mark.parametrize("state, errors", [("running", ["pool-shared"]), ("configured", [])])
-def test_another_attached_zone_on_the_pool_is_refused(state, errors, only_adopts):
+@pytest.mark.parametrize("state, errors", [("running", ["pool-shared"]), ("installed", []), ("configured", [])])
+def test_a_running_zone_on_the_pool_cannot_be_left_out(state, errors, only_adopts):
     inventory = running()
     inventory["nodes"]["n2"]["zones"].append({**zone(state=state), "name": "web2", "path": "/zones/web2"})
-    assert codes(plan(inventory, only_adopts=only_adopts)) == errors
+    assert codes(plan(inventory, only_adopts=only_adopts, zone_more="")) == errors
 
 
 @pytest.mark.parametrize(
@@ -202,6 +204,34 @@ def test_the_moved_zone_uses_the_copies_of_its_volumes_and_datasets():
         'attr name="bootdisk"; set value="POOL/web1/disk"; end',
         'dataset name="rpool/web1/data"; set name="POOL/web1/data"; end',
         'fs dir="/logs"; set special="/POOL/web1/logs"; end',
+        'dataset name="rpool/web10"; set name="POOL/web10"; end',
+    ]
+
+
+ZADM_DISKS = "".join(
+    resource("device", f"match=/dev/zvol/rdsk/{volume}")
+    + resource("attr", f"name={name}", f'value="{volume}{options}"')
+    for name, volume, options in (("bootdisk", "rpool/web1/root", ""), ("disk0", "rpool/vm/data", ",nocache"))
+)
+
+
+@pytest.mark.parametrize("path, code", [("/rpool/zones/web1", "zone-on-root"), ("/zones/web1", "local-dataset")])
+def test_one_refusal_moves_all_disks_of_a_guest_that_zadm_has_put_on_the_root_pool(path, code):
+    inventory = running(SHARED.replace("/zones/web1", path) + ZADM_DISKS, path=path, brand="bhyve")
+    inventory["nodes"]["n2"]["pools"][0]["file_systems"]["rpool/zones/web1"] = "/rpool/zones/web1"
+    (finding,) = plan(inventory)["findings"]
+    assert finding["code"] == code and "rpool/web1/root, rpool/vm/data" in finding["text"]
+    commands = finding["fields"]["run"].replace("shopweb", "POOL").split(" &&\n")
+    assert commands[0].endswith("shutdown") and commands[-1].endswith("boot")
+    assert commands.index("zfs create -p POOL/vm") < commands.index(
+        "zfs send -R rpool/vm/data@move | zfs receive -u POOL/vm/data"
+    )
+    assert "zfs send -R rpool/web1/root@move | zfs receive -u POOL/web1/root" in commands
+    assert [line.partition("; set ")[2] for line in commands if "select" in line] == [
+        """match="/dev/zvol/rdsk/POOL/web1/root"; end'""",
+        """value="POOL/web1/root"; end'""",
+        """match="/dev/zvol/rdsk/POOL/vm/data"; end'""",
+        """value="POOL/vm/data,nocache"; end'""",
     ]
 
 

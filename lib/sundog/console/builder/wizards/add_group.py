@@ -7,9 +7,13 @@ from typing import Any, Mapping, Optional
 from sundog.config import yaml_editor
 from sundog.config.install import FILE
 from sundog.config.load import parse
+from sundog.config.model import Group
 from sundog.config.validation_errors import ConfigError
 from sundog.config.yaml_editor import Change, Step
 from sundog.console.builder import drafts
+from sundog.console.builder.wizards import _zone_names
+from sundog.console.builder.wizards._zone_additions import AddressChecks, ZoneAdditions
+from sundog.console.builder.wizards._zone_selection import ZoneSelection
 from sundog.console.builder.wizards.findings import REVIEW, SHAPE_ERRORS, split_list
 from sundog.console.builder.wizards.group_answers import GroupAnswers
 from sundog.console.builder.wizards.offers import build_offers
@@ -19,6 +23,7 @@ from sundog.errors import ConfigProblem
 from sundog.messages import msg
 from sundog.platforms import SOLARIS
 from sundog.resource import parameters
+from sundog.resource.parts._zone_addresses import list_written
 
 #: Stands in for a name that is refused, so that the other answers are still validated.
 _STAND_IN = "unnamed-group-of-the-wizard"
@@ -33,7 +38,10 @@ def plan_group(
     platform: str = SOLARIS.name,
     only_adopts: bool = False,
 ) -> dict[str, Any]:
-    """Add a group to `base`. The result has `files` only if they are valid. Raises ConfigProblem if `base` is not."""
+    """Add a group to `base`, or zones to the group that the result names in `extends`.
+
+    The result has `files` only if they are valid. Raises ConfigProblem if `base` is not.
+    """
     try:
         cluster = parse(base[FILE], name=FILE, types=parameters(), files=base)
     except ConfigError as error:
@@ -43,33 +51,113 @@ def plan_group(
     old = yaml_editor.value_of(yaml_editor.parse_root(base[FILE]))
     try:
         offers = build_offers(cluster, old, inventory, platform)
+        selection = ZoneSelection(given, offers, cluster.groups, only_adopts)
+        checks = _read_address_checks(inventory, selection)
     except SHAPE_ERRORS as error:
         raise BadRequest(msg("inventory is not a reply of the operation 'inventory'")) from error
-    answers = GroupAnswers(given, offers, only_adopts)
-    plan = {
-        "offers": answers.offers.plain(),
-        "values": answers.values,
-        "choices": answers.choices,
-        "findings": answers.findings.entries,
-        "addresses": answers.zone_addresses,
+    if selection.group:
+        present = cluster.groups[selection.group]
+        plan = _plan_extension(base, old["groups"][present.name], present, selection, checks)
+    else:
+        plan = _plan_new_group(base, old, given, selection, checks, only_adopts)
+    result = {
+        "offers": offers.plain(),
+        "zones": [zone.name for zone in selection.zones],
+        "extends": selection.group,
         "files": None,
+        **plan,
+        "values": {**plan["values"], **selection.values},
+        "choices": {**plan["choices"], **selection.choices},
+        "findings": selection.findings.entries,
     }
-    if not answers.kind or (only_adopts and answers.findings.has_error()):
+    if selection.zones:
+        result["addresses"] = [address for zone in selection.zones for address in list_written(zone.config)]
+    if result["files"]:
+        result["difference"] = drafts.diff_drafts(base, result["files"])
+    return result
+
+
+def _read_address_checks(inventory: Optional[Mapping[str, Any]], selection: ZoneSelection) -> AddressChecks:
+    return {
+        zone.name: {address: str(check) for address, check in found.get("address_checks", {}).items()}
+        for zone in selection.zones
+        for found in (inventory or {})["nodes"][zone.node]["zones"]
+        if found["name"] == zone.name
+    }
+
+
+def _plan_new_group(
+    base: drafts.Draft,
+    old: Mapping[str, Any],
+    given: Mapping[str, str],
+    selection: ZoneSelection,
+    checks: AddressChecks,
+    only_adopts: bool,
+) -> dict[str, Any]:
+    """Write a group for the answers, which concern its first zone, and then add the other zones."""
+    answers = GroupAnswers(given, selection.without_accepted_neighbours(), only_adopts)
+    findings = selection.findings
+    findings.entries[:0] = answers.findings.entries
+    plan = {"values": answers.values, "choices": answers.choices, "addresses": answers.zone_addresses}
+    if not answers.kind or (only_adopts and "check" not in answers.values):
         return plan
-    builder = _GroupBuilder(answers, base)
-    changes = [(("groups", builder.name), builder.group), *builder.list_network_changes(old)]
-    files = {**base, **builder.files, FILE: yaml_editor.with_values(base[FILE], changes)}
-    answers.findings.add_problems(drafts.check_draft(files)["problems"], builder.paths)
-    if answers.findings.has_error():
+    builder = _GroupBuilder(answers, base, has_several_zones=len(selection.zones) > 1)
+    group = builder.group
+    files = {**base, **builder.files}
+    if selection.zones and selection.zones[0].running_on:
+        additions = ZoneAdditions(group, files, answers.offers, findings)
+        additions.add_zones(selection.zones[1:], None)
+        for zone in selection.zones:
+            additions.add_address_checks(zone, checks)
+        group = {key: value for key, value in additions.group.items() if value}
+        files.update(additions.files)
+    if only_adopts and findings.has_error():
         return plan
-    return {**plan, "files": files, "group": builder.group, "difference": drafts.diff_drafts(base, files)}
+    changes = [(("groups", builder.name), group), *builder.list_network_changes(old)]
+    files[FILE] = yaml_editor.with_values(base[FILE], changes)
+    paths: dict[tuple[Step, ...], str] = {(file,): "zone" for file in files if file not in base}
+    findings.add_problems(drafts.check_draft(files)["problems"], {**paths, **builder.paths})
+    return plan if findings.has_error() else {**plan, "files": files, "group": group}
+
+
+def _plan_extension(
+    base: drafts.Draft,
+    definition: Mapping[str, Any],
+    present: Group,
+    selection: ZoneSelection,
+    checks: AddressChecks,
+) -> dict[str, Any]:
+    """Add the zones to an existing group. In the result, `group` has its nodes and only the new parts."""
+    offers = selection.without_accepted_neighbours()
+    findings = selection.findings
+    plan = {
+        "values": {"kind": "zone", "zone": selection.zones[0].name},
+        "choices": GroupAnswers({}, offers).choices,
+    }
+    additions = ZoneAdditions(definition, base, offers, findings)
+    additions.add_zones(selection.zones, present)
+    for zone in selection.zones:
+        additions.add_address_checks(zone, checks)
+    if findings.has_error():
+        return plan
+    text = base[FILE]
+    for changes in additions.list_changes(present.name):
+        text = yaml_editor.with_values(text, changes)
+    files = {**base, **additions.files, FILE: text}
+    added = {section: additions.list_new(section) for section in ("resources", "monitors")}
+    paths: dict[tuple[Step, ...], str] = {(file,): "zone" for file in additions.files}
+    paths.update({("groups", present.name, section, name): "zone" for section in added for name in added[section]})
+    findings.add_problems(drafts.check_draft(files)["problems"], paths)
+    group = {key: value for key, value in {"nodes": list(present.nodes), **added}.items() if value}
+    return plan if findings.has_error() else {**plan, "files": files, "group": group}
 
 
 class _GroupBuilder:
     """Writes the group. `paths` records which field has filled each key."""
 
-    def __init__(self, answers: GroupAnswers, base: drafts.Draft) -> None:
+    def __init__(self, answers: GroupAnswers, base: drafts.Draft, has_several_zones: bool) -> None:
         self._answers = answers
+        self._has_several_zones = has_several_zones
         self._values = answers.values
         self._base = base
         self.name = _STAND_IN if answers.findings.has_error("name") else self._values["name"]
@@ -137,14 +225,13 @@ class _GroupBuilder:
 
     def _add_zone(self, storage: list[str]) -> list[str]:
         zone = self._answers.zone or "zone"
-        # The name must not be that of a file with other contents, which another resource may use.
-        names = (f"zones/{zone}{suffix}.cfg" for suffix in ("", *(f"-{n}" for n in range(2, len(self._base) + 2))))
-        file = next(name for name in names if name not in self._base)
+        name = _zone_names.name_resource(zone, ()) if self._has_several_zones else "zone"
+        file = _zone_names.name_file(zone, self._base)
         self.files[file] = self._answers.zone_config
         source = next(field for field in ("zone_config", "zone_path", "zone") if field in self._values)
         self.paths[(file,)] = source
-        self.paths["groups", self.name, "resources", "zone", "config"] = source
-        return self._add("resources", "zone", "zone", {"zone": self._field_of("zone")}, storage, config=file)
+        self.paths["groups", self.name, "resources", name, "config"] = source
+        return self._add("resources", name, "zone", {"zone": self._field_of("zone")}, storage, config=file)
 
     def _add_shares(self, storage: list[str]) -> list[str]:
         clients = split_list(self._values.get("clients", ""))

@@ -15,7 +15,7 @@ SENTENCES = {
     "pool-gone": msg("No node that has replied sees pool {pool} now. Look again, or choose another."),
     "service-gone": msg("No node that has replied has {service} now. Look again, or choose another."),
     "autoboot": msg(
-        "The zone boots with its host, outside the cluster. Run this on {nodes}; it does not stop the zone:"
+        "Zone {zone} boots with its host, outside the cluster. Run this on {nodes}; it does not stop the zone:"
     ),
     "service-enabled": msg("The service is enabled on {nodes}. Only the cluster may start it, so run this there:"),
     "root-pool": msg("A node boots from pool {name}, so the pool cannot move."),
@@ -55,7 +55,7 @@ SENTENCES = {
         "Zone {zone} has a rootzpool or zpool resource. Solaris imports such a pool itself, so a group cannot."
     ),
     "zone-on-root": msg(
-        "Zone {zone} is at {path}, on the system disks of {node}. Create a pool POOL on shared disks, and run this on"
+        "Zone {zone} has {storage} on the system disks of {node}. Create a pool POOL on shared disks, and run this on"
         " {node}. The zone is down meanwhile:"
     ),
     "local-dataset": msg(
@@ -64,8 +64,24 @@ SENTENCES = {
     ),
     "local-path": msg("Zone {zone} uses {path}, which does not move with the group. Every node needs it."),
     "pool-shared": msg(
-        "Other zones use pool {pool}: {zones}. Give each zone its own pool, or write one group for all of them in "
-        "cluster.yaml."
+        "Other zones use pool {pool}: {zones}. A pool moves as a whole, so add them too. In 'sundog group add', write "
+        "'--pool {pool}'."
+    ),
+    "halted-zone": msg(
+        "Zone {zone} is not running, so the group neither boots nor moves it. To protect it, boot it and add it. "
+        "Otherwise run this on {node}, before its pool moves away:"
+    ),
+    "omitted-zone": msg("Zone {zone} also runs on pool {pool}. Until you add it, it keeps the group from moving."),
+    "other-node": msg("Zone {zone} runs on {node}, but {first} does not. The zones of a group run on one node."),
+    "group-elsewhere": msg(
+        "Group {group} exists, but none of its pools or zones is active on {node}. Move it there, or choose another "
+        "name."
+    ),
+    "no-longer-critical": msg(
+        "Zone {zone} gets neighbours, so it is marked as not critical: its own failure no longer moves the group."
+    ),
+    "unchecked-address": msg(
+        "The address {address} of zone {zone} has answered no probe, so it gets no check. Add a monitor for it."
     ),
     "unmounted": msg(
         "Pool {pool} has unmounted file systems, and a failed mount would stop the zone. Set canmount=noauto on them,"

@@ -11,7 +11,7 @@ from sundog.console.builder.wizards.findings import Findings, split_list
 from sundog.console.builder.wizards.offers import NetworkOffer, Offers, ZoneOffer
 from sundog.console.builder.wizards.typed_text import read_answer
 from sundog.platforms import PLATFORMS
-from sundog.resource.parts import zone_file
+from sundog.resource.parts import _zone_addresses, zone_file
 from sundog.resource.parts.zone_file import ZoneFile
 
 KINDS = ("zone", "database", "files", "script", "service")
@@ -32,7 +32,6 @@ _CHECKS = {
     "script": (BUILT_IN, "probe", "tcp", "http"),
     "service": (BUILT_IN, "tcp", "http"),
 }
-_LX_ADDRESSES = re.compile(r'(?m)^add property \(name=ips,value="([^"]*)"')
 _AUTOBOOT = re.compile(r'(?m)^(\s*set\s+autoboot\s*=\s*)"?true"?')
 
 
@@ -251,9 +250,7 @@ class GroupAnswers:
     def _ask_for_address(self) -> None:
         if not self.offers.has_type("floating-ip"):
             return
-        self.zone_addresses = list(ZoneFile.network_values(self.zone_config, "address", "allowed-address"))
-        for listed in _LX_ADDRESSES.findall(self.zone_config):
-            self.zone_addresses += [text for text in listed.split(",") if not Cidr.objection(text)]
+        self.zone_addresses = _zone_addresses.list_written(self.zone_config)
         names = [text for text in self.zone_addresses if Address.objection(text.partition("/")[0])]
         for name in names:
             self.findings.warn("zone", "host-name", host=name.partition("/")[0])

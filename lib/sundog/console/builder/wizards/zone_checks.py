@@ -3,12 +3,15 @@
 import shlex
 from typing import Sequence
 
-from sundog.console.builder.wizards import zone_storage
+from sundog.console.builder.wizards import _zone_moves, zone_storage
 from sundog.console.builder.wizards.findings import Findings
 from sundog.console.builder.wizards.offers import Offers, ZoneOffer
 from sundog.console.builder.wizards.zone_storage import DATASET, PATH, ZONEPATH, StorageUse
 from sundog.resource.parts import zone_file
 from sundog.solaris.storage.dataset_trees import is_in_tree
+
+#: The obstacles of storage that stays with its host.
+_LOCAL = ("no-pool", "root-pool", "local-pools")
 
 
 def check_zone(zone: ZoneOffer, findings: Findings) -> None:
@@ -40,18 +43,35 @@ def is_on_root_pool(zone: ZoneOffer, offers: Offers) -> bool:
 
 
 def refuse_root_pool(zone: ZoneOffer, offers: Offers, findings: Findings) -> None:
+    """Name all that the zone has on the root pool, so that one shutdown is enough to move it."""
     use = zone.storage[0]
+    local = _list_local_datasets(zone, offers)
     if use.kind == DATASET:  # the disk of a kernel zone
-        findings.refuse("storage", "local-dataset", zone=zone.name, dataset=use.name)
+        findings.refuse("storage", "local-dataset", zone=zone.name, dataset=", ".join(local))
         return
     has_own_dataset = use.pool in offers.pools and offers.pools[use.pool].file_systems.get(use.dataset) == zone.path
-    commands = zone_storage.list_move_commands(
-        zone.name, zone.brand, use.dataset if has_own_dataset else "", zone.config
+    commands = _zone_moves.list_commands(
+        zone.name, zone.brand, use.dataset if has_own_dataset else "", zone.config, local
     )
-    # After a failed step, the remaining ones might boot the zone from the copy of an earlier attempt.
-    findings.refuse(
-        "storage", "zone-on-root", zone=zone.name, path=zone.path, node=zone.node, run=" &&\n".join(commands)
-    )
+    storage = ", ".join([zone.path, *local])
+    run = _zone_moves.join_commands(commands)
+    findings.refuse("storage", "zone-on-root", zone=zone.name, path=zone.path, storage=storage, node=zone.node, run=run)
+
+
+def _list_local_datasets(zone: ZoneOffer, offers: Offers) -> list[str]:
+    local = (use.name for use in zone.storage if use.kind == DATASET and _find_obstacle(use, offers) in _LOCAL)
+    return list(dict.fromkeys(local))
+
+
+def _refuse_local_datasets(zone: ZoneOffer, offers: Offers, findings: Findings) -> None:
+    local = _list_local_datasets(zone, offers)
+    home = offers.pools.get(offers.find_dataset(zone.path).partition("/")[0])
+    fields = {"zone": zone.name, "dataset": ", ".join(local)}
+    if home is not None and home.obstacle in ("", "in-group"):
+        commands = _zone_moves.list_dataset_commands(zone.name, zone.config, local, home.name)
+        if commands:
+            fields["run"] = _zone_moves.join_commands(commands)
+    findings.refuse("storage", "local-dataset", **fields)
 
 
 def find_further_pools(zone: ZoneOffer, first: str, offers: Offers, findings: Findings) -> list[str]:
@@ -65,11 +85,11 @@ def find_further_pools(zone: ZoneOffer, first: str, offers: Offers, findings: Fi
             pools.append(use.pool)
             if use.kind == PATH:
                 findings.warn("storage", "mounted-pool", pool=use.pool, path=use.name)
-        elif obstacle not in ("no-pool", "root-pool", "local-pools"):
+        elif obstacle not in _LOCAL:
             offer = offers.pools[use.pool]
             findings.refuse("storage", obstacle, name=offer.name, group=offer.group, state=offer.state)
         elif use.kind == DATASET and not offers.is_single:
-            findings.refuse("storage", "local-dataset", zone=zone.name, dataset=use.name)
+            _refuse_local_datasets(zone, offers, findings)
         elif not offers.is_single:
             findings.warn("storage", "local-path", zone=zone.name, path=use.name)
     return list(dict.fromkeys(pools))

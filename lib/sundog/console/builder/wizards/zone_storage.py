@@ -1,11 +1,11 @@
-"""Finds the storage that a zone uses on its node, and the commands that move a zone to another pool."""
+"""Finds the storage that a zone uses on its node."""
 
 import re
-import shlex
 from pathlib import PurePosixPath
 from typing import Iterator, Mapping, NamedTuple, Sequence
 
 from sundog.config.fields import ROOT_POOL
+from sundog.console.builder.wizards import _zone_moves
 from sundog.control.replies.inventory import HostPool, HostZone
 from sundog.resource.parts import zone_file
 from sundog.solaris.storage.dataset_trees import is_in_tree
@@ -16,13 +16,6 @@ DATASET = "dataset"  # a file system or volume that the zone is given
 PATH = "path"  # a directory or device of the host
 #: With these resources, Solaris itself imports and exports a zone's pools.
 _OWN_POOL_RESOURCES = ("rootzpool", "zpool")
-#: For each zonecfg resource that can name storage: the property that selects it, and those that name the storage.
-_STORAGE_PROPERTIES = {
-    "attr": ("name", ("value",)),  # the disks of a bhyve or kvm guest
-    "dataset": ("name", ("name",)),
-    "device": ("match", ("match",)),
-    "fs": ("dir", ("special", "raw")),
-}
 _DISK_ATTR = re.compile(r"bootdisk|disk\d*")
 _DISK_VALUE = re.compile(r"(?:/dev/zvol/r?dsk/)?([^/,][^,]*)")  # a volume, and then options
 _VOLUME_URI = re.compile(r"dev:/*(?:dev/)?zvol/r?dsk/(.+)")
@@ -91,40 +84,5 @@ def has_own_pools(config: str) -> bool:
 
 
 def list_move_commands(zone: str, brand: str, dataset: str, config: str = "") -> list[str]:
-    """Return the commands that move a running zone to POOL. `dataset` is the one mounted at its zonepath, if any.
-
-    On illumos, `zoneadm move` only changes the mount point of such a dataset, which stays in its pool (zoneadm's zfs.c,
-    move_zfs). The copy is made before the detach, because that ties the root's mount point to the old zonepath
-    (omniosorg/pkg5, ipkg/detach). The copy is thus still attached to this host, and -F skips the brand's attach.
-    """
-    zoneadm = f"zoneadm -z {zone}"
-    steps = [f"{zoneadm} move /POOL/{zone}"]
-    moved = {zone_file.zonepath(zone, config): f"/POOL/{zone}"}
-    if dataset and not get_brand(brand).moves_between_pools:
-        moved.update({start + dataset: f"{start}POOL/{zone}" for start in ("", "/dev/zvol/dsk/", "/dev/zvol/rdsk/")})
-        snapshot = shlex.quote(f"{dataset}@move")
-        steps = [
-            f"zfs snapshot -r {snapshot}",
-            f"zfs send -R {snapshot} | zfs receive -u POOL/{zone}",
-            f"zfs inherit mountpoint POOL/{zone}",
-            "zfs mount -a",
-            f"{zoneadm} detach",
-            f"zonecfg -z {zone} set zonepath=/POOL/{zone}",
-            f"{zoneadm} attach -F",
-        ]
-    steps += [f"zonecfg -z {zone} {shlex.quote(edit)}" for edit in _list_renames(config, moved)]
-    return [f"{zoneadm} shutdown", *steps, f"{zoneadm} boot"]
-
-
-def _list_renames(config: str, moved: Mapping[str, str]) -> Iterator[str]:
-    """Yield the zonecfg subcommands without which the zone would keep writing to the originals of what has moved."""
-    for kind, properties in zone_file.zone_resources(config):
-        selector, names = _STORAGE_PROPERTIES.get(kind, ("", ()))
-        settings = [
-            f'set {name}="{new}{properties[name].removeprefix(old)}"'
-            for name in names
-            for old, new in moved.items()
-            if old and properties.get(name, "").startswith(f"{old}/")
-        ]
-        if settings:
-            yield "; ".join([f'select {kind} {selector}="{properties.get(selector, "")}"', *settings, "end"])
+    """Return the commands that move a running zone to POOL. `dataset` is the one mounted at its zonepath, if any."""
+    return _zone_moves.list_commands(zone, brand, dataset, config, ())

@@ -23,6 +23,7 @@ class GroupWizard extends WizardState {
   isAsking = false;
   hasChanged = false; // whether the last look at the nodes has changed the reviewed result
   added = ""; // the group that was just applied
+  isExtended = false; // whether that group existed before
   #exportAt = 0;
 
   constructor(name, platform) {
@@ -89,21 +90,26 @@ function inventoryNotice(wizard) {
   ];
 }
 
-function describeKeys({ type, needs, resource, ...keys }) {
-  return Object.entries(keys).map(([key, value]) => h("span", h("span.muted", `${key} `), value));
+function describeKeys({ type, needs, resource, recovery, ...keys }) {
+  return Object.entries(keys).map(([key, value]) => h("span", h("span.muted", `${key} `), [value].flat().join(", ")));
 }
 
+const groupName = ({ plan }) => plan.extends || plan.values.name;
+
 function summary(wizard) {
-  const { group, values } = wizard.plan;
+  const { group } = wizard.plan;
+  const describeEffect = (keys) => keys.recovery
+    ? t("Reports a failure of {name}, and restarts nothing", { name: keys.resource })
+    : t("Restarts {name} if it fails", { name: keys.resource });
   const entry = ([name, keys]) => h("li",
     h("div", h("strong", name), " ", h("span.tag", keys.type)),
     h("div.words", describeKeys(keys)),
     keys.needs && h("small.muted", t("Starts after {names}", { names: keys.needs.join(", ") })),
-    keys.resource && h("small.muted", t("Restarts {name} if it fails", { name: keys.resource })));
+    keys.resource && h("small.muted", describeEffect(keys)));
   const fact = (label, text) => text && h("div", h("dt", label), h("dd", text));
   return [
     h("dl.facts",
-      fact(t("Group name"), values.name),
+      fact(t("Group name"), groupName(wizard)),
       fact(t("Nodes, in order of preference"), group.nodes?.join(", ")),
       fact(t("Start only after these groups"), group.after?.join(", "))),
     h("section", h("h3", t("Resources, in start order")), h("ol.chain", Object.entries(group.resources).map(entry))),
@@ -126,6 +132,8 @@ function stepsOf(wizard) {
     wizard.set({ kind });
     continueTo(wizard, stepsOf(wizard), 1);
   };
+  // A group that gains zones has its network, checks and nodes already.
+  const isNew = !wizard.plan?.extends;
   return [
     {
       label: t("Purpose"),
@@ -144,7 +152,7 @@ function stepsOf(wizard) {
       manual: "reference/resources.html",
       draw: () => serviceStep(wizard),
     },
-    !isLinux(wizard) && {
+    isNew && !isLinux(wizard) && {
       label: t("Network"),
       title: t("How do clients reach it?"),
       fields: /^(network|address|clients)$/,
@@ -152,7 +160,7 @@ function stepsOf(wizard) {
       manual: "reference/resources/floating-ip.html",
       draw: () => networkStep(wizard),
     },
-    {
+    isNew && {
       label: t("Health check"),
       title: t("How does the cluster know that it works?"),
       intro: t("After a failed check the resource is restarted. If that does not help, the group fails over."),
@@ -160,7 +168,7 @@ function stepsOf(wizard) {
       manual: "reference/monitors.html",
       draw: () => checkStep(wizard),
     },
-    {
+    isNew && {
       label: t("Name and nodes"),
       title: t("Where may it run?"),
       fields: /^(name|nodes|after)$/,
@@ -169,7 +177,7 @@ function stepsOf(wizard) {
     },
     {
       label: t("Review"),
-      title: t("Review the new group"),
+      title: isNew ? t("Review the new group") : t("Review the additions"),
       intro: t("Nothing has been changed yet."),
       draw: () => reviewStep(wizard),
     },
@@ -187,15 +195,16 @@ async function apply(wizard, cluster) {
   wizard.hasChanged = JSON.stringify(wizard.plan.difference) !== reviewed;
   if (wizard.hasChanged || !wizard.plan.files) return;
   const { [MAIN]: source, ...files } = wizard.plan.files;
-  const { name } = wizard.plan.values;
+  const name = groupName(wizard);
+  const isExtended = Boolean(wizard.plan.extends);
   change(cluster, "apply", { source, files }, wizard.base.version, {
-    title: t("Add group {group}", { group: name }),
+    title: isExtended ? t("Extend group {group}", { group: name }) : t("Add group {group}", { group: name }),
     confirm: t("Apply"),
     command: (yes) => ["apply", MAIN, yes],
     undone: () => {},
     done: () => {
       wizard.reset();
-      wizard.added = name;
+      Object.assign(wizard, { added: name, isExtended });
     },
   });
 }
@@ -238,8 +247,11 @@ function startNotice(group) {
 function addedPage(wizard, cluster) {
   const name = wizard.added;
   const group = cluster.status.groups[name];
+  const title = wizard.isExtended
+    ? t("Group {group} was extended", { group: name })
+    : t("Group {group} was added", { group: name });
   const card = h("section.card.wizard-done",
-    h("h2", t("Group {group} was added", { group: name })),
+    h("h2", title),
     h("p", { role: "status" },
       group && [state(groupState(cluster.status, name)), " ", group.owner && h("span.tag", group.owner)]),
     group && startNotice(group),
@@ -262,6 +274,9 @@ export function addGroup(cluster) {
   }
   if (wizard.added) return addedPage(wizard, cluster);
   if (wizard.base) wizard.refresh();
+  // The plan may lose steps while a later one is open, as when another operator protects the zone's pool.
+  const last = stepsOf(wizard).length - 1;
+  if (wizard.step > last) wizard.goTo(last);
   const isListing = cluster && wizard.step > 0 && !wizard.inventory;
   const waiting = !wizard.base && (wizard.baseFailure ? errorBanner(wizard.baseFailure) : loading());
   return wizardFrame(wizard, {

@@ -8,6 +8,7 @@ import {
 } from "./fields.js";
 
 const OTHER = "(other)";
+const NEW_GROUP = "(new)";
 const ICONS = {
   zone: "M12 3 4 7.5v9L12 21l8-4.5v-9zM4 7.5l8 4.5 8-4.5M12 12v9",
   database: "M5 6c0-4 14-4 14 0S5 10 5 6v12c0 4 14 4 14 0V6M5 12c0 4 14 4 14 0",
@@ -48,11 +49,18 @@ function zoneFields(wizard) {
     { value: "generated", title: t("Write one for me"), text: t("A shared-IP zone without further resources") },
     { value: "pasted", title: t("Paste an export"), text: t("The output of 'zonecfg -z ZONE export'") },
   ];
+  const { zone_more: neighbours = [], zone_group: groups = [] } = wizard.plan.choices;
+  const groupOption = (value) => value === NEW_GROUP
+    ? { value, title: t("A new group"), text: t("It moves independently of other groups") }
+    : { value, text: t("The zones join this group, which keeps running") };
   return [
     radioField(wizard, "zone", t("Zone"), [...zones, other], {
       hint: t("The zone's configuration is exported, and given to every node."),
-      resets: ["storage", "pool", "dataset", "address", "network", "name", "nodes"],
+      resets: ["storage", "pool", "dataset", "address", "network", "name", "nodes", "zone_more", "zone_group"],
     }),
+    checklistField(wizard, "zone_more", t("Further zones"), zones.filter(({ value }) => neighbours.includes(value)),
+      t("Zones that share a pool move together. The failure of one zone does not move the others.")),
+    radioField(wizard, "zone_group", t("Group"), groups.map(groupOption)),
     textField(wizard, "zone_name", t("Zone name"), { placeholder: "web1" }),
     radioField(wizard, "zone_source", t("The zone's configuration"), sources),
     columns(
@@ -152,7 +160,7 @@ function storageFields(wizard) {
   }
   const isNoneFree = pools.every((pool) => pool.disabled);
   return [
-    radioField(wizard, "storage", t("Storage"), storages, { resets: ["nodes"] }),
+    radioField(wizard, "storage", t("Storage"), storages, { resets: ["nodes"] }) ?? findingsOf(wizard, "storage"),
     radioField(wizard, "pool", t("Pool"), pools, {
       hint: isNoneFree && t("The nodes see no free pool. Create one with 'zpool create', and then look again."),
       resets: ["nodes"],
