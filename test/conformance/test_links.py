@@ -107,6 +107,67 @@ def test_etherstub_is_created_listed_and_not_deleted_while_it_has_vnics(host: Ta
     host.fails(f"dladm show-link {stub}")
 
 
+@illumos
+@row("DLADM-VNIC-06", "dladm.c, do_create_vnic and print_vnic")
+def test_a_vnic_shows_its_vlan_its_mtu_and_the_type_of_its_mac_address(host: Target) -> None:
+    over = host.do("dladm show-phys -p -o link | head -1").strip()
+    assert "invalid VLAN identifier" in host.fails(f"dladm create-vnic -t -l {over} -v 4095 confv1")
+    host.fails(f"dladm create-vnic -t -l {over} -p mtu=65000 confv1")
+    host.do(f"dladm create-vnic -t -l {over} -v 12 -m 2:8:20:1:2:3 -p mtu=1400 confv1")
+    host.do(f"dladm create-vnic -t -l {over} confv2")
+    try:
+        rows = host.do("dladm show-vnic -p -o link,over,vid,macaddrtype").splitlines()
+        assert {f"confv1:{over}:12:fixed", f"confv2:{over}:0:random"} <= set(rows)
+        assert host.do("dladm show-link -p -o class,mtu,over confv1") == f"vnic:1400:{over}\n"
+    finally:
+        host.do("dladm delete-vnic -t confv1; dladm delete-vnic -t confv2")
+
+
+@illumos
+@row("DLADM-VLAN-01", "dladm.c, do_create_vlan and print_vlan; libdlvnic.c, dladm_vnic_create")
+def test_a_vlan_link_is_no_vnic_and_carries_none(host: Target) -> None:
+    over = host.do("dladm show-phys -p -o link | head -1").strip()
+    host.do(f"dladm create-vlan -t -l {over} -v 12 confl1")
+    try:
+        assert host.do("dladm show-vlan -p -o link,vid,over confl1") == f"confl1:12:{over}\n"
+        assert host.do("dladm show-link -p -o class,over confl1") == f"vlan:{over}\n"
+        assert "confl1" not in host.do("dladm show-vnic -p -o link; dladm show-phys -p -o link").split()
+        assert "invalid argument" in host.fails("dladm create-vnic -t -l confl1 confv1")
+    finally:
+        host.do("dladm delete-vlan -t confl1")
+
+
+@illumos
+@row("DLADM-AGGR-01", "dladm.c, do_create_aggr and print_link_topology; libdlaggr.c, dladm_aggr_create")
+def test_an_aggregation_lists_its_ports_and_takes_them_for_itself(host: Target) -> None:
+    host.do("dladm create-simnet -t confp1; dladm create-simnet -t confp2")
+    try:
+        host.do("dladm create-aggr -t -L active -P L3 -l confp1 -l confp2 confa1")
+        assert host.do("dladm show-link -p -o class,over confa1") == "aggr:confp1,confp2\n"
+        assert host.do("dladm show-aggr -p -o link,policy,lacpactivity confa1") == "confa1:L3:active\n"
+        host.fails("dladm create-vnic -t -l confp1 confv1")
+        host.do("dladm create-vnic -t -l confa1 confv1")
+        assert host.do("dladm show-vnic -p -o over confv1") == "confa1\n"
+        assert "busy" in host.fails("dladm delete-aggr -t confa1")
+    finally:
+        host.run("dladm delete-vnic -t confv1; dladm delete-aggr -t confa1")
+        host.do("dladm delete-simnet -t confp1; dladm delete-simnet -t confp2")
+
+
+@illumos
+@row("DLADM-PROP-01", "dladm.c, print_linkprop")
+def test_a_temporary_link_property_is_not_among_the_persistent_ones(host: Target) -> None:
+    over = host.do("dladm show-phys -p -o link | head -1").strip()
+    host.do(f"dladm create-vnic -l {over} -p protection=mac-nospoof confv1")
+    try:
+        host.do("dladm set-linkprop -t -p allowed-ips=192.0.2.9/32 confv1")
+        show = "dladm show-linkprop -c -o property,value -p protection,allowed-ips"
+        assert host.do(f"{show} confv1") == "protection:mac-nospoof\nallowed-ips:192.0.2.9/32\n"
+        assert host.do(f"{show} -P confv1") == "protection:mac-nospoof\nallowed-ips:?\n"
+    finally:
+        host.do("dladm delete-vnic confv1")
+
+
 # ---- ifconfig
 
 

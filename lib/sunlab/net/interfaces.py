@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import sys
 
-from sunlab.net import address_objects, allowed_addresses, ipmp_groups, netlink, persistent, vnic
+from sunlab.net import _datalinks, address_objects, allowed_addresses, ipmp_groups, netlink, persistent, vnic
 from sunlab.net.command_line import NetCommandError, NetUsageError, parse_options, print_table
 
 #: A directory with a file for each link whose IP interface was deleted or not yet created. The link itself remains.
@@ -271,8 +271,7 @@ def at_boot() -> None:
 
     The start method of network/physical calls this function by name.
     """
-    for name, (over, mac) in persistent.entries_of_kind("vnic").items():
-        vnic.create(name, over, mac=bytes.fromhex(mac.replace(":", "")))
+    _datalinks.restore(list(persistent.entries_of_kind("stub")), persistent.entries_of_kind("vnic"))
     links = address_objects.links()
     if not os.path.exists(address_objects.ZONE_MARKER):  # the links that a zone sees may belong to the global zone
         for name in links:

@@ -6,6 +6,8 @@ Each line has a kind, a name and fields: `if net0`, `addr net0/v4 static 10.0.0.
 
 from __future__ import annotations
 
+import fcntl
+import io
 import os
 
 FILE = "/etc/ipadm/ipadm.conf"
@@ -44,23 +46,32 @@ def addresses() -> dict[str, PersistentAddress]:
 
 def put(kind: str, name: str, *fields: str) -> None:
     """Store an entry, and replace any entry of the same kind and name."""
-    old = read_lines()
-    line = [kind, name, *fields]
-    index = next((number for number, other in enumerate(old) if other[:2] == line[:2]), len(old))
-    _write(old[:index] + [line] + old[index + 1 :])
+    with _lock():
+        old = read_lines()
+        line = [kind, name, *fields]
+        index = next((number for number, other in enumerate(old) if other[:2] == line[:2]), len(old))
+        _write(old[:index] + [line] + old[index + 1 :])
 
 
 def drop(kind: str, name: str) -> None:
     """Delete an entry if it exists."""
-    _write([line for line in read_lines() if line[:2] != [kind, name]])
+    with _lock():
+        _write([line for line in read_lines() if line[:2] != [kind, name]])
 
 
 def put_address(name: str, kind: str, cidr: str, up: bool, deprecated: bool = False) -> None:
     put("addr", name, kind, cidr, "up" if up else "down", "d" if deprecated else "-")
 
 
-def _write(entries: list[list[str]]) -> None:
+def _lock() -> io.FileIO:
+    """Return an open file that holds the lock. Zones that boot together create their VNICs at the same time."""
     os.makedirs(os.path.dirname(FILE), exist_ok=True)
+    file = io.FileIO(f"{FILE}.lock", "a")
+    fcntl.flock(file, fcntl.LOCK_EX)
+    return file
+
+
+def _write(entries: list[list[str]]) -> None:
     temp_path = f"{FILE}.{os.getpid()}"
     with open(temp_path, "w") as file:
         file.writelines(" ".join(line) + "\n" for line in entries)

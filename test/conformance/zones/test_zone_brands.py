@@ -139,7 +139,8 @@ def test_reason_for_a_failed_attach_is_only_in_the_log_file(host: Target, zone: 
     zone.adm("detach")
     host.do(f"cp {zone.path}/root/etc/release /var/tmp/release; echo older > {zone.path}/root/etc/release")
     said = host.run(f"zoneadm -z {zone.name} attach")
-    assert (said.status, said.out, said.err) == (1, "", "")
+    assert (said.status, said.err) == (1, "")
+    assert "catalog" in said.out and "-u" not in said.out  # pkg prints its progress even without a terminal
     assert "retry with the -u flag" in host.do(f"cat /var/tmp/{zone.name}.attach_log.*; rm /var/tmp/*.attach_log.*")
     zone.adm("attach -u")
 
@@ -261,6 +262,34 @@ def test_detach_removes_the_linked_image_data(host: Target, zone: Zone) -> None:
     host.do(f"test -d {zone.path}/root/var/pkg/linked")
     zone.adm("detach")
     host.fails(f"test -e {zone.path}/root/var/pkg/linked")
+
+
+@illumos
+@row("ZONE-SPARSE-ATTACH-01", "omniosorg/pkg5: sparse/detach; client.py, copy_publishers_from; common.py, pubcheck")
+def test_linked_image_data_keeps_a_sparse_zone_with_its_own_publisher_from_attaching(
+    host: Target, zone_name: str
+) -> None:
+    features.require(host, features.IPS)
+    sparse = Zone(host, zone_name)
+    image = f"{sparse.path}/root"
+    add = "set-publisher --no-refresh -g http://127.0.0.1:1/"
+    host.do(f"pkg {add} conf-extra")
+    try:
+        host.do(f"zonecfg -z {zone_name} 'create -b; set brand=sparse; set zonepath={sparse.path}'")
+        sparse.adm("install")
+        host.do(f"pkg -R {image} {add} conf-own")
+        sparse.adm("detach")
+        host.do(f"test -d {image}/var/pkg/linked")
+        for attach in ("attach", "attach -u"):
+            assert "publisher configuration" not in sparse.fails(attach)
+            log = host.do(f"cat /var/tmp/{zone_name}.attach_log.*; rm /var/tmp/{zone_name}.attach_log.*")
+            assert "Invalid child image publisher configuration" in log
+        assert host.do(f"pkg -R {image} publisher -H").splitlines()[1].split()[0] == "conf-own"
+        host.do(f"rm -r {image}/var/pkg/linked")
+        sparse.adm("attach")
+    finally:
+        host.run(f"zoneadm -z {zone_name} uninstall -F; zonecfg -z {zone_name} delete -F")
+        host.run("pkg unset-publisher conf-extra")
 
 
 @illumos

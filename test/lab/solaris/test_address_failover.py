@@ -110,7 +110,8 @@ def test_a_temporary_address_is_gone_after_a_boot_and_the_hosts_own_stays(hosts:
     [
         ("dladm delete-vnic net0", "dladm: invalid vnic name 'net0': object not found"),
         ("dladm show-link vnic9", "dladm: invalid link 'vnic9': link does not exist"),
-        ("dladm create-aggr -l net0 aggr0", "dladm: sunlab: create-aggr: not modelled in this lab"),
+        ("dladm create-aggr -l net0 aggr0", "dladm: create operation failed: link busy"),
+        ("dladm create-bridge -l net0 br", "dladm: sunlab: create-bridge: not modelled in this lab"),
     ],
 )
 def test_invalid_command_prints_an_error_and_exits_1(hosts: Hosts, line: str, text: str) -> None:

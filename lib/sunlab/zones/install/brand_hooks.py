@@ -11,7 +11,7 @@ import sys
 from sunlab.platform import here
 from sunlab.spawn import run
 from sunlab.zones import config, registry
-from sunlab.zones.install import boot_environment, hostdata, publishers, root, zbe
+from sunlab.zones.install import _image_publishers, boot_environment, hostdata, publishers, root, zbe
 from sunlab.zones.registry import IndexEntry
 
 OUT_OF_SYNC = """                Global zone version: {host}
@@ -20,6 +20,7 @@ OUT_OF_SYNC = """                Global zone version: {host}
 with the -u flag.
                              Result: Attach Failed.
 """
+UPDATE_FAILED = "ERROR: Could not update attaching zone\n"
 
 
 NO_DATASET = (
@@ -113,21 +114,34 @@ def sync_packages(zone: IndexEntry, update: bool) -> None:
     zone_config = config.load(zone.name) or config.blank()
     if zone_config.get("brand") not in root.PACKAGED_BRANDS:
         return
-    if root.is_linked_to_other_host(zone.path):
+    if zone_config.get("brand") in root.UNLINKING_BRANDS and root.is_linked_to_other_host(zone.path):
         raise report_error(zone, "pkg: what the zone's image knows of its host is another host's\n")
     if not here().zone_unavailable:
-        lock_image(zone)
-        publishers.refresh()
+        _check_publishers(zone, update)
     zone_version = root.release(zone.path)
     host_version = here().version
     if zone_version != host_version:
         if not update:
             raise report_error(zone, OUT_OF_SYNC.format(host=host_version, zone=zone_version, name=zone.name))
         if version_numbers(zone_version) > version_numbers(host_version):
-            raise report_error(zone, "ERROR: Could not update attaching zone\n")
+            raise report_error(zone, f"pkg install: No matching version of entire can be installed\n{UPDATE_FAILED}")
         root.set_release(zone.path)
-    if zone_config.get("brand") in root.LINKED_BRANDS:
+    if zone_config.get("brand") in root.UNLINKING_BRANDS:
         root.link_image(zone.path)
+
+
+def _check_publishers(zone: IndexEntry, update: bool) -> None:
+    """Give the zone the host's publishers, and check them. Only pkg's progress reaches stdout. Raises ZoneadmError."""
+    image = f"{zone.path}/root"
+    sys.stdout.write(_image_publishers.PROGRESS)
+    sys.stdout.flush()
+    lock_image(zone)
+    _image_publishers.copy_from_host(image)
+    publishers.refresh()
+    refusal = _image_publishers.find_refusal(image)
+    if refusal:
+        versions = {"host": here().version, "zone": root.release(zone.path), "name": zone.name}
+        raise report_error(zone, refusal + (UPDATE_FAILED if update else OUT_OF_SYNC.format(**versions)))
 
 
 def lock_image(zone: IndexEntry) -> None:
@@ -192,4 +206,5 @@ def detach(zone: IndexEntry, last_script: bool) -> None:
         sys.stderr.write(f"ERROR: Failed to configure dataset {parent_dataset}: could not set zoned=off.\n")
         raise ZoneadmError("")
     boot_environment.detach(zone.path)
-    root.unlink_image(zone.path)
+    if zone_config.get("brand") in root.UNLINKING_BRANDS:
+        root.unlink_image(zone.path)

@@ -10,6 +10,7 @@ import os
 
 from sunlab.platform import here
 from sunlab.spawn import run
+from sunlab.zones.install import _image_publishers
 
 ZONE_DIRECTORIES = (
     "etc/pam.d",
@@ -43,9 +44,11 @@ RELEASE = "etc/release"
 LOGIN = "/usr/lib/sunlab/console-login.xml"
 #: Brands whose zones have their own packages, which must match the host's.
 PACKAGED_BRANDS = ("ipkg", "lipkg", "sparse", "solaris")
-#: pkg(7) stores data about the host here in zones of the linked brands. It is invalid on any other host (ipkg/detach).
+#: pkg(7) stores data about the host here in zones of the linked brands (client/linkedimage/zone.py).
 LINKED = "var/pkg/linked"
-LINKED_BRANDS = ("ipkg", "lipkg")
+LINKED_BRANDS = ("ipkg", "lipkg", "sparse", "pkgsrc")
+#: The brands whose detach removes that data, because it is invalid on any other host (ipkg/detach, sparse/detach).
+UNLINKING_BRANDS = ("ipkg", "lipkg")
 STANDARD_ENTRIES = ("dev", "lastexited", "lu", "root", "SUNWattached.xml", "SUNWdetached.xml")
 
 
@@ -70,6 +73,7 @@ def create_root(zonepath: str, zone: str) -> None:
     if os.path.exists(LOGIN):
         shutil.copy(LOGIN, f"{root}/var/svc/manifest/system/console-login.xml")
     set_release(zonepath)
+    _image_publishers.copy_from_host(root)
     with open(f"{root}/etc/shadow", "w", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
         file.write("root::::::::\n")  # In a new zone, root has no password.
     with open(f"{root}/etc/pam.d/other", "w") as file:
@@ -176,6 +180,7 @@ def link_image(zonepath: str) -> None:
     os.makedirs(f"{zonepath}/root/{LINKED}", exist_ok=True)
     with open(f"{zonepath}/root/{LINKED}/linked_ppkgs", "w") as file:
         file.write(f"{os.uname().nodename}\n")
+    _image_publishers.save_host_list(f"{zonepath}/root")
 
 
 def unlink_image(zonepath: str) -> None:
