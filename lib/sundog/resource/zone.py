@@ -31,6 +31,7 @@ from sundog.solaris.zone._root_descendants import can_detach
 from sundog.solaris.zone.brands import Brand, get_brand
 from sundog.solaris.zone.zones import ZoneFailed
 from sundog.system import lock
+from sundog.system._zone_selector import select_zones
 from sundog.system.log import log
 from sundog.system.prefetch import Query
 from sundog.system.run import CommandFailed, CommandNotRun, CommandResult
@@ -344,7 +345,8 @@ def shut_down(host: Host, zone: str, rules: Brand) -> bool:
         if failed.is_shutting_down or not service_timeout_s:
             polling.wait_until(lambda: not is_up(host, zone), polling.time_left(deadline), POLL_INTERVAL_S)
     if rules.vm_process and is_up(host, zone):
-        host.run([PKILL, "-KILL", "-z", zone, rules.vm_process], timeout_s=MARK_TIMEOUT_S)
+        if selector := select_zones(host.run, [zone]):
+            host.run([PKILL, "-KILL", "-z", selector, rules.vm_process], timeout_s=MARK_TIMEOUT_S)
     return False
 
 

@@ -1,5 +1,6 @@
 """Each zone brand is attached, stopped and checked by its own rules."""
 
+import os
 from pathlib import Path
 from typing import Any
 
@@ -94,9 +95,54 @@ def test_silent_attach_failure_is_retried_with_update_and_explained_from_the_log
         zone.start(here, ZONE, ORDERLY)
 
 
-def test_state_of_the_previous_host_is_removed_but_not_through_a_symlink(path: Path) -> None:
+PROGRESS = (1, "Caching catalogs ... Done\nRefreshing catalog 1/1 omnios\n", "")
+LOG_HEAD = "[date] Log File: x\n[date]     Cache: Using /var/pkg/publisher.\n"
+OUT_OF_SYNC = "[date] \n   Evaluation: Packages in zone web1 are out of sync. Retry with -u.\n[date] Result: Failed.\n"
+NO_VERSION = "PKG: install entire\n\npkg install: No matching version of entire:\n  Reason:  no osnet-incorporation\n"
+
+
+def start_with_logs(path: Path, *logs: str) -> list[str]:
+    """Start a zone whose every attach prints progress, writes the next log and fails. Return the zone's commands."""
+    here, script = host_with_zone("configured", path, "sparse")
+    script.answers["zoneadm -z web1 attach"] = PROGRESS
+    remaining = list(logs)
+
+    def run(argv: Any, **options: Any) -> Any:
+        if "attach" in argv and remaining:
+            (path.parent / "web1.attach_log.Xa2").write_text(LOG_HEAD + remaining.pop(0))
+        return script(argv, **options)
+
+    here.run = run
+    zone.start(here, ZONE, ORDERLY)
+    return zone_commands(script)
+
+
+def test_refused_attach_quotes_the_reason_of_the_update_and_no_progress(path: Path) -> None:
+    with pytest.raises(ZoneFailed) as raised:
+        start_with_logs(path, OUT_OF_SYNC, NO_VERSION + "[date] ERROR: Could not update attaching zone\n")
+    said = str(raised.value.said)
+    assert said.startswith("pkg install: No matching version of entire: Reason: no osnet-incorporation")
+    assert "out of sync" in said and "catalog" not in said and "Cache" not in said
+
+
+def test_lack_of_space_is_noticed_after_the_first_progress(path: Path) -> None:
+    log = "OSError: [Errno 28] No space left on device\n" + NO_VERSION + OUT_OF_SYNC
+    assert start_with_logs(path, log) == ["attach", "mark -F installed", "boot"]
+
+
+def test_log_of_an_earlier_attach_is_not_quoted(path: Path) -> None:
+    old = path.parent / "web1.attach_log.Old"
+    old.write_text("[date] ERROR: No space left on device\n")
+    os.utime(old, (1, 1))
+    with pytest.raises(ZoneFailed) as raised:
+        start_with_logs(path)
+    assert not raised.value.is_pool_full
+
+
+@pytest.mark.parametrize("brand", ["ipkg", "lipkg", "sparse", "pkgsrc"])
+def test_state_of_the_previous_host_is_removed_but_not_through_a_symlink(path: Path, brand: str) -> None:
     (path / "root/var/pkg/linked").mkdir(parents=True)
-    here, _ = host_with_zone("configured", path, "lipkg")
+    here, _ = host_with_zone("configured", path, brand)
     zone.start(here, ZONE, ORDERLY)
     assert not (path / "root/var/pkg/linked").exists()
     (path.parent / "hosts/pkg/linked").mkdir(parents=True)

@@ -7,7 +7,7 @@ from typing import Optional
 from sundog.errors import SundogError
 from sundog.kinds import Permit
 from sundog.messages import msg
-from sundog.resource.parts import zonepath_parent
+from sundog.resource.parts import _attach_log, zonepath_parent
 from sundog.solaris.host import Host
 from sundog.solaris.zone import root_datasets, zones
 from sundog.solaris.zone._root_descendants import confine_descendants
@@ -42,13 +42,13 @@ def attach_zone(host: Host, name: str, permit: Permit, listed: Optional[zones.Zo
     variants = [*rules.attach, *([rules.force_options] if rules.force_options and permit.force else [])]
     first_error: Optional[ZoneFailed] = None
     deadline = time.monotonic() + ATTACH_DEADLINE_S
+    run = _attach_log.quote_log_on_failure(host.run, name)
     for options in variants:
         environment = SHORT_PKG_TIMEOUTS if rules.refreshes_catalogs and "-u" not in options else ()
         try:
-            zones.run_zoneadm(host.run, name, "attach", *options, timeout_s=ATTACH_TIMEOUT_S, environment=environment)
+            zones.run_zoneadm(run, name, "attach", *options, timeout_s=ATTACH_TIMEOUT_S, environment=environment)
             break
         except ZoneFailed as failed:
-            failed.said = failed.said or zones.read_attach_log(name)
             if dataset and not failed.is_pool_full:
                 confine_descendants(host.run, zone.path)
             if failed.is_pool_full and rules.roots:
@@ -65,6 +65,8 @@ def attach_zone(host: Host, name: str, permit: Permit, listed: Optional[zones.Zo
                 raise ZoneFailed(problem.what, problem.remedy, failed.said) from None
             first_error = first_error or failed
             if options == variants[-1] or time.monotonic() > deadline:
+                # After a difference of versions, the first error only advises -u, and the last has the reason.
+                first_error.said = " ".join(dict.fromkeys(filter(None, (failed.said, first_error.said)))) or None
                 raise first_error from None
     if rules.roots:
         with host.prefetching(
@@ -104,9 +106,7 @@ def not_installed_error(name: str, zonepath: str, output: Optional[str]) -> Zone
 
 
 def remove_in_zone_root(zonepath: str, relative_path: str) -> None:
-    """Remove a directory that a detach would have removed, unless the zone's root user has put a symlink in
-    its path.
-    """
+    """Remove a directory of the zone, unless the zone's root user has put a symlink in its path."""
     path = os.path.join(os.path.realpath(zonepath), "root", relative_path)
     if os.path.realpath(path) == path and os.path.exists(path):
         import shutil  # imported late, because it loads the compression libraries

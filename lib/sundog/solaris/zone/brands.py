@@ -27,7 +27,7 @@ class Brand(NamedTuple):
 
     attach: tuple[AttachOptions, ...] = (_NO_OPTIONS, _UPDATE)  # sets of options, tried in order until one succeeds
     force_options: AttachOptions = ()  # used instead after a crash, when the last owner can no longer write
-    stale_path: str = ""  # a path below the zone's root that is removed before an attach, as a detach does
+    stale_path: str = ""  # a path below the zone's root that is removed before an attach
     mark_args: AttachOptions = ("-F", "configured")  # arguments of `zoneadm mark` for a zone that is not detached
     # A running coordinator of release 0.1.0 shares its own class with newer code (pkg/forward.py), so `roots`, `files`
     # and `packaged` must keep their names.
@@ -43,6 +43,9 @@ class Brand(NamedTuple):
     moves_between_pools: bool = False  # `zoneadm move` copies the dataset at the zonepath to another pool
 
 
+#: pkg keeps data about the host in these zones, by which it may refuse the next attach, even on the same host. Only the
+#: detach of ipkg and lipkg removes that data.
+_IPS_BRAND = Brand(stale_path="var/pkg/linked", roots=True, packaged=True, refreshes_catalogs=True)
 BRANDS: dict[str, Brand] = {
     "solaris": Brand(
         (_LAST_BOOTED_NO_CLONE, (*_UPDATE, *_LAST_BOOTED_NO_CLONE), _LAST_BOOTED, (*_UPDATE, *_LAST_BOOTED)),
@@ -60,10 +63,10 @@ BRANDS: dict[str, Brand] = {
         limitations=(_NO_SMF,),
     ),
     "solaris10": Brand(mark_args=("unavailable",), ipadm=False, moves_between_pools=True),
-    "ipkg": Brand(stale_path="var/pkg/linked", roots=True, packaged=True, refreshes_catalogs=True),
-    "lipkg": Brand(stale_path="var/pkg/linked", roots=True, packaged=True, refreshes_catalogs=True),
-    "sparse": Brand(roots=True, packaged=True, refreshes_catalogs=True),
-    "pkgsrc": Brand(roots=True, packaged=True, refreshes_catalogs=True),
+    "ipkg": _IPS_BRAND,
+    "lipkg": _IPS_BRAND,
+    "sparse": _IPS_BRAND,
+    "pkgsrc": _IPS_BRAND,
     "illumos": Brand((_NO_OPTIONS,)),
     "lx": Brand((_NO_OPTIONS,), smf=False, ipadm=False, limitations=(_NO_SMF,)),
     "bhyve": Brand(
