@@ -21,6 +21,8 @@ ORDINARY = {
     "zfs list -H -r -t filesystem -o name": "the zonepath is not a ZFS filesystem\n",
     "zfs get -H -r -o name,value keystatus": "bad property list: invalid property 'keystatus'\n",
     "zfs get -H -r -o name,value inconsistent": "bad property list: invalid property 'inconsistent'\n",
+    "svcprop -c -p nfs-props/server_versmax": "svcprop: Couldn't find property `nfs-props/server_versmax' for instance "
+    "`svc:/network/nfs/server:default'.\n",
     "svcprop -p stop/timeout_seconds svc:/system/zones:default": "svcprop: Couldn't find property "
     "`stop/timeout_seconds' for instance `svc:/system/zones:default'.\n",
 }

@@ -100,7 +100,7 @@ def check_clock(joiner: JoiningHost, now: float) -> None:
             problem = msg("the clock of {joiner} is {duration} behind this cluster's")
         raise NotAdmitted(
             problem.format(joiner=joiner.name, duration=_format_duration(abs(ahead))),
-            msg("synchronise both hosts with NTP: svcadm enable network/ntp"),
+            msg("synchronise both hosts with NTP: svcadm enable network/chrony, or network/ntp if the host has that"),
         )
 
 

@@ -21,6 +21,7 @@ from sundog.config.fields import AbsPath, Fmri
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Activity, Condition, Permit, Problem, State
 from sundog.messages import join, msg
+from sundog.platforms.problems import CodedProblem
 from sundog.resource import service
 from sundog.resource.parts import host_dependencies, share_operations, shared_datasets, smb_server_state
 from sundog.resource.parts.nfs_server import SERVER, has_server_started, is_share_changing, share_lock, stop_server
@@ -28,6 +29,7 @@ from sundog.resource.parts.share_operations import SharedDirectory, ShareOptions
 from sundog.resource.parts.shared_datasets import SharedDataset
 from sundog.solaris import smf
 from sundog.solaris.host import Host
+from sundog.solaris.os_release import is_solaris
 from sundog.solaris.storage import shares, zfs
 from sundog.solaris.storage.path_sets import PathSet
 from sundog.system._untrusted import Report
@@ -440,4 +442,25 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
-    return share_operations.server_problems(host, SERVER, "service/file-system/nfs")
+    return share_operations.server_problems(host, SERVER, "service/file-system/nfs") or _check_highest_version(host)
+
+
+def _check_highest_version(host: Host) -> list[Problem]:
+    """Warn of NFSv4.1 on illumos. Its server scope differs between hosts, so Linux clients reclaim no locks.
+
+    Sources: nfs4x_srv.c, rfs4x_set_trunkinfo; and Linux's nfs4state.c, nfs4_reclaim_lease.
+    """
+    try:
+        version = smf.read_property(host.run, SERVER, "nfs-props/server_versmax", current=True)
+        if not version.startswith("4.") or version == "4.0" or is_solaris(host.run):
+            return []
+    except SundogError:
+        return []  # the share works without this advice
+    return [
+        CodedProblem(
+            "settings-invalid",
+            msg("this host offers NFS version {version}, whose clients lose their locks at a move", version=version),
+            "sharectl set -p server_versmax=4 nfs",
+            is_latent=True,
+        )
+    ]

@@ -316,6 +316,13 @@ def test_host_without_the_server_is_not_ready() -> None:
     assert "svcs -x" in str(nfs_share.preflight(host(svcs=(0, f"maintenance - {NFS}\n", ""))[0], p))
 
 
+@pytest.mark.parametrize(("version", "warns"), [("3", False), ("4", False), ("4.0", False), ("4.2", True)])
+def test_nfs_versions_whose_clients_reclaim_no_locks_cause_a_warning(version: str, warns: bool) -> None:
+    here, _ = host(svcs=(0, f"online - {NFS}\n", ""), svcprop=(0, f"{version}\n", ""))
+    problems: Any = nfs_share.preflight(here, nfs_share.Params(SharedDirectory("/shop")))
+    assert [problem.is_latent for problem in problems] == ([True] if warns else [])
+
+
 # ---- configuration checks
 
 IQN = "iqn.2026-01.com.example:shop"

@@ -28,6 +28,7 @@ _PATTERNS: "dict[UnavailableCode, tuple[str, ...]]" = {
     "no-space": (
         r"\(53100\)|no space left on device",
         r"\((1021|1114)\)",  # MySQL: the disk or the table is full
+        r"ORA-(0165[0-58-9]|0168[38]|0169[12]|30036)",  # a table, index, LOB, temporary or undo segment cannot grow
         r"SQL096[48]C",  # Db2: the transaction log or the file system is full
     ),
     "no-commit": (r"ORA-00257",),  # the archiver is stuck
