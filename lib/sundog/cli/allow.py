@@ -99,7 +99,8 @@ def _has_access(held: UserRights, rights: Sequence[str], groups: Sequence[str]) 
 def format_rights(rights: UserRights) -> str:
     if rights["manage"]:
         return msg("may configure the cluster") if rights["configure"] else msg("may manage all groups")
-    groups = ", ".join(rights["groups"])
+    zones = [msg("zone {zone}", zone=zone) for names in rights.get("zones", {}).values() for zone in names]
+    groups = join(", ", [*rights["groups"], *zones])
     if rights["read"] and groups:
         return msg("may see the whole cluster and manage {groups}", groups=groups)
     if groups:

@@ -129,7 +129,7 @@ async def _offered_access(console: ConsoleState, session: Session) -> list[str]:
     is_offered = {
         METRICS: any(rights.read for rights in known.values()),
         READ: bool(known),
-        MANAGE: any(rights.manage or rights.groups for rights in known.values()),
+        MANAGE: any(rights.manage or rights.groups or rights.zones for rights in known.values()),
         CONFIGURE: any(rights.configure for rights in known.values()),
         CONSOLE: any(rights.configure for rights in local),
     }

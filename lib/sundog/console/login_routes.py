@@ -63,7 +63,8 @@ async def show_session(request: Request) -> Response:
 
 
 def _within_limit(rights: Rights, limit: str) -> Answer:
-    return Rights.from_level(min(rights.level, limit, key=LEVELS.index), rights.groups).plain()
+    limited = Rights.from_level(min(rights.level, limit, key=LEVELS.index), rights.groups)
+    return limited._replace(zones=rights.zones).plain()
 
 
 async def log_in(request: Request) -> Response:

@@ -129,7 +129,8 @@ def _check_right(request: Request, task: ConsoleTask, rights: Rights) -> None:
     """The coordinator would refuse the steps anyway, but until then the task would hold back those of other users."""
     session = request.state.session
     right = OFFERS[task.procedure].right
-    has_right = getattr(rights, right) or (right == MANAGE and task.group in rights.groups)
+    has_zone = bool(task.fields.get("resource")) and any(group == task.group for group, _ in rights.zones)
+    has_right = getattr(rights, right) or (right == MANAGE and (task.group in rights.groups or has_zone))
     if not has_right or LEVELS.index(session.limit) < LEVELS.index(right):
         what = msg("'{operation}' requires the right '{right}'", operation=task.procedure, right=right)
         _record(request, task, msg("refused: {what}", what=what), is_refused=True)

@@ -8,6 +8,7 @@ these rules to each request.
 from typing import TYPE_CHECKING, Any, Callable, Iterable, Mapping, NamedTuple, Optional, Sequence, cast
 
 from sundog import platforms
+from sundog.control import _affected_groups
 from sundog.control._legacy_replies import scope_of
 from sundog.control.operation_table import (
     CLUSTER_REQUESTS,
@@ -38,6 +39,10 @@ ZONE_ADMINISTRATION = "solaris.zone.manage"
 #: The console's account. Besides root, only this account may send requests on behalf of another user.
 CONSOLE_USER = "sundogui"
 MAX_NAME_LENGTH = 200
+#: The administrator of a zone may request these for the zone's group. daemon/_authorisation.py checks the resource.
+_ZONE_OPERATIONS = ("resource-restart", "resource-switch", "freeze", "explain", "instances")
+#: The replies in which that user sees the group. Logs and incidents are missing, because they quote other zones.
+_ZONE_REPLIES = ("status", "watch", "node-statuses", "standbys", "availability", "monitors", "replicas", "resources")
 _PUBLIC_STATUS_KEYS = ("timeouts", "cluster", "node", "leader", "version", "config_version", "waits", "lease_s", "mode")
 
 
@@ -50,7 +55,8 @@ class Denied(SundogError):
 class Rights(NamedTuple):
     """A user's rights. Each flag includes the flags before it.
 
-    The user may see and manage `groups` without any flag.
+    The user may see and manage `groups` without any flag. `zones` has the group and the name of each zone that the user
+    administers in another group.
     """
 
     read: bool = False
@@ -58,17 +64,22 @@ class Rights(NamedTuple):
     configure: bool = False
     root: bool = False
     groups: frozenset[str] = frozenset()
+    zones: frozenset[tuple[str, str]] = frozenset()
 
     @property
     def has_any(self) -> bool:
-        return self.read or bool(self.groups)
+        return self.read or bool(self.groups or self.zones)
 
     def plain(self) -> Answer:
-        return {READ: self.read, MANAGE: self.manage, CONFIGURE: self.configure, "groups": sorted(self.groups)}
+        plain: Answer = {READ: self.read, MANAGE: self.manage, CONFIGURE: self.configure, "groups": sorted(self.groups)}
+        for group, zone in sorted(self.zones):
+            plain.setdefault("zones", {}).setdefault(group, []).append(zone)
+        return plain
 
     @classmethod
     def from_plain(cls, data: Mapping[str, Any]) -> "Rights":
-        return cls(data[READ], data[MANAGE], data[CONFIGURE], False, frozenset(data["groups"]))
+        zones = frozenset((group, zone) for group, names in data.get("zones", {}).items() for zone in names)
+        return cls(data[READ], data[MANAGE], data[CONFIGURE], False, frozenset(data["groups"]), zones)
 
     @classmethod
     def from_level(cls, level: str, groups: Iterable[str] = ()) -> "Rights":
@@ -125,16 +136,22 @@ def derive_rights(held: Sequence[str], zones: Mapping[str, Sequence[str]]) -> Ri
     configure = has_authorisation(held, AUTHORISATIONS[CONFIGURE])
     if configure or has_authorisation(held, AUTHORISATIONS[MANAGE]):
         return Rights(True, True, configure)
-    return Rights(
-        has_authorisation(held, AUTHORISATIONS[READ]),
-        groups=frozenset(
-            group
-            for group in zones
-            if any(
-                has_authorisation(held, authorisation) for authorisation in group_authorisations(group, zones[group])
-            )
-        ),
+    groups = frozenset(
+        group
+        for group in zones
+        if any(has_authorisation(held, authorisation) for authorisation in group_authorisations(group, zones[group]))
     )
+    own_zones = frozenset(
+        (group, zone)
+        for group in zones.keys() - groups
+        for zone in zones[group]
+        if has_authorisation(held, f"{ZONE_ADMINISTRATION}/{zone}")
+    )
+    return Rights(has_authorisation(held, AUTHORISATIONS[READ]), groups=groups, zones=own_zones)
+
+
+def _list_zone_groups(rights: Rights) -> frozenset[str]:
+    return frozenset(group for group, _ in rights.zones)
 
 
 def check_permission(user: str, rights: Rights, name: str, fields: Mapping[str, Any]) -> None:
@@ -146,7 +163,9 @@ def check_permission(user: str, rights: Rights, name: str, fields: Mapping[str, 
     # With a node, `maintain` drains that node, whatever group it names.
     if right not in (READ, MANAGE) or name == "maintain" and fields["node"]:
         group = ""
-    if getattr(rights, right) or name == "rights" or group in rights.groups or rights.groups and name in _REPLY_FILTERS:
+    if getattr(rights, right) or name == "rights" or group in rights.groups:
+        return
+    if rights.has_any and name in _REPLY_FILTERS or name in _ZONE_OPERATIONS and group in _list_zone_groups(rights):
         return
     action = clean(" ".join(filter(None, (fields.get("request") or name, fields.get("group")))), 200)
     if name == "site-plan":
@@ -180,24 +199,15 @@ def check_permission(user: str, rights: Rights, name: str, fields: Mapping[str, 
 def check_affected_groups(user: str, rights: Rights, fields: Mapping[str, Any], groups: Mapping[str, Any]) -> None:
     """Raise `Denied` if the request would also stop, move or hold back groups that the user may not manage."""
     request = fields["request"]
-    if request in ("offline", "restart", "stop"):
-        refusal = msg("{user} may not ask for '{request} {group}', which also stops {others}")
-        rules = ["before"]
-    elif request == "move" or request == "online" and fields["node"]:
-        refusal = msg("{user} may not ask for '{request} {group}', which also moves {others}")
-        rules = ["together"]
-    elif request == "suspend":
-        refusal = msg("{user} may not ask for '{request} {group}', which also holds back {others}")
-        rules = ["before", "together"]
-    else:
+    effect = _affected_groups.classify_request(fields)
+    if not effect:
         return
-    affected = [fields["group"]] if fields["group"] in groups else []
-    for name in affected:
-        tied = (*groups[name].pool_users, groups[name].pool_group if "together" in rules else "")
-        affected += [other for other in tied if other and other not in affected]
-        for rule in rules:
-            affected += [other for other in getattr(groups[name].rules, rule) if other not in affected]
-    others = sorted(set(affected) - rights.groups)
+    refusal = {
+        _affected_groups.STOPS: msg("{user} may not ask for '{request} {group}', which also stops {others}"),
+        _affected_groups.MOVES: msg("{user} may not ask for '{request} {group}', which also moves {others}"),
+        _affected_groups.HOLDS_BACK: msg("{user} may not ask for '{request} {group}', which also holds back {others}"),
+    }[effect]
+    others = sorted(set(_affected_groups.list_affected(fields["group"], effect, groups)) - rights.groups)
     if others:
         raise Denied(
             refusal.format(user=user, request=request, group=_name_subject(fields), others=", ".join(others)),
@@ -264,11 +274,15 @@ def filter_reply(rights: Rights, name: str, reply: Answer) -> Optional[Answer]:
     """Return the part of a reply line that these rights may see, or None if they may see none of it."""
     if rights.read or name not in _REPLY_FILTERS or reply.get("ok") is False:
         return reply
-    return _REPLY_FILTERS[name](reply, rights.groups)
+    visible = rights.groups | _list_zone_groups(rights) if name in _ZONE_REPLIES else rights.groups
+    return _REPLY_FILTERS[name](reply, visible)
 
 
 def filter_status(rights: Rights, status: Answer) -> Answer:
-    return status if rights.read else _filter_status_reply({"status": status}, rights.groups)["status"]
+    if rights.read:
+        return status
+    visible = rights.groups | _list_zone_groups(rights)
+    return cast(Answer, _filter_status_reply({"status": status}, visible)["status"])
 
 
 def _filter_status_reply(reply: Answer, groups: frozenset[str]) -> Answer:

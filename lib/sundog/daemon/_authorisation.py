@@ -4,15 +4,25 @@ Every request passes `check_request` on the first coordinator that receives it, 
 a console. No handler checks rights, and a request that this coordinator then sends to another node runs there as root.
 
 The same rules apply to a group and to one of its resources or monitors. `_describe_effect` therefore reduces each
-operation to what it does, and the rules see only that effect.
+operation to what it does, and the rules see only that effect. The administrator of a zone that has neighbours has the
+rights of a group's administrator, but only over the parts of the group that are in that zone.
 """
 
 from typing import Any, Callable, Mapping, NamedTuple, Optional
 
+from sundog.control import _affected_groups
 from sundog.control.operation_table import BadRequest
-from sundog.control.rights import Rights, check_affected_groups, check_bounds, check_group_suspension, check_permission
+from sundog.control.rights import (
+    Denied,
+    Rights,
+    check_affected_groups,
+    check_bounds,
+    check_group_suspension,
+    check_permission,
+)
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.messages import msg
+from sundog.text import clean
 
 #: The longest period of a suspension, a drain or a timeout multiplier.
 MAX_PERIOD_S = 366 * 86400
@@ -29,11 +39,15 @@ class ClusterFacts(NamedTuple):
 
 
 class _Effect(NamedTuple):
-    """What an operation does to its group, or to the `part` of it. `suspensions` are those that it would override."""
+    """What an operation does to its group, or to the `part` of it. `suspensions` are those that it would override.
+
+    `parts` are the resources or monitors that it concerns. They are empty if it concerns the whole group.
+    """
 
     request: str
     part: str = ""
     suspensions: tuple[str, ...] = ()
+    parts: frozenset[str] = frozenset()
 
 
 def check_request(
@@ -49,26 +63,59 @@ def check_request(
         return
     facts = read_facts()
     request = {**fields, "request": effect.request, "name": effect.part}
+    if effect.parts and fields["group"] not in rights.groups:
+        _check_zone_parts(user, rights, fields["group"], effect, facts)
+        rights = rights._replace(groups=rights.groups | {fields["group"]})
     check_affected_groups(user, rights, request, facts.groups)
     for subject in effect.suspensions:
         check_group_suspension(user, request, facts.find_author(subject))
+
+
+def _check_zone_parts(user: str, rights: Rights, name: str, effect: _Effect, facts: ClusterFacts) -> None:
+    """Raise `Denied` unless the effect stays within the user's zones: their resources, and the monitors of those."""
+    zones = {zone for group, zone in rights.zones if group == name}
+    group = facts.groups.get(name)
+    own = set()
+    if group is not None:
+        own = {one.name for one in group.resources if getattr(one.params, "zone", None) in zones}
+        own |= {one.name for one in group.monitors if one.resource in own}
+    if not effect.parts <= own:
+        raise Denied(
+            msg(
+                "{user} may not ask for '{action}', which concerns {parts}, outside that user's zones",
+                user=user,
+                action=clean(f"{effect.request} {name}.{effect.part}", 200),
+                parts=clean(", ".join(sorted(effect.parts - own)), 200),
+            ),
+            msg("to grant the right, run as root: sundog allow {user} {group}", user=user, group=name),
+        )
 
 
 def _describe_effect(name: str, fields: Mapping[str, Any], read_facts: Callable[[], ClusterFacts]) -> Optional[_Effect]:
     """Return the effect of an operation, or None if it starts, stops and suspends nothing."""
     group = fields.get("group", "")
     if name == "request":
-        return _Effect(fields["request"])
+        return _Effect(fields["request"], suspensions=_list_stopped_resources(fields, read_facts))
     if name == "maintain":
         return _Effect(fields["request"], suspensions=(group,))
     if name == "freeze":
-        return _Effect(fields["request"], fields["name"], (f"{group}.{fields['name']}",))
+        return _Effect(fields["request"], fields["name"], (f"{group}.{fields['name']}",), frozenset([fields["name"]]))
+    if name not in ("resource-restart", "resource-switch"):
+        return None
+    resource = fields["resource"]
+    configured = read_facts().groups.get(group)
+    parts = frozenset([resource] if configured is None else with_dependents(configured, resource))
     if name == "resource-restart":
-        return _Effect("restart", fields["resource"])
-    if name == "resource-switch":
-        parts = {fields["resource"]}
-        configured = read_facts().groups.get(group)
-        if configured is not None and fields["request"] == "stop":
-            parts = with_dependents(configured, fields["resource"])
-        return _Effect(fields["request"], fields["resource"], ("", group, *(f"{group}.{part}" for part in parts)))
-    return None
+        return _Effect("restart", resource, parts=parts)
+    switched = parts if fields["request"] == "stop" else [resource]
+    return _Effect(fields["request"], resource, ("", group, *(f"{group}.{part}" for part in switched)), parts)
+
+
+def _list_stopped_resources(fields: Mapping[str, Any], read_facts: Callable[[], ClusterFacts]) -> tuple[str, ...]:
+    """Return each resource that a request for a group would stop, as GROUP.NAME."""
+    effect = _affected_groups.classify_request(fields)
+    if not effect:
+        return ()
+    groups = read_facts().groups
+    affected = _affected_groups.list_affected(fields["group"], effect, groups)
+    return tuple(f"{name}.{resource.name}" for name in affected for resource in groups[name].resources)

@@ -32,7 +32,7 @@ ANSWERS = """Name of the cluster: shop
 Quorum disk that all nodes can reach, or '-' for none [-]: /dev/rdsk/c0t5d0s6
 Code: \n\
 Cluster shop consists of n1. Add this host as n2, at 10.0.0.2, 192.168.7.2? [y/N]: y
-The zone keeps running. Add group web? [y/N]: y"""
+No zone is stopped. Add group web? [y/N]: y"""
 #: The package carries the manual, which the console serves.
 MANUAL = ("docs", "mkdocs.yml", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md")
 #: The later version gives the type zpool a parameter, which its start method writes to a file.

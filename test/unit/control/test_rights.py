@@ -10,13 +10,16 @@ from types import SimpleNamespace
 
 import pytest
 
+from sundog.config.load import parse
 from sundog.config.model import Rules
 from sundog.control import client
 from sundog.control.operation_table import COMMAND, MANAGE, OPERATIONS, READ, ROOT, TEXT, Operation
 from sundog.control.rights import Denied, Rights, check_permission, derive_rights, filter_reply
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.daemon import control_server
+from sundog.daemon._authorisation import check_request
 from sundog.daemon.operations import operator_actions
+from sundog.resource import parameters
 from sundog.solaris import rbac
 from sundog.system.run import CommandResult
 from unit.control.fake_daemon import UIDS, coordinator, install_users
@@ -24,6 +27,7 @@ from unit.control.fake_daemon import UIDS, coordinator, install_users
 ZONES = {"web": ["web1"], "web2": [], "pair": ["a", "b"]}
 ANN = Rights(groups=frozenset({"web"}))
 OPERATOR = Rights(True, True)
+ALL_ZONES = ANN._replace(zones=frozenset({("pair", "a"), ("pair", "b")}))
 
 
 @pytest.mark.parametrize(
@@ -37,14 +41,14 @@ OPERATOR = Rights(True, True)
         ("solaris.smf.manage.sundog/web", ANN),
         ("solaris.zone.manage/web1", ANN),
         ("solaris.zone.*/web1", Rights()),
-        ("solaris.zone.manage/*", ANN),
+        ("solaris.zone.manage/*", ALL_ZONES),
         ("solaris.zone.manage/web*", ANN),
         ("solaris.zone.manage/db*", Rights()),
-        ("solaris.zone.manage", ANN),
-        ("solaris.zone.*", ANN),
+        ("solaris.zone.manage", ALL_ZONES),
+        ("solaris.zone.*", ALL_ZONES),
         ("solaris.sundog.configure/*", Rights()),
         ("solaris.smf.manage.sundog/*", Rights(groups=frozenset(ZONES))),
-        ("solaris.zone.manage/a", Rights()),
+        ("solaris.zone.manage/a", Rights(zones=frozenset({("pair", "a")}))),
         ("solaris.zone.login/web1", Rights()),
         ("solaris.smf.manage.sundog/", Rights()),
         ("solaris.sundog.configure/web", Rights()),
@@ -276,6 +280,70 @@ def test_group_administrator_stops_no_resource_that_another_group_needs(shop, is
     assert [request for request in requests if is_allowed("ann", request)] == [THAW, START]
     shop.held["ann"] = [*shop.held["ann"], "solaris.smf.manage.sundog/payroll"]
     assert all(is_allowed("ann", request) for request in requests)
+
+
+@pytest.mark.parametrize(
+    "asked", [{"request": name} for name in ("restart", "offline", "move")] + [{"request": "online", "node": "n2"}]
+)
+def test_group_administrator_stops_no_suspended_resource_through_its_group(shop, is_allowed, asked):
+    request = {"op": "request", "group": "web", **asked}
+    shop.node.ledger.maintenance["part web.app"] = MaintenanceRecord("work", "root", 1, 61)
+    assert not is_allowed("ann", request) and is_allowed("ann", {**request, "request": "clear"})
+    shop.node.ledger.maintenance["part web.app"] = MaintenanceRecord("work", "ann", 1, 61)
+    check_request("ann", ANN, "request", {"node": "", **request}, shop.control._read_facts)
+
+
+HOSTING = """
+cluster: shop
+mode: single
+groups:
+  web:
+    resources:
+      data: {type: zpool, pool: tank}
+      www: {type: zone, zone: www.example.com, config: z.cfg, needs: [data]}
+      httpd: {type: service, fmri: "svc:/site/httpd:default", zone: www.example.com, needs: [www]}
+      wiki: {type: zone, zone: wiki, config: z.cfg, needs: [data]}
+      db: {type: zone, zone: db, config: z.cfg, needs: [data]}
+      shop: {type: zone, zone: shop, config: z.cfg, needs: [db]}
+    monitors:
+      www-port: {type: tcp, port: 80, resource: www}
+      wiki-port: {type: tcp, port: 81, resource: wiki}
+"""
+
+
+@pytest.fixture
+def hosting(shop, is_allowed):
+    """The user guest administers the zones www.example.com and db. Somebody else's zone needs db."""
+    cluster = parse(HOSTING, name="cluster.yaml", types=parameters(), files={"z.cfg": "create -b\n"})
+    shop.cluster.groups["web"] = cluster.groups["web"]
+    shop.held["guest"] = ["solaris.zone.manage/www.example.com", "solaris.zone.manage/db"]
+
+
+@pytest.mark.parametrize(
+    "request_, field, allowed",
+    [
+        (RESTART, "resource", "www httpd www-port"),
+        (STOP, "resource", "www httpd www-port"),
+        (FREEZE, "name", "www httpd db www-port"),
+        (THAW, "name", "www httpd db www-port"),
+    ],
+)
+def test_zone_administrator_acts_only_on_the_parts_in_that_zone(hosting, is_allowed, request_, field, allowed):
+    names = ["", "data", "www", "httpd", "wiki", "db", "shop", "www-port", "wiki-port"]
+    assert [name for name in names if is_allowed("guest", {**request_, field: name})] == allowed.split()
+    assert not is_allowed("guest", {**request_, field: "www", "group": "payroll"})
+
+
+def test_zone_administrator_sees_the_state_of_the_group_but_cannot_operate_it(shop, hosting, is_allowed):
+    requests = [{"op": "request", "request": name} for name in ("online", "offline", "move", "restart", "clear")]
+    requests += [{"op": "maintain", "request": "suspend", "for_s": 60}, {"op": "method-logs"}, {"op": "drill"}]
+    assert not any(is_allowed("guest", {**request, "group": "web"}) for request in requests)
+    assert list(shop.called_by("guest").status()["groups"]) == ["web"]
+    rights = Rights.from_plain(shop.called_by("guest").ask(op="rights")["rights"])
+    assert rights.zones == {("web", "www.example.com"), ("web", "db")}
+    assert filter_reply(rights, "journal", {"ok": True, "entries": [{"group": "web"}]})["entries"] == []
+    shop.node.ledger.maintenance["part web.www"] = MaintenanceRecord("work", "root", 1, 61)
+    assert not is_allowed("guest", {**THAW, "name": "www"})
 
 
 def test_every_change_that_a_group_administrator_may_request_has_been_judged():

@@ -3,6 +3,7 @@
 from typing import Annotated, Optional, TypedDict
 
 from sundog.control.replies.common import ChangedReply, Reply
+from sundog.control.replies.optional import NotRequired
 
 
 class UserRights(TypedDict):
@@ -12,6 +13,9 @@ class UserRights(TypedDict):
     manage: Annotated[bool, "May manage all groups."]
     configure: Annotated[bool, "May change the configuration."]
     groups: Annotated[list[str], "Groups that the user may see and manage without these flags."]
+    zones: NotRequired[
+        Annotated[dict[str, list[str]], "By group, the zones that the user may restart and suspend in other groups."]
+    ]
 
 
 class RightsReply(Reply):

@@ -1,5 +1,5 @@
 // Begins and ends maintenance: suspensions, drains, frozen monitors and timeout multipliers.
-import { callOperation, hasRight } from "../base/api.js";
+import { callOperation, hasRight, hasZoneRight } from "../base/api.js";
 import { managerOf } from "../base/capabilities.js";
 import { maintenanceOf } from "../base/health.js";
 import { translate, t } from "../base/language.js";
@@ -55,12 +55,14 @@ export function stretch(cluster) {
 }
 
 /** `kind` is "monitor" or "resource". */
-export function freezeButton(cluster, kind, group, name) {
+export function freezeButton(cluster, kind, group, name, zone) {
   const full = monitorName({ group, monitor: name });
   const held = maintenanceOf(cluster.status, { group, name });
-  if (held) return resumeButton(cluster, held);
+  const isOwnZone = hasZoneRight(cluster, group, zone);
+  if (held) return resumeButton(cluster, held, t("Resume"), isOwnZone);
   const [verb, label] = kind === "monitor" ? ["freeze", t("Freeze")] : ["suspend", t("Suspend")];
-  return hasRight(cluster, "manage", group) && actionButton(cluster, "freeze", label, () => openDialog(cluster, {
+  const mayFreeze = isOwnZone || hasRight(cluster, "manage", group);
+  return mayFreeze && actionButton(cluster, "freeze", label, () => openDialog(cluster, {
     title: `${label}: ${full}`,
     text: t("Health checks continue, but a failure causes no restart or failover."),
     confirm: label,
@@ -82,9 +84,9 @@ function resumeRequest(status, { factor, scope: { node, group, name } }) {
   return [[verb, monitorName({ group, monitor: name })], "freeze", { request, group, name }];
 }
 
-export function resumeButton(cluster, held, label = t("Resume")) {
+export function resumeButton(cluster, held, label = t("Resume"), isOwnZone = false) {
   const [command, op, args] = resumeRequest(cluster.status, held);
-  if (!hasRight(cluster, "manage", op !== "stretch" && args.group)) return false;
+  if (!isOwnZone && !hasRight(cluster, "manage", op !== "stretch" && args.group)) return false;
   return actionButton(cluster, `${op}:resume`, label, () => openDialog(cluster, {
     title: `${t("Resume")}: ${translate(held.what)}`,
     text: t("Normal operation resumes. Recovery of anything that is down or unhealthy starts at once."),

@@ -1,5 +1,5 @@
 // The dialog for each action that the cluster's health can name as a problem's `next_step`.
-import { hasRight } from "../base/api.js";
+import { hasRight, hasZoneRight } from "../base/api.js";
 import { isSupported } from "../base/capabilities.js";
 import { t } from "../base/language.js";
 import { button } from "../base/widgets.js";
@@ -37,8 +37,9 @@ const BUTTONS = {
   "end-maintenance": endMaintenance,
   "start-despite-silent-site": (cluster, { group }) => may(cluster, "configure", "start-despite-silent-site", group)
     && button(t("Start without waiting"), () => startDespiteSilentSite(cluster, group)),
-  "restart": (cluster, { group, resource }) =>
-    may(cluster, "manage", resource ? "resource-restart" : "request:restart", group)
+  "restart": (cluster, { group, resource, zone }) =>
+    (may(cluster, "manage", resource ? "resource-restart" : "request:restart", group)
+      || hasZoneRight(cluster, group, zone))
     && button(t("Restart"), () => restart(cluster, group, resource)),
   "clear": (cluster, { group }) =>
     may(cluster, "manage", "request:clear", group) && clearButton(cluster, group, t("Clear")),

@@ -132,3 +132,9 @@ export function hasRight(cluster, right, group) {
   const rights = session.rights[cluster.name] ?? {};
   return Boolean(rights[right] || (right !== "configure" && rights.groups?.includes(group)));
 }
+
+/** Returns whether the user administers this zone of a group, which permits acting on the zone's own resources. */
+export function hasZoneRight(cluster, group, zone) {
+  const zones = session.rights[cluster.name]?.zones ?? {};
+  return Object.hasOwn(zones, group) && zones[group].includes(zone);
+}

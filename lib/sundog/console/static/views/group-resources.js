@@ -52,11 +52,11 @@ export function resourceCard(cluster, name, failed) {
   const resources = listResources(cluster, name, failed);
   const instances = query(cluster, "instances", { group: name })?.instances ?? {};
   const heads = [t("Resource"), t("State"), t("Type"), t("Settings"), t("Starts after"), t("Actions")];
-  const restartButton = ({ resource, label }) => group.state === "online" && toneOf(label) === "bad"
-    && nextStepButton(cluster, { action: "restart", group: name, resource });
+  const restartButton = (item) => group.state === "online"
+    && nextStepButton(cluster, { action: "restart", group: name, resource: item.resource, zone: item.settings?.zone });
   const line = (item) => row(item.resource, item.resource, stateCell(item, ownerOf(group), instances),
     item.type ? h("code", item.type) : "–", settings(item), item.needs.join(", ") || "–",
-    h("div.tools", restartButton(item), freezeButton(cluster, "resource", name, item.resource)));
+    h("div.tools", restartButton(item), freezeButton(cluster, "resource", name, item.resource, item.settings?.zone)));
   return card(t("Resources"), commandLine("resource", "list", name),
     table(t("Resources"), heads, resources.map(line)),
     Object.keys(group.monitors ?? {}).length > 0
