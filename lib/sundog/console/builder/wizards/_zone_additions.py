@@ -6,10 +6,11 @@ has is changed in a way that would restart it.
 
 from copy import deepcopy
 from itertools import count
-from typing import Any, Iterable, Mapping, Optional, Sequence
+from typing import Any, Iterable, Mapping, Sequence
 
 from sundog.config._yaml_keyword import FALSE
 from sundog.config.model import Group
+from sundog.config.sections._monitor_targets import MonitorTargets
 from sundog.config.yaml_editor import Change
 from sundog.console.builder.wizards import _zone_names, zone_checks, zone_storage
 from sundog.console.builder.wizards.findings import Findings
@@ -43,16 +44,14 @@ class ZoneAdditions:
         self._monitors: dict[str, Any] = self.group["monitors"]
         self.files: dict[str, str] = {}
 
-    def add_zones(self, zones: Sequence[ZoneOffer], present: Optional[Group]) -> None:
-        """Add the zones. `present` is the group in the configuration, if it is not new."""
+    def add_zones(self, zones: Sequence[ZoneOffer], is_new_group: bool) -> None:
+        """Add the zones, with the pools that the group lacks."""
         earlier = self._list_resources("zone")
         is_shared = len(earlier) + len(zones) > 1
-        if zones:
-            self._pin_monitors(present)
         # Where several zones share a group already, the operator has decided which of them are critical.
         if is_shared and len(earlier) == 1 and "critical" not in self._resources[earlier[0]]:
             self._resources[earlier[0]]["critical"] = FALSE
-            if present is not None:
+            if not is_new_group:
                 self._findings.warn("zone", "no-longer-critical", zone=self._resources[earlier[0]]["zone"])
         for zone in zones:
             zone_checks.check_zone(zone, self._findings)
@@ -112,20 +111,20 @@ class ZoneAdditions:
     def _list_resources(self, kind: str) -> list[str]:
         return [name for name, keys in self._resources.items() if keys["type"] == kind]
 
-    def _pin_monitors(self, present: Optional[Group]) -> None:
-        """Write out the resource of each monitor, because the default could become one of the new zones."""
-        defaults = {monitor.name: monitor.resource for monitor in present.monitors} if present else {}
-        for name, keys in self._monitors.items():
-            pool = self._find_storage(keys["pool"]) if keys["type"] == "pool" else ""
-            if {"resource", "of"}.isdisjoint(keys) and (pool or name in defaults):
-                keys["resource"] = pool or defaults[name]
+    def pin_monitors(self, present: Group, files: Mapping[str, str]) -> None:
+        """Write out the resource of each monitor that is certain so far, because new zones would make it ambiguous."""
+        targets = MonitorTargets(present.resources, files)
+        for monitor in (monitor for monitor in present.monitors if not monitor.members):
+            candidates = targets.find(monitor.type, monitor.params, monitor.zone).candidates
+            if candidates and not targets.has_neighbours(candidates):
+                self._monitors[monitor.name].setdefault("resource", monitor.resource)
 
     def _find_storage(self, dataset: str) -> str:
         """Return the group's resource that has the dataset, or "". A key may have a value for each site."""
         for name, keys in self._resources.items():
             value = keys.get(_STORAGE_KEYS.get(keys["type"], ""), {})
             trees = value.values() if isinstance(value, dict) else [value]
-            if any(is_in_tree(str(dataset), tree) for tree in trees):
+            if any(is_in_tree(dataset, tree) for tree in trees):
                 return name
         return ""
 

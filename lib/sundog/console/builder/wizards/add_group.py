@@ -106,7 +106,7 @@ def _plan_new_group(
     files = {**base, **builder.files}
     if selection.zones and selection.zones[0].running_on:
         additions = ZoneAdditions(group, files, answers.offers, findings)
-        additions.add_zones(selection.zones[1:], None)
+        additions.add_zones(selection.zones[1:], is_new_group=True)
         for zone in selection.zones:
             additions.add_address_checks(zone, checks)
         group = {key: value for key, value in additions.group.items() if value}
@@ -135,7 +135,8 @@ def _plan_extension(
         "choices": GroupAnswers({}, offers).choices,
     }
     additions = ZoneAdditions(definition, base, offers, findings)
-    additions.add_zones(selection.zones, present)
+    additions.pin_monitors(present, base)
+    additions.add_zones(selection.zones, is_new_group=False)
     for zone in selection.zones:
         additions.add_address_checks(zone, checks)
     if findings.has_error():
