@@ -10,7 +10,8 @@ from sundog.core.group import group_agent
 from sundog.core.lead import failover, failure_clearing
 from sundog.core.messages.effects import Restart
 from sundog.core.messages.events import PreflightChecked
-from sundog.core.recovery import failure_records, retries
+from sundog.core.recovery import failure_records
+from sundog.core.recovery._rounds import Rounds
 from sundog.kinds import MOVE, RESET
 
 
@@ -22,7 +23,7 @@ def checked_world(seed: int = 1, **options) -> World:
 
 def test_r1_detects_an_offline_group_that_a_host_could_start(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(failure_records, "last_resort_nodes", lambda *_: [])
-    monkeypatch.setattr(retries.GroupRetries, "choose_start", lambda *_: None)
+    monkeypatch.setattr(Rounds, "choose_start", lambda *_: None)
     world = checked_world()
     world.failing |= {(host, "web", "start") for host in ("n2", "n3")}
     test_resource_failures.make_unhealthy(world, MOVE, "n1")
@@ -40,7 +41,7 @@ def test_r2_detects_endless_failovers(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_r2_detects_endless_retries_of_a_running_group(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(retries.GroupRetries, "choose_move", lambda self, now, entry, able, *_: able[0])
+    monkeypatch.setattr(Rounds, "choose_target", lambda self, now, entry, able, *_: able[0])
     with pytest.raises(InvariantViolation, match="^R2: web fails over 4 times"):
         test_resource_failures.make_unhealthy(checked_world()).run(90)
 

@@ -271,13 +271,13 @@ def test_pauses_of_a_past_outage_do_not_keep_a_group_from_a_rebooted_host() -> N
     world.run(until=lambda: world.online("web") == "n2", within_s=60)
 
 
-def test_failed_restart_of_an_adopted_resource_begins_one_more_round() -> None:
-    """The new coordinator cannot know that the resource has never worked on its host."""
+def test_failed_restart_of_an_adopted_resource_begins_no_further_round() -> None:
+    """The new coordinator has no evidence that the resource has ever worked on its host."""
     world = World(1).nodes("n1", "n2", "n3", "n4", "n5").group("web", on="n1").settle().run(5)
     make_unhealthy(world, resource="data").run(until=lambda: world.online("web") == "n5", within_s=30).run(5)
     world.blocked_stops.add(("n5", "web"))
     world.kill_daemon("n5").run(until=lambda: "RESTART-FAILED" in world.codes, within_s=5).blocked_stops.clear()
-    assert world.run(30).entry("web").epoch == 9
+    assert world.run(30).entry("web").epoch == 5
 
 
 def test_round_continues_after_its_target_has_died_before_the_start() -> None:

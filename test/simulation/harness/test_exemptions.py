@@ -9,7 +9,9 @@ from simulation.hardware.health_checks import ResourceFault
 from simulation.seed_run import run_seed, use_default_windows
 from simulation.world import World
 from sundog.core.lead import start_and_retry_groups
-from sundog.core.recovery import retries
+from sundog.core.recovery import _pauses
+from sundog.core.recovery._resource_history import ResourceHistory
+from sundog.core.recovery._rounds import Rounds
 
 
 @pytest.fixture
@@ -70,7 +72,7 @@ def test_time_in_slow_methods_is_excused_and_counted(world: World) -> None:
 
 
 def test_retry_pause_has_a_limit(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(retries, "FIRST_PAUSE_S", 100.0)
+    monkeypatch.setattr(_pauses, "FIRST_PAUSE_S", 100.0)
     check_liveness(world)
     fail_every_start(world)
     world.run(60)
@@ -79,7 +81,7 @@ def test_retry_pause_has_a_limit(world: World, monkeypatch: pytest.MonkeyPatch) 
 
 
 def test_nobody_clears_failures_after_the_storm(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(retries, "FIRST_PAUSE_S", 100.0)
+    monkeypatch.setattr(_pauses, "FIRST_PAUSE_S", 100.0)
     fail_every_start(world)
     with pytest.raises(InvariantViolation, match="^liveness: 60 s after the last fault, web is offline"):
         await_recovery(world)
@@ -101,8 +103,8 @@ def test_wait_after_a_long_illness_is_excused_and_counted() -> None:
 
 
 def test_lingering_illness_is_excused_only_for_as_long_as_it_had_lasted(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(retries.ResourceRetries, "is_due", lambda *_: False)
-    monkeypatch.setattr(retries.GroupRetries, "choose_move", lambda *_: None)
+    monkeypatch.setattr(ResourceHistory, "is_due", lambda *_: False)
+    monkeypatch.setattr(Rounds, "choose_target", lambda *_: None)
     world = leave_lingering_illness(40)
     healed_at = world.now
     with pytest.raises(InvariantViolation, match="^liveness: .* it is unhealthy"):

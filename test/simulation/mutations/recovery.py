@@ -7,13 +7,13 @@ MUTATIONS: tuple[Mutation, ...] = (
         "recovery/local",
         ("budget.has_restart(now, steps) and", ""),
         (
-            "and group.name not in self._restarting:",
-            "and True:",
+            "if not all(map(scope.isdisjoint, self._restarting[group.name].values())):",
+            "if False:",
             "blind spot: no simulated group has two resources that are independent of each other",
         ),
         (
-            "may_restart and group.name",
-            "group.name",
+            "decisions.values() if may_restart else ()",
+            "decisions.values()",
             "defence in depth: a start method waits for the lease that its host is about to get, and the restart fails "
             "without one",
         ),

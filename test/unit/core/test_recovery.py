@@ -22,9 +22,10 @@ from sundog.resource import exec as exec_
 from sundog.resource import zpool
 from unit.core.instant_cluster import CLUSTER, NODES, InstantCluster, effects_of
 
-POOL = Resource("pool", "zpool", (), ())
-IP = Resource("ip", "floating-ip", (), ())
+POOL = Resource("pool", "zpool", (), (), recovery_role="storage")
+IP = Resource("ip", "floating-ip", (), (), recovery_role="support")
 DB = Resource("db", "service", ("pool",), ())
+MAIL = Resource("mail", "service", ("pool",), ())
 WEB = Group("web", NODES, (IP, DB, POOL))
 SILENT = "it does not answer"
 
@@ -151,13 +152,12 @@ def test_unsuccessful_restarts_lead_to_failover_however_slow_they_are(between: s
     assert decide(ills, 2000.0).restart == "db"
 
 
-def test_dependencies_are_restarted_first_and_one_at_a_time() -> None:
+def test_dependencies_are_restarted_first_and_independent_resources_side_by_side() -> None:
     ills = LocalRecovery(2.0)
     for resource in ("db", "pool", "ip"):
         ills.record_failure(unhealthy(resource))
-    assert [decide(ills, 0.0).restart, decide(ills, 0.1).restart] == ["ip", ""]
+    assert [decide(ills, now).restart for now in (0.0, 0.1, 0.2)] == ["ip", "pool", ""]
     ills.record_restart_result(1.0, Restarted("web", 1, "ip", True), WEB)
-    assert decide(ills, 1.0).restart == "pool"
     ills.record_restart_result(2.0, Restarted("web", 1, "pool", True), WEB)
     assert decide(ills, 2.0) == RecoveryDecision()  # db was restarted with it
     ills.record_failure(unhealthy("pool", RESET))
@@ -275,15 +275,49 @@ def test_running_group_tries_each_node_once_and_stays_if_it_is_unhealthy_on_all(
     assert site.run(1.0).web.reason == "recovered after a failed health check"
 
 
-def test_failovers_of_a_group_that_is_unhealthy_everywhere_back_off() -> None:
-    """The group's other resources still work, and each failover interrupts them."""
-    site = Site(window_s=20.0).fail_resource("db")
-    moved = []
-    for _ in range(170):
-        before = len(site.nodes_with_effect(Activate))
-        moved += [site.now] * (len(site.run(1.0).nodes_with_effect(Activate)) - before)
-    assert [round((later - one) / 10) for one, later in zip(moved, moved[1:])] == [4, 8]
-    assert "each failover waits longer" in site.web.reason
+def test_group_whose_other_application_serves_moves_once_although_its_failures_expire() -> None:
+    site = Site(*WEB.resources, MAIL, window_s=20.0).fail_resource("db")
+    assert site.run(130.0).nodes_with_effect(Activate) == ["n1", "n2"]
+    assert site.web.is_unhealthy and not site.web.failures
+    site.submit("n3", events.Requested("n3:1", parse_command("clear", "web", "")))
+    assert site.run(2.0).web.owner == "n1"
+
+
+def test_only_a_fault_of_the_host_moves_a_resource_that_is_not_critical() -> None:
+    site = Site(*WEB.resources, replace(MAIL, critical=False)).fail_resource("mail")
+    assert site.run(30.0).nodes_with_effect(Activate) == ["n1"] and len(site.nodes_with_effect(Restart)) > 2
+    assert "mail is not critical" in site.web.reason
+    site.fail_resource("mail", MOVE)
+    assert site.web.owner == "n2"
+
+
+def test_failure_that_is_not_critical_does_not_hide_one_that_is() -> None:
+    site = Site(replace(MAIL, critical=False), *WEB.resources)
+    site.submit("n1", GroupFailed("web", "mail", "the process died"))
+    assert site.fail_resource("mail").fail_resource("db").web.owner == "n2"
+
+
+def test_limits_and_final_action_do_not_apply_to_a_resource_that_has_never_started() -> None:
+    group = replace(WEB, resources=(POOL, replace(DB, steps=Steps(restarts=0, final="reset-host")), MAIL))
+    ills = LocalRecovery(2.0)
+    ills.record_online(0.0, "web")
+    ills.record_unit_failure(0.0, GroupFailed("web", "db", "no licence", at_start=True))
+    assert ills.decide(0.0, group, True, True) == RecoveryDecision(finding=db_failure("no licence"), action=RESTART)
+    assert ills.decide(5.0, group, True, True).restart == "db"
+
+
+@pytest.mark.parametrize("others, moved_at", [((MAIL,), 130), ((), 100)])
+def test_failed_start_is_repeated_before_a_move_interrupts_another_application(others, moved_at) -> None:
+    group = replace(WEB, resources=(*WEB.resources, *others))
+    ills = LocalRecovery(10.0)
+    ills.record_online(0.0, "web")
+    ills.record_unit_failure(100.0, GroupFailed("web", "db", "no licence"))
+    now = 100
+    while (decision := ills.decide(now, group, True, False)).action == WAIT:
+        if decision.restart:
+            ills.record_restart_result(now, Restarted("web", 1, "db", False, "no licence"), group)
+        now += 1
+    assert now == moved_at
 
 
 def test_unhealthy_group_stays_until_another_node_is_ready() -> None:

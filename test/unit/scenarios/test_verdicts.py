@@ -7,7 +7,7 @@ import pytest
 
 from sundog.core.cause import codes
 from sundog.core.ledger import formats
-from sundog.core.recovery.retries import GroupRetries
+from sundog.core.recovery._rounds import Rounds
 from sundog.monitord.health_state import BAD, GOOD, UNKNOWN, ProbeResult
 from sundog.unavailability import Unavailability
 from virtual.cluster import run_cluster
@@ -209,7 +209,7 @@ def test_retry_pauses_are_kept_until_the_group_serves(tmp_path, monkeypatch, scr
     async def scene(cluster):
         await script(cluster)
         resets = []
-        monkeypatch.setattr(GroupRetries, "record_online", lambda *arguments: resets.append(arguments))
+        monkeypatch.setattr(Rounds, "record_online", lambda *arguments: resets.append(arguments))
         await asyncio.sleep(5)
         assert not resets
         cluster["n2"].check_results.clear()

@@ -2,7 +2,8 @@
 
 A dependency that does not serve explains the group's failures. So may one on which an operator works, because its own
 health checks need not notice that work. This weaker evidence explains only a failed monitor: a resource that fails its
-own check is recovered, or a long suspension of one group would leave all its dependents unprotected.
+own check is recovered, or a long suspension of one group would leave all its dependents unprotected. For the
+same reason, the failure of a resource that is not critical explains nothing.
 """
 
 from enum import IntEnum, auto
@@ -12,6 +13,7 @@ from sundog.config.model import Group
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, Ledger
 from sundog.core.placement.constraints import is_owner_lost
+from sundog.core.recovery._applications import is_critical
 from sundog.messages import msg
 
 
@@ -85,20 +87,21 @@ def _list_awaited(group: Group, ledger: Ledger, groups: Mapping[str, Group]) -> 
         if name not in depths:
             depths[name] = groups[name].rules.depth if name in groups else 0
             pending += groups[name].rules.after if name in groups else ()
-    found = filter(None, (_examine_dependency(name, ledger) for name in depths))
+    found = filter(None, (_examine_dependency(name, ledger, groups) for name in depths))
     return sorted(found, key=lambda awaited: (awaited.state, depths[awaited.name]))
 
 
-def _examine_dependency(name: str, ledger: Ledger) -> Optional[AwaitedGroup]:
+def _examine_dependency(name: str, ledger: Ledger, groups: Mapping[str, Group]) -> Optional[AwaitedGroup]:
     entry = ledger.groups.get(name, NEW_ENTRY)
     if entry.state != ONLINE or is_owner_lost(entry, ledger):
         return AwaitedGroup(name, DependencyState.DOWN)
     suspended = min((f"{name}.{part}" for part in maintenance.suspended_parts(ledger.maintenance, name)), default="")
     if maintenance.find_suspension(ledger.maintenance, name) is not None:
         suspended = name
-    if suspended and (entry.is_interrupted or entry.is_unhealthy):
+    is_unhealthy = entry.is_unhealthy and (name not in groups or is_critical(groups[name], entry.cause.resource))
+    if suspended and (entry.is_interrupted or is_unhealthy):
         return AwaitedGroup(name, DependencyState.DOWN_FOR_MAINTENANCE, suspended)
-    if entry.is_unhealthy:
+    if is_unhealthy:
         return AwaitedGroup(
             name, DependencyState.DOWN_FOR_MAINTENANCE if entry.probation else DependencyState.UNHEALTHY
         )

@@ -50,7 +50,7 @@ from sundog.core.messages.events import (
 from sundog.core.messages.frames import GroupReport, ReportedState
 from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.core.placement import state_transitions
-from sundog.core.recovery import retries
+from sundog.core.recovery import _applications
 from sundog.core.recovery.local import WAIT, LocalRecovery
 from sundog.kinds import RESET
 from sundog.messages import msg
@@ -160,11 +160,15 @@ class GroupAgent:
         return replace(report, is_interrupted=True) if group in self._interrupted else report
 
     def handle_assessed(self, event: ServiceAssessed) -> None:
-        """Record the verdict on a group, and have its dependents wait while it is unsettled."""
+        """Record the verdict on a group, and have its dependents wait while a critical resource is unsettled."""
         self._assessed[event.group] = event
         self._sent = None
         group = self._cluster.groups.get(event.group)
-        is_interrupted = group is not None and bool(group.rules.before and event.assessment.unsettled)
+        is_interrupted = (
+            group is not None
+            and bool(group.rules.before)
+            and any(_applications.is_critical(group, name) for name in event.assessment.unsettled)
+        )
         if is_interrupted != (event.group in self._interrupted):
             self.set_interrupted(event.group, is_interrupted)
 
@@ -791,7 +795,7 @@ class GroupAgent:
             Activate(
                 group,
                 permits.make_permit(group, self.name, entry),
-                retries.list_dispensable(self._cluster.groups[group], entry, self.name),
+                _applications.list_optional_resources(self._cluster.groups[group]),
             ),
         ]
 

@@ -1,11 +1,11 @@
 """Keeps the pause of each group whose move was aborted because the group was in use.
 
-core/recovery/retries.py decides the lengths. Times are seconds on the leader's clock.
+Times are seconds on the leader's clock.
 """
 
 from typing import Iterable
 
-from sundog.core.recovery.retries import DoublingPause
+from sundog.core.lead._doubling_pause import DoublingPause
 
 _FIRST_S = 600.0
 

@@ -5,6 +5,9 @@ recently failed on another node. Beyond those limits it moves only as a retry (c
 group stays, the ledger records why, and the configured final action is taken.
 A running copy is never stopped for a failover that has no target.
 
+A move interrupts the applications that still serve, in this group and in those that move with it. While there are any,
+the group moves only once for a failure. For a resource that is not critical, it does not move at all.
+
 A group is not blamed for a failure that the cluster can explain. After a fault of its host it fails over regardless of
 its limit, and no final action is taken. While a group that it depends on is not serving, it gets neither a failover nor
 its final action.
@@ -29,7 +32,7 @@ from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.messages.frames import GroupReport
 from sundog.core.messages.replicas import COMPLETE
 from sundog.core.placement import constraints, group_placement, manual_standbys, pool_ties, state_transitions
-from sundog.core.recovery import failure_records, retries
+from sundog.core.recovery import _applications, failure_records, retries
 from sundog.kinds import MOVE, RESET, RecoveryAction
 from sundog.messages import join, msg
 
@@ -50,7 +53,7 @@ def recover_group(view: LeaderView, draft: PlanDraft, group: Group, nodes: group
         elif verdict and entry.is_unhealthy:  # no check will tell soon, so its dependents stop waiting
             draft.put(group.name, entry.with_causes(entry.cause.with_code(codes.UNVERIFIED)))
     elif report.action != RecoveryAction.WAIT and not nodes.awaited:
-        view.retries[group.name].record_unhealthy(entry, draft.ledger.members)
+        view.retries[group.name].record_failure(view.now, entry, report.finding.resource, report.has_served)
         draft.put(group.name, _decide_recovery(view, draft, group, nodes, report))
 
 
@@ -118,25 +121,14 @@ def _decide_recovery(
     if report.cause == failure_causes.DEPENDENCY and action != RESET:
         return entry  # the owner has not learned yet that the other group is serving again
     steps = failure_records.recovery_settings(group, finding.resource, finding.monitor)
-    target, reason = _choose_failover_target(draft, group, entry, finding.resource, steps, nodes, host_fault)
-    pause = view.retries[group.name].failover_pause(host_fault)
-    is_same_failure = entry.is_unhealthy and entry.cause.resource == finding.resource
-    if target is not None and is_same_failure and pause.is_waiting(view.now):
-        target = None
-        reason = msg("it was unhealthy on every node that it moved to, so each failover waits longer")
-    if target is not None and action == RESET:
-        reason = _check_host_reset(view, draft, group, entry, nodes)
-        target = None if reason else target
-    if target is not None:
-        pause.record_attempt(view.now, view.cluster.recovery.window_s)
-        if report.has_served:
-            view.retries[group.name].begin_outage(entry.epoch)
-        return _begin_failover(entry, report, target)
-    if report.outage and retries.can_retry_move(steps):
-        target = _choose_retry_target(view, draft, group, nodes, report)
-        if target is not None:
-            return _begin_failover(failure_records.drop_for_retry(entry, [target]), report, target, is_retry=True)
-    if entry.replica is not None and _lacks_only_consent(view, draft, group, nodes, action):
+    is_own_failure = not host_fault and action != RESET
+    reason = _find_reason_to_stay(view, draft, group, report) if is_own_failure else ""
+    may_move = not reason
+    if may_move:
+        moving, reason = _plan_move(view, draft, group, nodes, report, steps)
+        if moving is not None:
+            return moving
+    if may_move and entry.replica is not None and _lacks_only_consent(view, draft, group, nodes, action):
         reason = join(
             "; ",
             [
@@ -144,7 +136,7 @@ def _decide_recovery(
                 msg("run 'sundog group online {group} --accept-loss'", group=group.name),
             ],
         )
-    elif retries.can_retry_restart(steps) and action != RESET and not host_fault:
+    elif is_own_failure and retries.can_retry_restart(steps):
         reason = join("; ", [reason, msg("Sundog keeps retrying")])
     final = steps.final if action == MOVE and not host_fault else "nothing"
     if final == "stop-group":
@@ -165,6 +157,48 @@ def _decide_recovery(
     return entry.with_causes(*state_change_causes.unhealthy_causes(entry.owner, finding, reason))
 
 
+def _find_reason_to_stay(view: LeaderView, draft: PlanDraft, group: Group, report: GroupReport) -> str:
+    """Return why a resource's own failure does not move the group, whatever its limits allow, or ""."""
+    resource = report.finding.resource
+    if not _applications.is_critical(group, resource):
+        return msg("{resource} is not critical", resource=resource)
+    is_new_failure = report.has_served and bool(report.outage)
+    has_moved = view.retries[group.name].has_moved(draft.entry(group.name))
+    if has_moved and not is_new_failure and _would_interrupt(view, draft, group, report):
+        return msg("it has moved once already, and other applications serve")
+    return ""
+
+
+def _would_interrupt(view: LeaderView, draft: PlanDraft, group: Group, report: GroupReport) -> bool:
+    """Return whether a move would interrupt an application other than the failed one."""
+    serves = report.outage != retries.DOWN and retries.has_working_part(group, [report.finding.resource])
+    return serves or has_serving_follower(view, draft, group)
+
+
+def _plan_move(
+    view: LeaderView,
+    draft: PlanDraft,
+    group: Group,
+    nodes: group_placement.NodeConditions,
+    report: GroupReport,
+    steps: Steps,
+) -> tuple[Optional[GroupEntry], str]:
+    """Return the entry of a failover within the limits, or else of a retry, or None and the reason."""
+    entry = draft.entry(group.name)
+    host_fault = report.cause == failure_causes.HOST_FAULT
+    target, reason = _choose_failover_target(draft, group, entry, report.finding.resource, steps, nodes, host_fault)
+    if target is not None and report.action == RESET:
+        reason = _check_host_reset(view, draft, group, entry, nodes)
+        target = None if reason else target
+    if target is not None:
+        return _begin_failover(entry, report, target), ""
+    if report.outage and retries.can_retry_move(steps):
+        target = _choose_retry_target(view, draft, group, nodes, report)
+    if target is None:
+        return None, reason
+    return _begin_failover(failure_records.drop_for_retry(entry, [target]), report, target, is_retry=True), ""
+
+
 def _choose_retry_target(
     view: LeaderView, draft: PlanDraft, group: Group, nodes: group_placement.NodeConditions, report: GroupReport
 ) -> Optional[str]:
@@ -172,8 +206,8 @@ def _choose_retry_target(
     ledger = draft.ledger.with_group(group.name, failure_records.drop_for_retry(entry, group.nodes))
     others = group_placement.other_nodes(group, nodes, ledger)
     able = [node for node in others if group_placement.objection(group, node, nodes, ledger) is None]
-    is_lost = report.outage == retries.DOWN or not retries.has_working_part(group, [report.finding.resource])
-    if not able and is_lost and not has_serving_follower(view, draft, group):
+    would_interrupt = _would_interrupt(view, draft, group, report)
+    if not able and not would_interrupt:
         lenient = constraints.assume_last_resort(group, nodes)
         able = [node for node in others if group_placement.objection(group, node, lenient, ledger) is None]
     if report.cause == failure_causes.HOST_FAULT and not report.has_served:
@@ -182,10 +216,9 @@ def _choose_retry_target(
         alike = (failure_causes.HOST_FAULT, failure_causes.PREFLIGHT)
         unrelated = {failure.node for failure in entry.failures if failure.cause not in alike}
         able = [node for node in able if node in unrelated]
-    has_working_follower = has_serving_follower(view, draft, group)
-    is_down = report.outage == retries.DOWN and not has_working_follower
-    spared_s = None if is_down else retries.first_round_pause_s(group, report.finding.resource, has_working_follower)
-    return view.retries[group.name].choose_move(view.now, entry, able, spared_s, report.has_served)
+    if would_interrupt:
+        return next(iter(retries.sort_by_oldest_failure(able, entry)), None)
+    return view.retries[group.name].choose_target(view.now, entry, able, report.outage == retries.DOWN)
 
 
 def has_serving_follower(view: LeaderView, draft: PlanDraft, group: Group) -> bool:

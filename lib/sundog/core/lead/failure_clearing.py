@@ -114,9 +114,6 @@ def _update_failure(view: LeaderView, draft: PlanDraft, chosen: Ledger, group: G
     if failure != old:
         failures = tuple(failure if other is old else other for other in entry.failures)
         draft.put(group.name, replace(entry, failures=failures))
-    if failure.cause == failure_causes.PREFLIGHT != old.cause:
-        # Preflight detects this fault, so a failover to a node that passes preflight is worthwhile.
-        view.retries[group.name].failover_pause(host_fault=True).forget()
     proof = find_evidence(failure, recheck, group, draft.ledger, view.cluster.groups)
     repairs = entry.repairs.get(failure.node, 0)
     required_s = required_evidence_s(repairs)
@@ -175,7 +172,6 @@ def _with_cause(
 def _clear_failure(view: LeaderView, draft: PlanDraft, group: str, failure: Failure, reason: str, repairs: int) -> None:
     entry = failure_records.clear_failures(draft.entry(group), failure.node)
     draft.put(group, replace(entry, repairs={**entry.repairs, failure.node: repairs}) if repairs else entry)
-    view.retries[group].failover_pause(failure.cause in failure_causes.EXPLAINED).shorten(view.now)
     draft.effects.append(
         JournalMessage(
             "FAILURE-CLEARED",

@@ -32,7 +32,7 @@ from sundog.core.messages.requests import QueryStandbys, RequestEnvelope
 from sundog.core.placement.manual_start import ColdStart
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
-from sundog.core.recovery.retries import GroupRetries
+from sundog.core.recovery._rounds import Rounds
 from sundog.core.vote.voter_changes import VoterPresence
 from sundog.messages import msg
 
@@ -84,7 +84,7 @@ class Leadership:
         self._learned: failure_records.FailureTimes = {}
         self.proofs = FenceTracker()
         self._in_use_backoff = GroupBackoff()
-        self._retries: defaultdict[str, GroupRetries] = defaultdict(GroupRetries)
+        self._retries: defaultdict[str, Rounds] = defaultdict(Rounds)
         self._operator_placed: dict[str, tuple[int, float]] = {}
         self._evidence = Stopwatch()
         self._repaired = Stopwatch()

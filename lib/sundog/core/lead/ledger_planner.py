@@ -564,9 +564,6 @@ def _move_groups(view: LeaderView, draft: PlanDraft, nodes: group_placement.Node
         entry = draft.entry(group.name)
         if entry.state == STARTING and entry.cause.code != codes.FINAL_ROUND_FAILED:
             view.in_use_backoff.forget([group.name])  # the group did stop, so it is no longer in use
-        if entry.state == STARTING and all(node == entry.owner or node in nodes.down for node in group.nodes):
-            # A failover whose target was lost on the way does not show that the fault affects every host.
-            view.retries[group.name].failover_pause(host_fault=True).forget()
         tied = pool_ties.list_tied_groups(group, groups)
         is_kept = any(name in draft.stop_aborted or view.in_use_backoff.is_waiting(view.now, name) for name in tied)
         if not is_kept and not view.in_use_backoff.is_waiting(view.now, group.name):

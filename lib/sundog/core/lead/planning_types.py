@@ -19,7 +19,7 @@ from sundog.core.messages.effects import Effect, Fence
 from sundog.core.messages.frames import Told
 from sundog.core.placement.manual_start import ColdStart
 from sundog.core.placement.node_load import LoadIndex
-from sundog.core.recovery.retries import GroupRetries
+from sundog.core.recovery._rounds import Rounds
 from sundog.records import dataclass
 
 
@@ -68,7 +68,7 @@ class LeaderView:
     repaired: Stopwatch = field(default_factory=Stopwatch)
     # the groups for which this leader has accepted a request that names a manual standby
     takeover_requests: set[str] = field(default_factory=set)
-    retries: defaultdict[str, GroupRetries] = field(default_factory=lambda: defaultdict(GroupRetries))  # by group
+    retries: defaultdict[str, Rounds] = field(default_factory=lambda: defaultdict(Rounds))  # by group
     long_leased_at: float = float("inf")  # like `led_at`, for long leases only
     site_wait: SiteWait = field(default_factory=SiteWait)
     abandoned: tuple[Abandonment, ...] = ()  # the abandoned generations that this node has heard of

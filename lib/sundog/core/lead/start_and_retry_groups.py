@@ -120,14 +120,18 @@ def _choose_disruptive_retry(
         steps = failure_records.recovery_settings(group, failure.resource, failure.finding.monitor)
         if failure.cause == failure_causes.FINAL_RESET or not retries.can_retry_move(steps):
             return None
-    choices = {choice.node: choice for choice in ranking.list_disruptive_retries(group, nodes, draft.ledger)}
+    spares_partners = failover.has_serving_follower(view, draft, group)
+    choices = {
+        choice.node: choice
+        for choice in ranking.list_disruptive_retries(group, nodes, draft.ledger)
+        if not (choice.partners and spares_partners)
+    }
     if not choices or any(draft.entry(name).state == STARTING for name in group.rules.together):
         return None
-    node = view.retries[group.name].disruptive.choose_start(
+    node = view.retries[group.name].disruptive.choose_node(
         view.now,
         retries.sort_by_oldest_failure(choices, entry),
         displaces=any(choice.displaced for choice in choices.values()),
-        has_working_partner=failover.has_serving_follower(view, draft, group),
     )
     return None if node is None else choices[node]
 

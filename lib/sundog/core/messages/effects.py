@@ -99,7 +99,7 @@ class Activate:
 
     group: str
     permit: Permit
-    dispensable: tuple[str, ...] = ()  # the start succeeds without these resources, if another application runs
+    dispensable: tuple[str, ...] = ()  # the start may succeed without these resources (core/recovery/_applications.py)
 
 
 @dataclass(frozen=True)

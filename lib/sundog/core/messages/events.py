@@ -141,6 +141,7 @@ class GroupFailed:
     group: str
     resource: str
     reason: str
+    at_start: bool = field(default=False, compare=False)  # the group has gone online without the resource
 
 
 @dataclass(frozen=True)

@@ -175,7 +175,7 @@ def _choose_with_constraints(
             load,
             ledger,
         )
-        if with_partners is not None or not _may_displace(group, load):
+        if with_partners is not None or not _may_displace(group, load) or _has_followed_in_vain(group, placed, load):
             return with_partners
         return _find_room([group, *placed], [node for node in order if node not in owners], reason, nodes, load, ledger)
     partners = [load.groups[name] for name in group.rules.together if load.entries[name].wanted == ONLINE]
@@ -192,6 +192,13 @@ def _may_displace(group: Group, load: LoadIndex) -> bool:
     """
     entry = load.entries[group.name]
     return not entry.reconfigured and len(failure_records.counted_failures(entry)) < 2
+
+
+def _has_followed_in_vain(group: Group, partners: Sequence[Group], load: LoadIndex) -> bool:
+    """Return whether a partner has moved for the group, which keeps failing there. Older failures may have expired."""
+    failing = {one.node for one in failure_records.counted_failures(load.entries[group.name]) if one.count > 1}
+    entries = (load.entries[partner.name] for partner in partners)
+    return any(entry.cause.code == codes.FOLLOWS_PARTNER and entry.owner in failing for entry in entries)
 
 
 def _find_room(

@@ -7,7 +7,7 @@ the leader may fail the group over. If the group stays, core/recovery/retries.py
 A monitor with `restart_scope: group` extends the restart to the group's other resources. It counts as one restart of
 the monitor's resource.
 
-Only one resource of a group is restarted at a time, and a resource waits while one of its dependencies is unhealthy.
+Independent resources are restarted independently, and a resource waits while one of its dependencies is unhealthy.
 This module never says that a group has recovered; core/group/service_verdict.py does.
 
 Times are seconds on this node's clock, and the state is lost when the coordinator restarts. See also
@@ -18,11 +18,13 @@ from collections import defaultdict
 from dataclasses import replace
 from typing import AbstractSet, Callable, Mapping, NamedTuple, Optional
 
-from sundog.config.model import Group, Resource
+from sundog.config.model import Group, Resource, Steps
 from sundog.core.cause.codes import NO_CAUSE, RESOURCE_FAILED, Cause
 from sundog.core.messages.check_result import CheckResult, failed_check
 from sundog.core.messages.events import GroupFailed, ResourceHealthy, ResourceUnhealthy, Restarted
 from sundog.core.recovery import failure_records, retries
+from sundog.core.recovery._applications import is_critical
+from sundog.core.recovery._resource_history import ResourceHistory
 from sundog.core.recovery.restart_limit import RestartBudget, extend_window
 from sundog.core.recovery.retries import transitive_dependencies as transitive_dependencies
 from sundog.kinds import MOVE, RESET, RESTART, RecoveryAction
@@ -31,6 +33,9 @@ from sundog.records import dataclass
 
 WAIT = RecoveryAction.WAIT
 _NEVER = float("-inf")
+#: Before a move interrupts other applications, a failed start is repeated for this many `patience_s`, up to a limit.
+_START_TIMEOUTS = 3
+_LONGEST_START_WAIT_S = 30.0
 
 
 @dataclass(frozen=True)
@@ -81,14 +86,12 @@ class LocalRecovery:
         self._budgets: defaultdict[tuple[str, str], RestartBudget] = defaultdict(RestartBudget)
         # for each resource that has had no good result since it failed, its restarts since then
         self._unsuccessful_restarts: dict[tuple[str, str], int] = {}
-        self._restarting: dict[str, str] = {}  # group -> the resource that is being restarted
-        self._restart_began_at: dict[str, float] = {}  # by group
-        self._group_resources: dict[str, tuple[str, ...]] = {}  # group -> what else that restart includes
+        # group -> each resource that is being restarted -> the resources in that restart
+        self._restarting: defaultdict[str, dict[str, set[str]]] = defaultdict(dict)
         self._reported_groups: set[str] = set()  # the groups for which a failure is reported to the leader
         self._online_at: dict[str, float] = {}  # by group, unless it was adopted
-        self._retries: dict[str, dict[str, retries.ResourceRetries]] = {}  # group -> resource
-        # the resources that ran in vain when their group left, each with its `StartSpeed.quick_until`
-        self._left_unhealthy: dict[tuple[str, str], float] = {}
+        self._retries: dict[str, dict[str, ResourceHistory]] = {}  # group -> resource
+        self._starts_in_vain: dict[tuple[str, str], int] = {}  # of each resource when its group left
 
     @property
     def has_failures(self) -> bool:
@@ -103,12 +106,11 @@ class LocalRecovery:
             )
         )
 
-    def _retries_of(self, group: str, resource: str) -> retries.ResourceRetries:
+    def _retries_of(self, group: str, resource: str) -> ResourceHistory:
         known = self._retries.setdefault(group, {})
         if resource not in known:
-            has_returned = (group, resource) in self._left_unhealthy
-            quick_until = self._left_unhealthy.pop((group, resource), _NEVER)
-            known[resource] = retries.ResourceRetries(self._online_at.get(group, _NEVER), has_returned, quick_until)
+            starts_in_vain = self._starts_in_vain.pop((group, resource), 0)
+            known[resource] = ResourceHistory(self._online_at.get(group, _NEVER), starts_in_vain)
         return known[resource]
 
     # ---- events
@@ -138,7 +140,7 @@ class LocalRecovery:
 
     def record_unit_failure(self, now: float, event: GroupFailed) -> None:
         """Record that the unit of a resource has failed. It was already restarted, so a failover is tried first."""
-        self._retries_of(event.group, event.resource).is_stopped = True
+        self._retries_of(event.group, event.resource).record_unit_failure(now, event.at_start)
         self._put(
             event.group, event.resource, ResourceFailure(failed_check(event.reason), True, now + self._patience_s)
         )
@@ -161,20 +163,14 @@ class LocalRecovery:
         After a successful restart, the resource and its dependents wait for their health checks. After a failed one,
         the error is added to the failure.
         """
-        if self._restarting.get(event.group) != event.resource:
+        restarted = self._restarting[event.group].pop(event.resource, None)
+        if restarted is None:
             return False
-        del self._restarting[event.group]
-        restarted = {event.resource, *self._group_resources.pop(event.group, ())}
         failures = self._failures.get(event.group, {})
         if event.ok and group is not None:
-            for resource in group.resources:
-                if resource.name in failures and (
-                    resource.name in restarted or event.resource in transitive_dependencies(group, resource)
-                ):
-                    history = self._retries_of(group.name, resource.name)
-                    history.record_start(now)
-                    history.speed.record_restart(now - self._restart_began_at[group.name])
-                    failures[resource.name] = replace(failures[resource.name], is_restarted=True)
+            for name in restarted.intersection(failures):
+                self._retries_of(group.name, name).record_start(now)
+                failures[name] = replace(failures[name], is_restarted=True)
         elif event.resource in failures:
             self._retries_of(event.group, event.resource).record_failed_restart(now)
             failures[event.resource] = replace(failures[event.resource], restart_error=event.reason)
@@ -239,13 +235,12 @@ class LocalRecovery:
         """Forget the failures of a group that is no longer online here. Its restarts still count against the limit."""
         self._failures.pop(group, None)
         for resource, history in self._retries.pop(group, {}).items():
-            if history.has_started_in_vain and not history.is_stopped:
-                self._left_unhealthy[group, resource] = history.speed.quick_until
+            if history.starts_in_vain and not history.is_stopped:
+                self._starts_in_vain[group, resource] = history.starts_in_vain
         self._unsuccessful_restarts = {
             key: count for key, count in self._unsuccessful_restarts.items() if key[0] != group
         }
         self._restarting.pop(group, None)
-        self._group_resources.pop(group, None)
         self._reported_groups.discard(group)
 
     def forget_restarts(self, is_replaced: Callable[[str, str], bool]) -> None:
@@ -304,32 +299,52 @@ class LocalRecovery:
             )
             for resource in root_failures
         }
-        chosen = next((decision for decision in decisions.values() if decision.restart), None)
-        if chosen is not None and may_restart and group.name not in self._restarting:
-            self._restarting[group.name] = chosen.restart
-            self._restart_began_at[group.name] = now
-            self._budgets[group.name, chosen.restart].record_restart(now)
-            if chosen.action == MOVE:
-                self._retries_of(group.name, chosen.restart).record_retry(now)
-            if (group.name, chosen.restart) in self._unsuccessful_restarts:
-                self._unsuccessful_restarts[group.name, chosen.restart] += 1
-            after = self.decide(now, group, False, stays, suspended, keeps_pools, is_explained)
+        for chosen in decisions.values() if may_restart else ():
             included = self._select_group_resources(group, chosen.restart_cause.monitor, suspended, keeps_pools)
-            self._group_resources[group.name] = included
-            return RecoveryDecision(chosen.restart, chosen.restart_cause, after.finding, after.action, included)
-        # A fault of the host may explain the other failures, so it is reported first.
-        subject = max(
-            (name for name, decision in decisions.items() if decision.finding.resource),
-            default="",
-            key=lambda name: (
-                _SEVERITY[decisions[name].action],
-                failures[name].result.action != RESTART,
-                name in stopped,
-            ),
+            if chosen.restart and self._begin_restart(now, group, chosen, included):
+                after = self.decide(now, group, False, stays, suspended, keeps_pools, is_explained)
+                return RecoveryDecision(chosen.restart, chosen.restart_cause, after.finding, after.action, included)
+        reported = max(
+            (decision for decision in decisions.values() if decision.finding.resource),
+            default=RecoveryDecision(),
+            key=lambda decision: self._rank_for_report(group, decision, stays),
         )
-        reported = decisions.get(subject, RecoveryDecision())
-        (self._reported_groups.add if subject else self._reported_groups.discard)(group.name)
+        (self._reported_groups.add if reported.finding.resource else self._reported_groups.discard)(group.name)
         return RecoveryDecision("", NO_CAUSE, reported.finding, reported.action)
+
+    def _begin_restart(self, now: float, group: Group, chosen: RecoveryDecision, included: tuple[str, ...]) -> bool:
+        """Record the restart and return True, unless it would share a resource with one that is under way."""
+        name = chosen.restart
+        dependents = (one.name for one in group.resources if name in transitive_dependencies(group, one))
+        scope = {name, *dependents, *included}
+        if not all(map(scope.isdisjoint, self._restarting[group.name].values())):
+            return False
+        self._restarting[group.name][name] = scope
+        budget = self._budgets[group.name, name]
+        if not budget.has_restart(now, _find_limits(group, name, chosen.restart_cause.monitor)):
+            self._retries_of(group.name, name).record_retry(now)
+        budget.record_restart(now)
+        if (group.name, name) in self._unsuccessful_restarts:
+            self._unsuccessful_restarts[group.name, name] += 1
+        return True
+
+    def _rank_for_report(self, group: Group, decision: RecoveryDecision, stays: bool) -> tuple[int, ...]:
+        """Rank a failure. Only the highest is reported, so one that can move the group must not hide behind another.
+
+        Once the group stays, the action counts only if it leads to a final action. It changes with every retry, and
+        the ledger would change with it.
+        """
+        name = decision.finding.resource
+        history = self._retries_of(group.name, name)
+        has_final = failure_records.recovery_settings(group, name, decision.finding.monitor).final != "nothing"
+        return (
+            decision.action == RESET,
+            name in self.host_faults(group.name),  # it may explain the other failures
+            is_critical(group, name),
+            _SEVERITY[decision.action] if has_final or not stays else 0,
+            history.has_served,
+            history.is_stopped,
+        )
 
     def assess_outage(self, now: float, group: Group, decision: RecoveryDecision) -> tuple[str, bool]:
         """Return `outage` and `has_served` for the GroupReport with this decision's finding."""
@@ -372,27 +387,27 @@ class LocalRecovery:
     ) -> RecoveryDecision:
         """Decide whether to restart one unhealthy resource, and which recovery action to propose for it."""
         key = group.name, resource.name
-        steps = failure_records.recovery_settings(group, resource.name, failure.monitor)
-        checks = failure_records.check_settings(group)
-        steps = extend_window(steps, *checks.get(failure.monitor, checks[resource.name]))
+        steps = _find_limits(group, resource.name, failure.monitor)
         budget = self._budgets[key]
-        is_waiting = failure.is_restarted or self._restarting.get(group.name) == resource.name
+        is_waiting = failure.is_restarted or resource.name in self._restarting[group.name]
         is_waiting = is_waiting or (failure.grace_until is not None and now < failure.grace_until)
         exhausted = failure.is_reported and failure.grace_until is None
         if not (exhausted or is_waiting) and self._unsuccessful_restarts.get(key, 0) >= steps.restarts:
             # Slow restarts leave the window as fast as they are made, and would otherwise never reach the limit.
             budget.exhaust(now, steps)
         history = self._retries_of(*key)
-        is_restartable = steps.restarts > 0 and failure.result.action == RESTART and not is_pinned
+        is_restartable = failure.result.action == RESTART and not is_pinned
         can_restart = budget.has_restart(now, steps) and is_restartable
         if not (exhausted or is_waiting or can_restart):
             failure = self._failures[group.name][resource.name] = replace(failure, is_reported=True, grace_until=None)
         is_verifying = is_waiting or failure.grace_until is not None
         action = failure.result.action
-        if is_verifying:
+        delays_move = is_restartable and self._delays_move(now, group, resource, steps)
+        stays = stays or delays_move
+        if is_verifying or delays_move:
             action = WAIT
-        elif action == RESTART and not can_restart:
-            action = MOVE
+        elif action == RESTART and not can_restart and not history.has_never_started:
+            action = MOVE  # a failed start of the group leads to no final action
         finding = failure.to_cause(resource.name)
         is_due = can_restart and (stays or now >= failure.restart_at)
         if is_explained and not history.is_stopped:
@@ -406,8 +421,25 @@ class LocalRecovery:
             action,
         )
 
+    def _delays_move(self, now: float, group: Group, resource: Resource, steps: Steps) -> bool:
+        """Return whether a resource that has just ceased to work is still retried here, to spare its neighbours."""
+        history = self._retries_of(group.name, resource.name)
+        wait_s = min(_START_TIMEOUTS * self._patience_s, _LONGEST_START_WAIT_S)
+        return (
+            history.has_failed_start
+            and now < history.worked_until + wait_s
+            and retries.can_retry_restart(steps)
+            and retries.has_working_part(group, self._failures[group.name])
+        )
+
 
 _SEVERITY: dict[str, int] = {WAIT: 0, RESTART: 1, MOVE: 2, RESET: 3}
+
+
+def _find_limits(group: Group, resource: str, monitor: str) -> Steps:
+    checks = failure_records.check_settings(group)
+    steps = failure_records.recovery_settings(group, resource, monitor)
+    return extend_window(steps, *checks.get(monitor, checks[resource]))
 
 
 def _pools_and_their_dependencies(group: Group) -> set[str]:

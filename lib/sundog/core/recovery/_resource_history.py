@@ -1,0 +1,122 @@
+"""Follows one resource on its owner, and decides when it is retried there (core/recovery/retries.py)."""
+
+from typing import Optional
+
+from sundog.config.model import Steps
+from sundog.core.recovery._pauses import Pauses
+from sundog.core.recovery.retries import NEVER, STABLE_S, can_retry_restart, pause_s
+
+#: A failure that no restart addresses must last this long before it moves a group beyond its limit.
+_LASTING_S = 20.0
+
+
+class ResourceHistory:
+    """The results of one resource's starts since its group came online on this node.
+
+    `started_at` is NEVER if the group was adopted. `earlier_starts` is `starts_in_vain` from the group's last stay.
+    """
+
+    def __init__(self, started_at: float = NEVER, earlier_starts: int = 0) -> None:
+        self.is_stopped = False  # it is known not to run
+        self.has_served = False  # it has worked here, so failures on other nodes belong to an earlier outage
+        self.has_never_started = False  # the group went online without it
+        self.has_failed_start = False  # the service manager has given up on it, or its restart has failed
+        # It was unhealthy when an outside fault seemed to end. If that fault returns, restarts would only interrupt it.
+        self.has_outlasted_fault = False
+        self.worked_until = NEVER  # when it last ceased to work here
+        self._pauses = Pauses()
+        self._started_at = started_at
+        self._failed_at: Optional[float] = None  # None while it is healthy, or a restart may still help
+        self._has_failed_only_monitors = False
+        self._has_failed_restart = False
+        self._restarts_in_vain = 0
+        self._earlier_starts = earlier_starts
+
+    @property
+    def starts_in_vain(self) -> int:
+        """The number of its successful restarts on this node since its last good result."""
+        return self._earlier_starts + self._restarts_in_vain
+
+    def record_failure(self, now: float, has_passed: bool, by_monitor: bool = False) -> None:
+        """Record that the resource is unhealthy. `has_passed` means that the failed check was once good here."""
+        if has_passed:
+            self._earlier_starts = 0
+        if self._failed_at is None:
+            if (has_passed or self.is_stopped) and not self.has_failed_start:
+                self._end_work(now)
+            self._failed_at = now
+            self._has_failed_only_monitors = by_monitor
+        elif self._has_failed_only_monitors and not by_monitor:
+            # A monitor's failure may have waited for a required group, so the leader can move the group only now.
+            self._failed_at = now
+            self._has_failed_only_monitors = False
+
+    def _end_work(self, now: float) -> None:
+        if self._failed_at is None and not self._restarts_in_vain:
+            self.worked_until = now
+            self.has_served |= now >= self._started_at + STABLE_S
+
+    def record_retry(self, now: float) -> None:
+        self._pauses.record_retry(now)
+
+    def record_start(self, now: float) -> None:
+        self._record_running()
+        self._started_at = now
+        self._restarts_in_vain += 1
+
+    def record_automatic_restart(self, now: float) -> None:
+        """Record that the resource has exited, and that the service manager starts it again."""
+        self._end_work(now)
+        self._started_at = now
+        self.record_healthy()
+
+    def record_unit_failure(self, now: float, at_start: bool) -> None:
+        """Record that the service manager has given up. The time that it has spent on starts was no service."""
+        has_exited = self.worked_until == self._started_at != NEVER
+        if not (at_start or has_exited):
+            self._end_work(now)
+        self.is_stopped = True
+        self.has_failed_start = True
+        self.has_never_started |= at_start
+
+    def record_failed_restart(self, now: float) -> None:
+        self.is_stopped = True
+        self.has_failed_start = True
+        self._has_failed_restart = True
+        self._failed_at = now
+        self._restarts_in_vain = 0
+        self._earlier_starts = 0
+
+    def record_healthy(self) -> None:
+        self._record_running()
+        self.has_outlasted_fault = False
+        self._restarts_in_vain = 0
+        self._earlier_starts = 0
+
+    def _record_running(self) -> None:
+        self.is_stopped = False
+        self.has_never_started = False
+        self.has_failed_start = False
+        self._has_failed_restart = False
+        self._failed_at = None
+
+    def is_due(self, now: float, steps: Steps) -> bool:
+        """Return whether the resource is restarted now, although it has reached its limit.
+
+        The limits are about restarts, so they do not keep a resource down that has never started.
+        """
+        if self._failed_at is None or not (can_retry_restart(steps) or self.has_never_started):
+            return False
+        if not self.is_stopped and now < self._started_at + pause_s(self.starts_in_vain, steps.restart_window_s):
+            return False
+        return self._pauses.is_due(now, self._failed_at)
+
+    def needs_other_node(self, now: float, is_restartable: bool) -> bool:
+        """Return whether recovery on this node has failed."""
+        if self._failed_at is None:
+            return False
+        if not is_restartable:
+            return self.is_stopped or now >= self._failed_at + _LASTING_S
+        if self.is_stopped:
+            return self._has_failed_restart or self.has_never_started or self._failed_at < self._started_at + STABLE_S
+        return self.starts_in_vain > 0
