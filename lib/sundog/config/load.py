@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.config import (
+    _critical,
     _zone_volumes,
     exposed_secrets,
     group_checks,
@@ -32,7 +33,6 @@ from sundog.config.plugin_sections import find_resource_trait
 from sundog.config.schema_shapes import TOP, ParsedSection, ProblemCollector, SiteValues
 from sundog.config.script_files import ScriptFile, decode_script
 from sundog.config.sections import (
-    _critical,
     _monitor_targets,
     alerts,
     cluster_links,

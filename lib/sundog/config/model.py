@@ -289,7 +289,7 @@ class Resource:
     # The parameters at each site, if they depend on it. `params` is then one of them: see `Cluster.at_node`.
     site_params: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)
     recovery_role: str = field(default="application", compare=False, repr=False)  # the type's trait RECOVERY_ROLE
-    # False if its own failure never moves the group, as written or inherited (config/sections/_critical.py).
+    # False if its own failure never moves the group, as written or inherited (config/_critical.py).
     critical: bool = field(default=True, compare=False, repr=False)
 
     def at_site(self, site: str) -> "Resource":

@@ -141,6 +141,9 @@ class LocalRecovery:
     def record_unit_failure(self, now: float, event: GroupFailed) -> None:
         """Record that the unit of a resource has failed. It was already restarted, so a failover is tried first."""
         self._retries_of(event.group, event.resource).record_unit_failure(now, event.at_start)
+        for restarted, scope in self._restarting[event.group].items():
+            if restarted != event.resource:
+                scope.discard(event.resource)  # the success of that restart says nothing about this resource
         self._put(
             event.group, event.resource, ResourceFailure(failed_check(event.reason), True, now + self._patience_s)
         )
