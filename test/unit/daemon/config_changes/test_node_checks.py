@@ -9,7 +9,7 @@ from unittest.mock import AsyncMock
 import pytest
 
 from sundog.config.model import ZooKeeperHolder
-from sundog.core.group.readiness import ERROR, Finding
+from sundog.core.group.readiness import ADOPTABLE, ERROR, Finding
 from sundog.daemon.config_changes import node_checks
 from sundog.kinds import Activity
 from sundog.resource import zpool
@@ -161,6 +161,13 @@ def test_sentences_of_an_earlier_release_become_findings(fields: dict) -> None:
     reply = {"warnings": ["group db: data: this host has no pool tank"], **fields}
     (finding,) = node_checks._read_findings(reply, cluster(OLD).groups["db"])
     assert finding == Finding("unspecified", "data", ERROR, "this host has no pool tank")
+
+
+@pytest.mark.parametrize("codes, errors", [(("active-here", ADOPTABLE), 0), (("active-here",), 1)])
+def test_a_running_group_may_gain_a_resource_that_it_can_adopt(codes: tuple[str, ...], errors: int) -> None:
+    result = {"errors": [], "warnings": [], "lacks": {}, "unfit": [], "findings": {}}
+    node_checks._add_findings(result, "web", [Finding(code, "data2", ERROR, "imported") for code in codes], True)
+    assert (len(result["errors"]), len(result["warnings"])) == (errors, 1 - errors)
 
 
 def test_a_warning_about_a_resource_refuses_no_change() -> None:
