@@ -60,6 +60,7 @@ nav:
       - disaster-recovery.md
       - troubleshooting.md
       - upgrade.md
+      - leave.md
       - known-problems.md
       - tested.md
   - Examples and migration:

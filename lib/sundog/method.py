@@ -24,7 +24,7 @@ from sundog.control.connection import CONTROL, TIMEOUT_MULTIPLIER_FILE, Connecti
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
 from sundog.messages import msg
 from sundog.method_args import build_params, parse_args
-from sundog.method_files import wait_for_worker
+from sundog.method_files import RELEASE_HINT_FILE, wait_for_worker
 from sundog.system.log import log, sanitize
 
 TYPE_CHECKING = False
@@ -155,7 +155,9 @@ class MethodCall:
             self.identities = read_new_identities(resource_type, params, permit, reply.get("identify") is True)
 
     def stop(self) -> None:
-        if self.type_name != "group":
+        if self._is_released():
+            log_line("the resource leaves the cluster, and keeps running")
+        elif self.type_name != "group":
             resource_type = load_type(self.type_name)
             params = build_params(resource_type.Params, self.raw_params)
             if getattr(resource_type, "CARRIES", False) and self.request_fields["fmri"]:
@@ -172,6 +174,16 @@ class MethodCall:
             if getattr(resource_type, "RUNS_COMMANDS", False) and self.request_fields["fmri"]:
                 host.variables = self.ask_stop_variables()
             resource_type.stop(host, params)
+
+    def _is_released(self) -> bool:
+        """Only the coordinator can spare a resource its stop (daemon/config_changes/_release.py)."""
+        if not os.path.exists(os.path.join(os.path.dirname(self.coordinator.path), RELEASE_HINT_FILE)):
+            return False
+        try:
+            reply = self.coordinator.request({"op": "released", **self.request_fields}, 0.0)
+        except CoordinatorUnavailable:
+            return False
+        return reply.get("released") is True
 
     def ask_stop_variables(self) -> dict[str, str]:
         """Return the variables of a stop command, or nothing if the coordinator is down or of an earlier version."""

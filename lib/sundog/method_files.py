@@ -10,6 +10,8 @@ REQUESTS = "requests.1"
 FAILED = "failed"
 #: An operator creates this file to turn the server off. smf/sundog-resource has the same path.
 TURNED_OFF = "/etc/sundog/no-method-server"
+#: While this file is beside the control socket, a stop method first asks whether its resource leaves the cluster.
+RELEASE_HINT_FILE = "releasing"
 
 
 def lock_instance(fmri: str, directory: str, flags: int) -> int:

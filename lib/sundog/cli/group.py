@@ -1,4 +1,4 @@
-"""`sundog group`: adds, lists, starts, stops, switches over and suspends groups, and clears their failures."""
+"""`sundog group`: adds, removes, lists, starts, stops, switches over and suspends groups, and clears their failures."""
 
 from __future__ import annotations
 
@@ -146,6 +146,41 @@ def add(
     session.record_change(False)
     request = zone_protection.ZoneRequest(name, zones[0] if zones else "", standbys, zones[1:], pools)
     zone_protection.protect_zone(session, request, dry_run, yes, comment)
+
+
+@command.command(epilog=EXITS)
+@click.argument("name", shell_complete=completion.complete_groups)
+@click.option("--zone", "zones", multiple=True, metavar="ZONE", help="Remove only this zone; may be repeated.")
+@click.option("--keep-running", is_flag=True, help="Stop nothing, and give the zones and pools back to their host.")
+@click.option("-n", "--dry-run", is_flag=True, help="Only show what would be removed.")
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
+@comment_option
+@json_option
+@pass_session
+def remove(
+    session: Session, name: str, zones: Sequence[str], keep_running: bool, dry_run: bool, yes: bool, comment: str
+) -> None:
+    """Remove a group, or some of its zones, from the cluster.
+
+    The removed resources are stopped, unless you pass --keep-running. Their host then imports the pools and boots the
+    zones by itself, and the standbys forget the zones. The command lists whatever you must still do by hand. No data is
+    deleted.
+
+    A zone takes along its addresses, applications and monitors, and any pool that nothing else needs. If its pool stays
+    in the group, the zone is stopped at the latest when the group moves.
+
+    The command asks before it changes anything. A script must pass --yes. You need the right 'configure'.
+
+    \b
+    Examples:
+      sundog group remove web --keep-running --dry-run
+      sundog group remove web --keep-running
+      sundog group remove web --zone wiki
+    """
+    from sundog.cli.local import _group_removal  # imported late: the configuration's parser is slow to import
+
+    session.record_change(False)
+    _group_removal.remove_group(session, _group_removal.Removal(name, zones, keep_running), dry_run, yes, comment)
 
 
 @command.command("list", epilog=EXITS)

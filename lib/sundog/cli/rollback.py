@@ -33,6 +33,8 @@ def command(
     The earlier configuration is checked and applied like any other, and gets a new version number. A second rollback
     therefore undoes the first.
 
+    A zone or pool that was already running when a change added it keeps running, outside the cluster.
+
     \b
     Examples:
       sundog rollback --comment "the new address is in use"

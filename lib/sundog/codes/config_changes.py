@@ -45,4 +45,5 @@ CHANGES: dict[str, JournalCode] = {
         "a group was unhealthy after a configuration change, and the change could not be rolled back",
         msg("see 'sundog status'; correct the configuration, or run 'sundog rollback VERSION'"),
     ),
+    "RELEASED": JournalCode(298, NOTICE, "owner", "resources have left the cluster, and keep running on this node"),
 }

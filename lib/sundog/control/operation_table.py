@@ -102,6 +102,12 @@ OPERATIONS: dict[str, Operation] = {
         {"group": TEXT, "resource": TEXT},
         "Returns the environment variables of a resource's stop command",
     ),
+    "released": Operation(
+        METHOD,
+        ROOT,
+        {"group": TEXT, "resource": TEXT},
+        "Returns whether a stop method must leave its resource running, because the resource leaves the cluster",
+    ),
     "dependents": Operation(
         METHOD,
         ROOT,
@@ -602,10 +608,40 @@ OPERATIONS: dict[str, Operation] = {
     "apply": Operation(
         COMMAND,
         CONFIGURE,
-        {"source": TEXT, "files": TEXT_MAPPING, **_APPLY_OPTIONS, "rollback": RequestField("flag", False)},
+        {
+            "source": TEXT,
+            "files": TEXT_MAPPING,
+            **_APPLY_OPTIONS,
+            "rollback": RequestField("flag", False),
+            "keep_running": RequestField("list", []),
+        },
         "Applies a configuration; refused unless `base_version` is active. `stop`: restart the groups that "
         "need it; `check`: check on every node first; `rollback`: [undo a failed "
-        "change](../configuration-changes.md#automatic-rollback)",
+        "change](../configuration-changes.md#automatic-rollback); `keep_running`: resources, as GROUP.RESOURCE, "
+        "that [keep running](../leave.md). An earlier version ignores that field; its `diff` has no `kept_running`",
+    ),
+    "adoptable": Operation(
+        COMMAND,
+        ROOT,
+        {"source": TEXT, "files": TEXT_MAPPING},
+        "Between nodes: lists the resources that the configuration adds, and that already run on this node",
+    ),
+    "release": Operation(
+        COMMAND,
+        ROOT,
+        {
+            "resources": RequestField("list", []),
+            "sender": TEXT,
+            "version": RequestField("number", 0),
+            "digest": OPTIONAL_TEXT,
+        },
+        "Between nodes: the change from `version` to `digest` leaves these resources running. None cancels that",
+    ),
+    "release-finish": Operation(
+        COMMAND,
+        ROOT,
+        {"owners": TEXT_MAPPING, "boots": RequestField("flag", False)},
+        "Between nodes: the owners get the released pools and zones back, and the other nodes forget the zones",
     ),
     "node-replace": Operation(
         COMMAND,
@@ -647,6 +683,7 @@ OPERATIONS: dict[str, Operation] = {
             "version": RequestField("number", 0),
             "base_version": RequestField("number", None),
             "check": RequestField("flag", True),
+            "keep_running": RequestField("list", []),
         },
         "Shows the effects of the given configuration, or of a stored `version`",
     ),
@@ -697,6 +734,7 @@ OPERATIONS: dict[str, Operation] = {
             "comment": TEXT,
             "digest": TEXT,
             "undoes": RequestField("number", 0),
+            "adopted": OPTIONAL_TEXT,
         },
         "Between nodes: delivers the entry for `versions` from the node that applied the version",
     ),

@@ -22,6 +22,7 @@ from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.config.unit_setup_failures import LayoutReports
+from sundog.daemon.config_changes._release import Releases
 from sundog.daemon.config_changes.target_checks import TargetChecker
 from sundog.daemon.config_propagation import propagate_config
 from sundog.daemon.coordinator_interface import ControlSocket
@@ -113,6 +114,7 @@ class Daemon(LocalNode):
     strays: StrayScanner
     survey: StraySurvey
     confirmer: StopConfirmer
+    _releases: Releases
     ledger_changed: Callable[[], None]
     network_changed: Callable[[], None]
 

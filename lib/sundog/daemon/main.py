@@ -36,6 +36,7 @@ from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.config.unit_setup_failures import LayoutReports
 from sundog.daemon.config_changes import preflight
+from sundog.daemon.config_changes._release import Releases
 from sundog.daemon.config_changes.startup_reconciliation import ConfigReplaced, StartupReconciler
 from sundog.daemon.control_server import ControlServer
 from sundog.daemon.drills.controller import DrillController
@@ -578,11 +579,15 @@ class DaemonRun:
         daemon.survey = StraySurvey(daemon, daemon.strays, daemon.peers)
         daemon.confirmer = StopConfirmer(daemon, daemon.strays)
         daemon.execution.confirmation = daemon.confirmer.after_stop
+        daemon._releases = Releases(daemon, self.host, self.paths.run)
+        daemon.execution._without_released = daemon._releases.without_released
+        daemon.confirmer._report_released = daemon._releases.report_strays
 
     # ---- in a thread
 
     def _stop_resource_directly(self, group: str, name: str) -> None:
-        self.host.stop_directly(self.daemon.rollout.cluster.groups[group], name)
+        if not self.daemon._releases.is_released(group, name):
+            self.host.stop_directly(self.daemon.rollout.cluster.groups[group], name)
 
     # ---- shutdown
 

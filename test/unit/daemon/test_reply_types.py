@@ -18,6 +18,9 @@ REQUESTS = (
     {"op": "layout-report", "node": "n2", "run": "0"},
     {"op": "probe-facts", "group": "web", "probe": "none"},
     {"op": "fence-test"},
+    {"op": "release", "sender": "n2"},
+    {"op": "release-finish"},
+    {"op": "released", "group": "web", "resource": "ip"},
     {"op": "network-contacts"},
 )
 

@@ -17,6 +17,7 @@ from sundog.config.load import validate_file
 from sundog.config.model import Cluster
 from sundog.config.size_limits import require_coordinator_accepts
 from sundog.config.validation_errors import ConfigError
+from sundog.control._change_effects import describe_effects
 from sundog.control.audit_user_name import current_user_label
 from sundog.incident.log_excerpts import format_excerpt
 from sundog.json_types import Plain
@@ -38,6 +39,7 @@ _NODE_REMOVAL_TIMEOUT_S = 120.0
 _PREVIEW_TIMEOUT_S = 120.0
 #: The coordinator limits each step of a change itself, by the timeouts of the resources, which may be many hours.
 _APPLY_TIMEOUT_S = 7 * 86400.0
+_ROLLBACK_FIELDS = ("version", "failed", "rolled_back", "not_rolled_back", "stopped", "kept_running", "notes")
 _INTERRUPTIONS = {"stop": msg("stop {group}"), "restart": msg("restart {group}"), "move": msg("move {group}")}
 
 
@@ -231,6 +233,9 @@ def report_result(session: Session, answer: ApplyReply) -> None:
     session.record_change(answer["version"] != session.facts.get("diff", {}).get("version"))
     failed = answer.get("failed")
     _report_output(session, answer.get("output", {}))
+    for node, notes in answer.get("notes", {}).items():
+        for note in notes:
+            session.warn(msg("{node}: {text}", node=node, text=note))
     if answer.get("rolled_back") or answer.get("not_rolled_back"):
         raise _rollback_error(session, answer)
     refused = smf_setup_failure_lines(answer)
@@ -287,9 +292,7 @@ def _report_output(session: Session, output: Mapping[str, list[MethodLog]]) -> N
 
 def _rollback_error(session: Session, answer: ApplyReply) -> Failed:
     """Return the error for a change that the coordinator rolled back, or tried to roll back."""
-    session.facts.update(
-        {key: answer[key] for key in ("version", "failed", "rolled_back", "not_rolled_back") if key in answer}
-    )
+    session.facts.update({key: value for key, value in answer.items() if key in _ROLLBACK_FIELDS})
     undone = answer["rolled_back"]
     if not undone:
         return Failed(
@@ -308,6 +311,7 @@ def _rollback_error(session: Session, answer: ApplyReply) -> Failed:
         active=answer["version"],
         restored=undone["restored"],
     )
+    message = join("; ", [message, *describe_effects(answer)])
     if undone["failed"]:
         return Failed(
             msg("{message}, and has not helped: {causes}", message=message, causes=_format_causes(undone["failed"])),

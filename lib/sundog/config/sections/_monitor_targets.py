@@ -186,7 +186,7 @@ def build_params(spec: ParsedSection) -> Any:
 
 def _is_server(resource: Resource) -> bool:
     traits = ("IN_CONTRACT", "MAY_RUN_SERVER")
-    return runs_programs(resource) or any(find_resource_trait(resource.type, trait, False) for trait in traits)
+    return runs_programs(resource) or any(find_resource_trait(resource.type, trait, "") for trait in traits)
 
 
 def _zone_of(resource: Resource) -> str:

@@ -32,6 +32,9 @@ class ApplyReply(TextReply):
     rolled_back: NotRequired[Annotated[Optional[AutomaticRollback], "The automatic rollback; null if there was none."]]
     not_rolled_back: NotRequired[Annotated[str, "The reason why the automatic rollback failed."]]
     output: NotRequired[Annotated[dict[str, list[MethodLog]], "The last log lines of up to five groups that failed."]]
+    stopped: NotRequired[Annotated[list[str], "After a rollback: the resources that it has stopped or restarted."]]
+    kept_running: NotRequired[Annotated[list[str], "The removed resources that keep running, as GROUP.RESOURCE."]]
+    notes: NotRequired[Annotated[dict[str, list[str]], "By node: what was done for those, and what remains to do."]]
 
 
 class RollbackReply(ApplyReply):
@@ -51,6 +54,24 @@ class LayoutReply(Reply):
 
     causes: Annotated[dict[str, str], "The error for each group that could not be set up."]
     run: Annotated[str, "Identifies the current run of the coordinator."]
+
+
+class AdoptableReply(Reply):
+    """The resources that a configuration would adopt on this node."""
+
+    resources: Annotated[list[str], "Each as GROUP.RESOURCE."]
+
+
+class ReleasedReply(Reply):
+    """Whether a resource leaves the cluster while it runs."""
+
+    released: Annotated[bool, "True if its stop method must do nothing."]
+
+
+class ReleaseFinishReply(Reply):
+    """The end of a release on this node."""
+
+    notes: Annotated[list[str], "What was done, and what remains to do."]
 
 
 class ConfigurationCheck(TypedDict):
@@ -99,6 +120,7 @@ class ConfigurationDiff(TypedDict):
     interrupts: Annotated[bool, "True if a running group would be interrupted."]
     refusal: Annotated[Optional[str], "The reason why `apply` would refuse the change; null otherwise."]
     hosts: Annotated[dict[str, ConfigurationCheck], "The check of each node; empty if none was made."]
+    kept_running: NotRequired[Annotated[list[str], "The removed resources that would keep running."]]
 
 
 class DiffReply(Reply):
@@ -126,6 +148,7 @@ class VersionRow(TypedDict):
     digest: Annotated[str, "The digest; empty if an earlier release recorded the version."]
     original: Annotated[bool, "True if the node that applied the version wrote this entry."]
     undoes: Annotated[int, "The failed version that it rolled back automatically, or 0."]
+    adopted: NotRequired[Annotated[str, "The added resources that were already running, with spaces between them."]]
 
 
 class VersionsReply(Reply):

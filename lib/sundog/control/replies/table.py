@@ -27,6 +27,7 @@ from sundog.control.replies import (
 REPLY_TYPES: dict[str, type] = {
     "permit": methods.PermitReply,
     "stop-variables": methods.StopVariablesReply,
+    "released": configuration.ReleasedReply,
     "dependents": methods.DependentsReply,
     "outcome": methods.OutcomeReply,
     "rights": access.RightsReply,
@@ -103,6 +104,9 @@ REPLY_TYPES: dict[str, type] = {
     "maintain": common.TextReply,
     "stretch": common.TextReply,
     "apply": configuration.ApplyReply,
+    "adoptable": configuration.AdoptableReply,
+    "release": common.Reply,
+    "release-finish": configuration.ReleaseFinishReply,
     "node-replace": configuration.NodeReplaceReply,
     "layout": configuration.LayoutReply,
     "layout-report": common.Reply,

@@ -37,13 +37,18 @@ class VersionSummary(NamedTuple):
     digest: str = ""  # empty if an earlier version of Sundog wrote the record
     original: bool = False
     undoes: int = 0  # the failed version, if this one is its automatic rollback
+    adopted: str = ""  # the added resources that were already running, as GROUP.RESOURCE with spaces between them
 
     def supersedes(self, other: "VersionSummary") -> bool:
         """Return whether this summary replaces `other`.
 
         An original wins. Without one, all nodes choose the summary of the node that had the configuration first.
         """
-        return (not self.original, self.time, self.change) < (not other.original, other.time, other.change)
+        return self._rank() < other._rank()
+
+    def _rank(self) -> tuple[bool, int, str, bool]:
+        # A node of an earlier release stores the original without `adopted`.
+        return not self.original, self.time, self.change, not self.adopted
 
     def matches_digest(self, digest: str) -> bool:
         """Return whether this summary can describe the configuration with `digest`.

@@ -11,6 +11,7 @@ from sundog.core.lead import config_change_probation, operator_requests
 from sundog.daemon.config import unit_setup_failures
 from sundog.daemon.config.unit_setup_failures import LayoutReports
 from sundog.daemon.config_changes import group_request_preview, impact, version_list_sync
+from sundog.daemon.config_changes._release import Releases
 from sundog.daemon.config_changes.group_restart import GroupRestart, GroupRestartContext
 from sundog.daemon.config_changes.plan import ChangePlan, submit
 from sundog.daemon.config_changes.resource_starts import ResourceStartContext, wait_for_resources
@@ -29,6 +30,7 @@ _RELEASE_TIMEOUTS = 3  # multiples of timing.timeout
 
 class ChangeContext(GroupRestartContext, ResourceStartContext, VerificationContext, Protocol):
     layouts: LayoutReports
+    _releases: Releases
 
 
 class ConfigChange:
@@ -48,7 +50,11 @@ class ConfigChange:
     ) -> None:
         self.daemon = daemon
         self.plan = plan
+        stop = stop or bool(plan._resources.kept) and not plan._resources.stopped
         self._may_stop = stop
+        #: The added resources that were running before the change, as GROUP.RESOURCE.
+        self._adopted: list[str] = []
+        self._release_owners: dict[str, str] = {}
         ledger = plan.ledger
         self.verification: Verification = Verification(daemon, undone.verification.ignored if undone else {})
         if plan.conflict is not None:
@@ -107,6 +113,9 @@ class ConfigChange:
         shown = daemon.rollout.visible_change(self.plan.new, self.plan.diff)
         try:
             await self._check_no_blockers()
+            self._adopted = await daemon._releases.find_adopted(self.plan)
+            if self.plan._resources.kept:
+                self._release_owners = await daemon._releases.send_order(self.plan)
             await self.verification.begin(self.plan.base or 0)
             await restart.stop()
             reply = await submit(
@@ -116,6 +125,8 @@ class ConfigChange:
                 stops_later=self._may_stop and self._is_removal_step,
             )
         except SundogError as error:
+            if self.plan._resources.kept:
+                await daemon._releases.cancel_order()
             await self.verification.end()
             failed = await restart.start()
             error.what += join(
@@ -127,6 +138,7 @@ class ConfigChange:
             )
             raise
         if self.plan.new.digest != previous_digest and not reply.get("leaving"):
+            origin = origin._replace(adopted=" ".join(self._adopted))
             await version_list_sync.record_version(daemon, reply["version"], self.plan.new.digest, str(shown), origin)
         return reply
 
@@ -149,6 +161,14 @@ class ConfigChange:
             self._failures[name] &= config_change_probation.failure_keys(self.daemon.node.ledger.groups[name])
         return await self._start_and_verify(version)
 
+    async def _finish_release(self, version: int, boots: bool) -> Answer:
+        """Give the kept resources to their hosts, after `finish`. Return the fields of the reply that report this."""
+        if not self.plan._resources.kept or self.unhealthy:
+            return {}
+        await self.daemon.layouts.wait_for_nodes(version)
+        notes = await self.daemon._releases.finish_everywhere(self.plan, self._release_owners, boots)
+        return {"kept_running": list(self.plan._resources.kept), "notes": notes}
+
     async def abandon(self) -> None:
         """Hand the unhealthy groups over to normal recovery. Call this if no rollback follows."""
         await self.verification.end()
@@ -160,7 +180,10 @@ class ConfigChange:
         """Raise SundogError if blocking processes use a resource that must stop, as before the stop of a
         whole group.
         """
-        for name, resources in {} if self._is_removal_step else self.plan.resources_to_stop.items():
+        for name in () if self._is_removal_step else self.plan.resources_to_stop:
+            resources = self.plan._resources.list_stopped(name)
+            if not resources:
+                continue
             blockers = await group_request_preview.blockers_on_node(
                 self.daemon, self.plan.old.groups[name], impact.owner(self.daemon.node.ledger, name), resources
             )

@@ -1,8 +1,10 @@
 """Rolls back a change that has made a healthy group unhealthy, or whose resources could not be stopped.
 
-The coordinator does this, so the rollback also happens if the operator's terminal is lost.
+The coordinator does this, so the rollback also happens if the operator's terminal is lost. Resources that the change
+has adopted keep running. If they cannot, the change stays.
 """
 
+from sundog.control._change_effects import describe_effects
 from sundog.daemon.config_changes.apply import ConfigChange
 from sundog.daemon.config_changes.plan import make_plan
 from sundog.daemon.config_changes.version_list_sync import ChangeOrigin
@@ -39,11 +41,13 @@ async def roll_back_change(change: ConfigChange, version: int, author: str) -> A
         await change.abandon()
         return {"not_rolled_back": error.what}
     text = msg("configuration {version} was rolled back: {causes}", version=version, causes=causes)
+    text = join("; ", [text, *describe_effects(reply)])
     daemon.log("CHANGE-UNDONE", "warning", text, min(change.unhealthy))
     return {
         "text": text,
         "version": reply["version"],
         "layout_failures": reply["layout_failures"],
+        **{key: reply[key] for key in ("stopped", "kept_running", "notes") if key in reply},
         "rolled_back": {"version": version, "restored": change.plan.base, "failed": reply["failed"]},
     }
 
@@ -65,7 +69,10 @@ async def _apply_previous(change: ConfigChange, version: int, origin: ChangeOrig
                     config_version=daemon.node.ledger.config_version,
                 )
             )
-        plan = make_plan(daemon.rollout, failed_plan.new, previous, version, own_groups)
+        plan = make_plan(daemon.rollout, failed_plan.new, previous, version, own_groups, change._adopted)
+        if plan._resources.obstacles:
+            reason = plan._resources.describe_obstacles()
+            raise SundogError(msg("it would stop resources that ran before the change: {reason}", reason=reason))
         rollback = ConfigChange(daemon, plan, stop=True, undone=change)
         try:
             reply = await rollback.commit(origin)
@@ -75,6 +82,7 @@ async def _apply_previous(change: ConfigChange, version: int, origin: ChangeOrig
             if attempts == _ATTEMPTS:
                 raise
     reply.update(await rollback.finish(reply["version"]))
+    reply.update(await rollback._finish_release(reply["version"], boots=False), stopped=list(plan._resources.stopped))
     if rollback.unhealthy:
         await rollback.abandon()
     return reply

@@ -20,6 +20,7 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.placement import pending_restart_marks
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config_changes import impact
+from sundog.daemon.config_changes._kept_resources import KeptResources, correct_impact, select_kept
 from sundog.daemon.config_changes.node_removal import check_fenced
 from sundog.errors import ConfigProblem, SundogError
 from sundog.incident.start_stop_durations import GroupDurations
@@ -60,6 +61,11 @@ class ChangePlan:
     #: A group or resource that must stop cannot: it is suspended, or its node is down and not fenced.
     blocked: Optional[SundogError]
 
+    #: The resources, as GROUP.RESOURCE, that are meant to keep running if the change removes them.
+    _keep: Sequence[str] = ()
+    #: Of the resources whose units stop, those that keep running and those that do not.
+    _resources: KeptResources = KeptResources()
+
     @property
     def refusal(self) -> Optional[SundogError]:
         """The reason why the change would be refused even if groups may stop for it."""
@@ -73,13 +79,14 @@ class ChangePlan:
             and _link_states(rollout, self.old, self.diff) == self.link_states
         ):
             return self
-        return _evaluate(rollout, self.old, self.new, self.base, self.diff, self.own_groups)
+        return _evaluate(rollout, self.old, self.new, self.base, self.diff, self.own_groups, self._keep)
 
     def impacts(
         self, times: Mapping[str, GroupDurations], not_ready: Mapping[str, Mapping[str, str]] = {}
     ) -> list[impact.ImpactForecast]:
         """Forecast the effect on each group. This is slow in a large cluster, so call it in a thread."""
-        return impact.forecast_impacts(self.old, self.new, self.diff, self.ledger, self.live_groups, times, not_ready)
+        found = impact.forecast_impacts(self.old, self.new, self.diff, self.ledger, self.live_groups, times, not_ready)
+        return [correct_impact(one, self._resources) for one in found]
 
     def busy_nodes(self) -> dict[str, str]:
         """Return the nodes to be removed that still have a group or a vote, each with the reason."""
@@ -88,10 +95,15 @@ class ChangePlan:
 
 
 def make_plan(
-    rollout: ConfigRollout, old: Cluster, new: Cluster, base: Optional[int], own_groups: Collection[str] = ()
+    rollout: ConfigRollout,
+    old: Cluster,
+    new: Cluster,
+    base: Optional[int],
+    own_groups: Collection[str] = (),
+    _keep: Sequence[str] = (),
 ) -> ChangePlan:
     """Plan a change. Refusals are recorded in the plan and not raised, so that a preview can show them."""
-    return _evaluate(rollout, old, new, base, rollout.difference(old, new), frozenset(own_groups))
+    return _evaluate(rollout, old, new, base, rollout.difference(old, new), frozenset(own_groups), _keep)
 
 
 async def submit(
@@ -126,6 +138,7 @@ def _evaluate(
     base: Optional[int],
     diff: ConfigDiff,
     own_groups: frozenset[str],
+    keep: Sequence[str],
 ) -> ChangePlan:
     ledger = rollout.ledger()
     live_groups = rollout.live_groups(diff, new)
@@ -136,6 +149,11 @@ def _evaluate(
         for name in diff.partial
         if name in live_groups
     }
+    whole = {name: [one.name for one in old.groups[name].resources] for name in groups}
+    outcome = select_kept(old, new, keep, {**whole, **resources})
+    # A suspension forbids only real stops.
+    stopping = {name: outcome.list_stopped(name) for name in resources} if outcome.kept else resources
+    stopping_groups = [name for name in groups if not outcome.kept or outcome.list_stopped(name)]
     return ChangePlan(
         old=old,
         new=new,
@@ -150,7 +168,9 @@ def _evaluate(
         resources_to_stop=resources,
         conflict=_find_conflict(rollout, ledger, own_groups),
         invalid=_validate(rollout, new, base, diff),
-        blocked=_find_blocker(ledger, diff, groups, resources),
+        blocked=_find_blocker(ledger, diff, stopping_groups, {name: each for name, each in stopping.items() if each}),
+        _keep=keep,
+        _resources=outcome,
     )
 
 

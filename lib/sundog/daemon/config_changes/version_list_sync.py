@@ -25,6 +25,7 @@ class ChangeOrigin(NamedTuple):
     author: str = ""
     comment: str = ""
     undoes: int = 0  # as in Summary
+    adopted: str = ""  # likewise
 
 
 async def record_version(
@@ -40,6 +41,7 @@ async def record_version(
         digest,
         original=True,
         undoes=origin.undoes,
+        adopted=origin.adopted,
     )
     await store_summary(daemon, summary)
     await daemon.peers.ask_all({"op": "version-summary", **summary._asdict()}, daemon.peers.up(), _PEER_TIMEOUT_S)

@@ -129,6 +129,8 @@ class GroupExecutor:
         self.confirmation: Callable[[Group, bool], Optional[Coroutine[Any, Any, str]]] = lambda group, gentle: None
         #: Returns why the group should not stop for its target, or "" (daemon/config_changes/target_checks.py).
         self.check_target: Optional[Callable[[Group], Coroutine[Any, Any, str]]] = None
+        #: Returns the group without the resources that keep running when their units stop (config_changes/_release.py).
+        self._without_released: Callable[[Group], Group] = lambda group: group
         #: Returns whether a health check or a unit of the group is failing.
         self.is_failing: Callable[[str], bool] = lambda group: False
         #: Called with a group's name after each order, poll and method.
@@ -294,7 +296,8 @@ class GroupExecutor:
         if not obstacles.holders:
             await recovery_script.run_script(self.loop, self.log, step, self.variables)
             if order.graceful:
-                obstacles = await self._await_check(order.group, self._stop_checker.check_before_stop(track.group))
+                stopping = self._without_released(track.group)
+                obstacles = await self._await_check(order.group, self._stop_checker.check_before_stop(stopping))
         if obstacles.lost:
             self._handle_findings(track, track.fail_stop_early(order.epoch, obstacles.lost))
         elif obstacles.holders:

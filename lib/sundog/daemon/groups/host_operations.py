@@ -76,6 +76,12 @@ class HostOperations(GroupHost):
         """Return the activity of these resources on this host, by position. A check that fails has no entry."""
         return dict.fromkeys(range(len(questions)))
 
+    def _hand_back(
+        self, old: Cluster, new: Cluster, group: Group, names: Sequence[str], is_owner: bool, boots: bool
+    ) -> list[str]:
+        """Undo Sundog's settings for resources that have left the cluster. Return notes for the operator."""
+        return []
+
     def run_probe(self, one: Resource) -> Optional[bool]:
         """Return whether the operator's probe command reports the resource as running, or None if the result is
         unknown.
@@ -213,6 +219,15 @@ class LocalHostOperations(HostOperations):
         return activity_checks.check_resources(
             Host(cache_commands(self._shared_checks, self._cancelled.is_set)), questions
         )
+
+    def _hand_back(
+        self, old: Cluster, new: Cluster, group: Group, names: Sequence[str], is_owner: bool, boots: bool
+    ) -> list[str]:
+        from sundog.resource.parts._hand_back import HandBack  # imported late: few clusters ever need it
+
+        steps = HandBack(self.host, old, new, group, names)
+        with self._check_lock:  # a standby's check may be configuring the zone
+            return steps.give_to_host(boots) if is_owner else steps.forget()
 
     def run_probe(self, one: Resource) -> Optional[bool]:
         return activity_checks.run_probe(self._check_host.run, one, self._probe_variables(one))

@@ -24,9 +24,19 @@ async def list_versions(call: ClientCall, here: bool, previous: bool) -> Answer:
 
 
 async def receive_summary(
-    call: ClientCall, version: int, time: int, change: str, author: str, comment: str, digest: str, undoes: int
+    call: ClientCall,
+    version: int,
+    time: int,
+    change: str,
+    author: str,
+    comment: str,
+    digest: str,
+    undoes: int,
+    adopted: str = "",
 ) -> Answer:
-    summary = VersionSummary(version, time, change, author, comment, digest, original=True, undoes=undoes)
+    summary = VersionSummary(
+        version, time, change, author, comment, digest, original=True, undoes=undoes, adopted=adopted
+    )
     await version_list_sync.store_summary(call.daemon, summary)
     return {"ok": True}
 

@@ -3,11 +3,12 @@
 import asyncio
 from contextlib import suppress
 from functools import partial
-from typing import Mapping, Optional
+from typing import Mapping, Optional, Sequence
 
+from sundog.control._change_effects import describe_effects
 from sundog.core.messages.requests import QueryQuorum
 from sundog.daemon.components import Daemon
-from sundog.daemon.config_changes import impact, node_checks, past_versions_and_durations
+from sundog.daemon.config_changes import impact, node_checks, past_versions_and_durations, version_list_sync
 from sundog.daemon.config_changes.apply import ConfigChange
 from sundog.daemon.config_changes.auto_rollback import roll_back_change
 from sundog.daemon.config_changes.node_removal import NodeRemoval, RemovalDeadline
@@ -18,7 +19,7 @@ from sundog.daemon.operations.method_logs import collect_output
 from sundog.daemon.status.forecast_inputs import query_conditions
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
-from sundog.messages import msg
+from sundog.messages import join, msg
 
 _REMOVAL_POLL_S = 0.2
 
@@ -43,10 +44,17 @@ async def check_config_locally(call: ClientCall, source: str, files: dict[str, s
 
 
 async def diff_config(
-    call: ClientCall, source: str, files: dict[str, str], version: int, base_version: Optional[int], check: bool
+    call: ClientCall,
+    source: str,
+    files: dict[str, str],
+    version: int,
+    base_version: Optional[int],
+    check: bool,
+    keep_running: Sequence[str] = (),
 ) -> Answer:
     daemon = call.daemon
     rollout = call.daemon.rollout
+    adopted = await _list_adopted_since(daemon, version) if version else []
     if version:
         stored = await past_versions_and_durations.get_configuration(daemon, version)
         source = stored["source"]
@@ -56,13 +64,13 @@ async def diff_config(
     new = await rollout.parse_config(source, files)
     if rollout.version is None and daemon.node.ledger.config_digest and new.digest != rollout.cluster.digest:
         await rollout.wait_until_active(daemon.node.ledger.config_digest)
-    plan = make_plan(rollout, rollout.cluster, new, base_version)
+    plan = make_plan(rollout, rollout.cluster, new, base_version, _keep=keep_running or adopted)
     old = plan.old
     ledger = plan.ledger
     change = plan.diff
     shown = rollout.visible_change(new, change)
     same = new.digest == ledger.config_digest
-    refusal = "" if plan.refusal is None else str(plan.refusal)
+    refusal = str(plan.refusal or (keep_running and _refuse_stops(plan)) or "")
     hosts = await node_checks.check_all_nodes(daemon, new) if check and not same and not refusal else {}
     times = await past_versions_and_durations.group_durations(daemon, old.groups)
     not_ready: Mapping[str, Mapping[str, str]] = {}
@@ -83,6 +91,7 @@ async def diff_config(
             "interrupts": any(group_impact.action in impact.INTERRUPTING for group_impact in groups),
             "refusal": refusal or node_checks.format_errors(hosts) or None,
             "hosts": hosts,
+            "kept_running": list(plan._resources.kept),
         },
     }
 
@@ -98,12 +107,17 @@ async def apply_config(
     comment: str,
     rollback: bool,
     what: str = msg("apply a configuration"),
+    keep_running: Sequence[str] = (),
+    _adopted: Optional[Sequence[str]] = None,
 ) -> Answer:
+    """`_adopted` marks a rollback, and has the resources that the undone changes have adopted."""
     origin = call.origin(by, comment)
     if source != call.control.unfinished_source:
         call.log_request(by, what)
     call.control.unfinished_source = ""
-    reply = await _apply(call.daemon, source, files, base_version, stop, check, origin, rollback)
+    reply = await _apply(
+        call.daemon, source, files, base_version, stop, check, origin, rollback, keep_running, _adopted
+    )
     call.control.unfinished_source = source if reply.get("leaving") else ""
     return reply
 
@@ -128,8 +142,26 @@ async def roll_back_config(
         comment,
         False,
         msg("roll back to configuration {version}", version=stored["version"]),
+        _adopted=await _list_adopted_since(call.daemon, stored["version"]),
     )
     return {**reply, "restored": stored["version"]}
+
+
+async def _list_adopted_since(daemon: Daemon, version: int) -> list[str]:
+    summaries = await version_list_sync.list_versions(daemon, daemon.node.ledger.config_version, here=False)
+    return [path for one in summaries if one["version"] > version for path in one["adopted"].split()]
+
+
+def _refuse_stops(plan: ChangePlan) -> Optional[ConfigProblem]:
+    """Return an error if a change that is meant to leave everything running would stop a resource."""
+    resources = plan._resources
+    if not resources.obstacles and not resources.stopped:
+        return None
+    reason = resources.describe_obstacles() or msg("{names} would stop", names=", ".join(resources.stopped))
+    return ConfigProblem(
+        msg("not everything can keep running: {reason}", reason=reason),
+        msg("see 'Resources that cannot keep running' in docs/leave.md"),
+    )
 
 
 async def _apply(
@@ -141,6 +173,8 @@ async def _apply(
     check: bool,
     origin: ChangeOrigin,
     undoes: bool,
+    keep_running: Sequence[str],
+    adopted: Optional[Sequence[str]],
 ) -> Answer:
     rollout = daemon.rollout
     if base is None and daemon.node.ledger.config_version:
@@ -151,19 +185,28 @@ async def _apply(
     refusal = node_checks.format_errors(await node_checks.check_all_nodes(daemon, new)) if check else ""
     if refusal:
         raise ConfigProblem(msg("nothing was applied: {reason}", reason=refusal))
-    plan = make_plan(rollout, rollout.cluster, new, base)
+    keep = keep_running or adopted or ()
+    plan = make_plan(rollout, rollout.cluster, new, base, _keep=keep)
+    if keep_running and (problem := plan.refusal or _refuse_stops(plan)) is not None:
+        raise problem
     deadline = RemovalDeadline(daemon, plan.diff.going)
     while True:
-        reply = await _execute_plan(daemon, plan, stop, origin, undoes, deadline)
+        reply = await _execute_plan(daemon, plan, stop, origin, undoes, deadline, adopted is not None)
         if not reply.get("leaving") or deadline.has_passed():
             return reply
         # With a leader of an earlier version, an intermediate configuration is now active and drains the nodes.
         await asyncio.sleep(_REMOVAL_POLL_S)
-        plan = make_plan(rollout, rollout.cluster, new, reply["version"])
+        plan = make_plan(rollout, rollout.cluster, new, reply["version"], _keep=keep)
 
 
 async def _execute_plan(
-    daemon: Daemon, plan: ChangePlan, stop: bool, origin: ChangeOrigin, undoes: bool, deadline: RemovalDeadline
+    daemon: Daemon,
+    plan: ChangePlan,
+    stop: bool,
+    origin: ChangeOrigin,
+    undoes: bool,
+    deadline: RemovalDeadline,
+    is_rollback: bool,
 ) -> Answer:
     """Carry out the plan. A reply with `leaving` means that nodes to be removed are not empty yet."""
     if plan.conflict is not None:
@@ -184,6 +227,10 @@ async def _execute_plan(
     if reply.get("leaving"):
         return reply
     reply.update(await change.finish(reply["version"]), rolled_back=None)
+    reply.update(await change._finish_release(reply["version"], boots=not is_rollback))
+    if is_rollback:
+        reply["stopped"] = list(plan._resources.stopped)
+    reply["text"] = join("; ", [reply["text"], *describe_effects(reply)])
     # The rollback starts the resources again, after which their logs show no failure.
     output = await collect_output(daemon, reply.get("failed", {}))
     if output:
@@ -193,7 +240,31 @@ async def _execute_plan(
     return reply
 
 
+async def _list_adoptable(call: ClientCall, source: str, files: dict[str, str]) -> Answer:
+    new = await call.daemon.rollout.parse_config(source, files)
+    return {"ok": True, "resources": await call.daemon._releases.list_running(new)}
+
+
+async def _receive_release_order(
+    call: ClientCall, resources: list[str], sender: str, version: int, digest: str
+) -> Answer:
+    call.daemon._releases.receive_order(resources, sender, version, digest)
+    return {"ok": True}
+
+
+async def _finish_release(call: ClientCall, owners: dict[str, str], boots: bool) -> Answer:
+    return {"ok": True, "notes": await call.daemon._releases.finish(owners, boots)}
+
+
+async def _is_released(call: ClientCall, group: str, resource: str) -> Answer:
+    return {"ok": True, "released": call.daemon._releases.is_released(group, resource)}
+
+
 HANDLERS = {
+    "adoptable": _list_adoptable,
+    "release": _receive_release_order,
+    "release-finish": _finish_release,
+    "released": _is_released,
     "export": export_config,
     "check": check_config_locally,
     "diff": diff_config,

@@ -1,0 +1,175 @@
+"""Carries out `sundog group remove`: takes a group, or some of its zones, out of the configuration."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, NamedTuple, Sequence
+
+from sundog import resource
+from sundog.cli.local import config_file
+from sundog.cli.parts import config_change, dialogue
+from sundog.cli.parts.command_context import Failed, Session
+from sundog.config import yaml_editor
+from sundog.config.install import FILE
+from sundog.config.load import parse, validate
+from sundog.config.model import Cluster, Group
+from sundog.config.sections._monitor_targets import MonitorTargets
+from sundog.config.validation_errors import ERROR
+from sundog.core.recovery.local import transitive_dependencies
+from sundog.messages import join, msg
+from sundog.procedures.group_wait import require_group
+
+if TYPE_CHECKING:
+    from sundog.control.replies.configuration import ConfigurationDiff
+
+_NOTHING_APPLIED = msg("nothing was applied")
+
+
+class Removal(NamedTuple):
+    group: str
+    zones: Sequence[str]  # empty for the whole group
+    keep_running: bool
+
+
+def remove_group(session: Session, removal: Removal, dry_run: bool, yes: bool, comment: str) -> None:
+    """Show the removal, and apply it unless this is a dry run. Raises SundogError."""
+    session.facts.update(group=removal.group, dry_run=dry_run)
+    status = require_group(session.control.status(), removal.group)
+    if removal.keep_running and status["state"] != "online":
+        raise Failed(
+            msg("group {group} is not online, so it cannot keep running", group=removal.group),
+            msg("start it with 'sundog group online {group}', or omit --keep-running", group=removal.group),
+        )
+    exported = session.control.ask(op="export")
+    if os.access(config_file.path(), os.R_OK):
+        config_file.load_active(session)  # the change would overwrite unapplied edits
+    old = parse(exported["source"], name=FILE, types=resource.parameters(), files=exported["files"])
+    group = old.groups[removal.group]
+    names = select_resources(group, removal.zones)
+    session.facts.update(resources=names, node=status["owner"])
+    request = {
+        **config_change.source_texts(without_resources(old, group, names)),
+        "base_version": exported["version"],
+        "keep_running": [f"{group.name}.{name}" for name in names if removal.keep_running],
+    }
+    change = config_change.request_preview(session, **request, check=False)
+    session.facts["diff"] = change
+    _check_preview(change, removal)
+    session.report(config_change.format_change(change))
+    for text in _describe_consequences(group, names) if removal.keep_running else ():
+        session.warn(msg("warning: {text}", text=text))
+    if dry_run:
+        session.print_result(msg("this dry run has changed nothing"), {"ok": True, **session.facts})
+        return
+    if not yes:
+        _confirm(session, removal, names)
+    stop = not removal.keep_running
+    config_change.report_result(
+        session, config_change.submit_change(session, op="apply", **request, stop=stop, comment=comment)
+    )
+
+
+def select_resources(group: Group, zones: Sequence[str]) -> list[str]:
+    """Return the zones' resources, those that need them, and those that only they need. Without zones, return all."""
+    present = {zone: one.name for one in group.resources for zone in one.exclusive_names("zone")}
+    for zone in (zone for zone in zones if zone not in present):
+        raise Failed(
+            msg("group {group} has no zone {zone}", group=group.name, zone=zone),
+            msg("there are {names}", names=", ".join(present) or msg("none")),
+        )
+    needs = {one.name: {one.name, *transitive_dependencies(group, one)} for one in group.resources}
+    removed = {name for name in needs if not zones or any(present[zone] in needs[name] for zone in zones)}
+    below = set().union(*(needs[name] for name in removed)) - removed
+    servers = [one for one in group.resources if one.recovery_role in ("application", "container")]
+    remaining = {name for name in needs if name not in removed | below}
+    remaining |= {one.name for one in servers if one.name in below}
+    # An application that names no needs may use any of the group's storage.
+    if all(one.needs for one in servers if one.name in remaining):
+        removed |= below.difference(*(needs[name] for name in remaining))
+    return [name for name in needs if name in removed]
+
+
+def without_resources(old: Cluster, group: Group, names: Sequence[str]) -> Cluster:
+    """Return the configuration without these resources and their monitors. Raises SundogError."""
+    path = ("groups", group.name)
+    removals: list[Sequence[str]] = [path]
+    if len(names) < len(group.resources):
+        monitors = _select_monitors(old, group, names)
+        removals = [(*path, "resources", name) for name in names]
+        if monitors and len(monitors) == len(group.monitors):
+            removals.append((*path, "monitors"))
+        else:
+            removals += [(*path, "monitors", name) for name in monitors]
+    elif len(old.groups) == 1:
+        removals = [("groups",)]
+    text = yaml_editor.with_values(old.source, [(one, None) for one in removals])
+    result = validate(text, name=FILE, types=resource.parameters(), fetch=old.files.__getitem__, in_force=True)
+    if result.cluster is None:
+        reasons = join("; ", (problem.text for problem in result.problems if problem.severity == ERROR))
+        raise Failed(
+            msg("nothing was applied: {reason}", reason=reasons),
+            msg("first remove that reference from cluster.yaml, and run 'sundog apply'"),
+        )
+    return result.cluster
+
+
+def _select_monitors(old: Cluster, group: Group, names: Sequence[str]) -> list[str]:
+    """Return the monitors of these resources. One that stayed behind would restart a neighbour."""
+    search = MonitorTargets(group.resources, old.files)
+    zones = {zone for one in group.resources if one.name in names for zone in one.exclusive_names("zone")}
+    selected = []
+    for monitor in sorted(group.monitors, key=lambda one: bool(one.members)):
+        candidates = {monitor.resource}
+        if monitor.is_resource_guessed and monitor.members:
+            candidates = set()
+        elif monitor.is_resource_guessed:
+            candidates = {one.name for one in search.find(monitor.type, monitor.params, monitor.zone).candidates}
+        leaving = candidates.intersection(names)
+        if leaving and leaving != candidates:
+            raise Failed(
+                msg("nothing was applied: monitor {monitor} may check a zone that is removed", monitor=monitor.name),
+                msg("give it the key 'resource' in cluster.yaml, and run 'sundog apply'"),
+            )
+        if leaving or monitor.zone in zones or any(member in selected for member in monitor.members):
+            selected.append(monitor.name)
+    return selected
+
+
+def _check_preview(change: ConfigurationDiff, removal: Removal) -> None:
+    if change["refusal"]:
+        raise Failed(change["refusal"])
+    if removal.keep_running and "kept_running" not in change:
+        raise Failed(
+            msg("nothing was applied: this node's coordinator runs an earlier version, which would stop the group"),
+            msg("upgrade the other nodes first"),
+        )
+
+
+def _describe_consequences(group: Group, names: Sequence[str]) -> list[str]:
+    texts = []
+    for one in (one for one in group.resources if one.name in names):
+        staying = sorted(transitive_dependencies(group, one).difference(names))
+        for zone in one.exclusive_names("zone") if staying else ():
+            texts.append(
+                msg(
+                    "zone {zone} needs {names} of group {group}: it is stopped at the latest when that group moves, "
+                    "and no host boots it again",
+                    zone=zone,
+                    names=", ".join(staying),
+                    group=group.name,
+                )
+            )
+    return texts
+
+
+def _confirm(session: Session, removal: Removal, names: Sequence[str]) -> None:
+    if not config_change.is_interactive(session):
+        raise Failed(_NOTHING_APPLIED, msg("add --yes to confirm"))
+    session.close()
+    question = (
+        msg("Leave {names} of group {group} running, without failover?")
+        if removal.keep_running
+        else msg("Stop and remove {names} of group {group}?")
+    )
+    if not dialogue.confirm(question.format(names=", ".join(names), group=removal.group), err=True):
+        raise Failed(_NOTHING_APPLIED)

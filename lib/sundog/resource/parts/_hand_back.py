@@ -1,0 +1,173 @@
+"""Undoes on one host what Sundog has set for resources that have left the cluster while they run. All calls block.
+
+The owner gets its pools and zones back, so that it starts them at boot. The other hosts forget the zones. Each function
+returns notes for the operator, which say what was done and what remains to do.
+"""
+
+import contextlib
+import os
+import shlex
+from typing import Any, Callable, Sequence
+
+from sundog import resource
+from sundog.config.implied_dependencies import implied_uses
+from sundog.config.model import Cluster, Group, Resource
+from sundog.config.sections import scsi_fencing
+from sundog.errors import SundogError
+from sundog.messages import msg
+from sundog.resource import zone
+from sundog.resource.parts import manual_zonecfg_edits, zone_address, zone_vnic_cleanup
+from sundog.solaris.host import Host
+from sundog.solaris.net import ipadm
+from sundog.solaris.storage import zpool
+from sundog.solaris.zone import zones
+from sundog.system.run import CommandFailed
+
+_COMMAND_TIMEOUT_S = 30.0
+
+
+class HandBack:
+    """`group` is from the configuration `old`. The resources `names` have left it, and `new` is active."""
+
+    def __init__(self, host: Host, old: Cluster, new: Cluster, group: Group, names: Sequence[str]) -> None:
+        self._host = host
+        self._old = old
+        self._new = new
+        self._group = group
+        self._released = [one for one in group.resources if one.name in names]
+
+    def give_to_host(self, boots: bool) -> list[str]:
+        steps: dict[str, Callable[[Resource], list[str]]] = {
+            "zpool": self._cache_pool,
+            "zone": lambda one: self._give_zone(one, boots),
+            "floating-ip": self._describe_address,
+        }
+        return [note for one in self._released for note in _attempt(steps.get(one.type, _describe_other), one)]
+
+    def forget(self) -> list[str]:
+        return [note for one in self._released if one.type == "zone" for note in _attempt(self._forget_zone, one)]
+
+    def _run(self, *argv: str) -> None:
+        result = self._host.run(argv, timeout_s=_COMMAND_TIMEOUT_S)
+        if not result.ok:
+            raise CommandFailed(result)
+
+    def _cache_pool(self, one: Resource) -> list[str]:
+        pool = str(one.params.pool)
+        if pool not in zpool.list_imported(self._host.run):
+            return [msg("pool {pool} is not imported", pool=pool)]
+        for group in self._new.groups.values():
+            if any(claim.startswith(f"dataset {pool}/") for claim in group.holds):
+                return [msg("pool {pool} is not imported at boot: group {group} uses it", pool=pool, group=group.name)]
+        self._run(zpool.ZPOOL, "set", "cachefile=", pool)
+        notes = [msg("pool {pool} is imported at boot again", pool=pool)]
+        if any(scsi_fencing.disks_to_register(self._new, node) for node in self._new.nodes):
+            notes.append(
+                msg(
+                    "SCSI fencing may still cut this host off from pool {pool}; remove the pool's disks from 'fence', "
+                    "and clear their reservations as docs/leave.md describes",
+                    pool=pool,
+                )
+            )
+        return notes
+
+    def _give_zone(self, one: Resource, boots: bool) -> list[str]:
+        name = str(one.params.zone)
+        _delete_copies(name)
+        user = self._find_group_with_storage(one)
+        if user:
+            return [
+                msg(
+                    "zone {zone} still uses resources of group {group}: it is stopped at the latest when that group "
+                    "moves, and no host boots it again; move it to storage of its own",
+                    zone=name,
+                    group=user,
+                )
+            ]
+        if not boots:
+            command = f"zonecfg -z {name} set autoboot=true"
+            return [
+                msg("zone {zone} does not boot with this host until you run: {command}", zone=name, command=command)
+            ]
+        self._run(zones.ZONECFG, "-z", name, "set autoboot=true")
+        return [msg("zone {zone} boots with this host", zone=name)]
+
+    def _find_group_with_storage(self, one: Resource) -> str:
+        """Return a group of the cluster on which the released zone depends, or ""."""
+        group = self._group
+        released = {each.name for each in self._released}
+        needed = [one]
+        for each in needed:
+            needed += [other for other in group.resources if other.name in each.needs and other not in needed]
+        if not released.issuperset(each.name for each in needed):
+            return group.name
+        uses = implied_uses(one.params.config, self._old.files)
+        claims = {f"{kind} {name}" for use in uses for kind, name in use.beneath}
+        return next((other.name for other in self._new.groups.values() if claims.intersection(other.holds)), "")
+
+    def _forget_zone(self, one: Resource) -> list[str]:
+        name = str(one.params.zone)
+        with zone.zone_lock(name, wait=True):
+            existing = zones.list_zones(self._host.run).get(name)
+            is_from_cluster = os.path.exists(os.path.join(zone.CONFIG_COPIES_DIR, name))
+            if existing is not None and not (is_from_cluster and existing.state == "configured"):
+                command = f"zonecfg -z {name} delete -F"
+                return [
+                    msg("zone {zone} is still configured here; to forget it: {command}", zone=name, command=command)
+                ]
+            if existing is not None:
+                zone_vnic_cleanup.delete_vnics(self._host, name, [self._old.files[one.params.config]])
+                zones.delete_config(self._host.run, name)
+            _delete_copies(name)
+        return []
+
+    def _describe_address(self, one: Resource) -> list[str]:
+        params = one.params
+        if params.zone and zone_address.is_exclusive_ip(self._host, params.zone):
+            return []  # the zone configures it
+        objects = ipadm.list_addresses(self._host.run)
+        name = next((each.name for each in objects if each.address == params.address.address), "")
+        interface = params.interface or name.partition("/")[0] or "INTERFACE"
+        if params.zone:
+            net = f"add net; set physical={interface}; set address={params.address}; end"
+            return [_describe_temporary(one, f"zonecfg -z {params.zone} '{net}'")]
+        delete = f"ipadm delete-addr {name} && " if name else ""
+        return [_describe_temporary(one, f"{delete}ipadm create-addr -T static -a {params.address} {interface}/own")]
+
+
+def _attempt(step: Callable[[Resource], list[str]], one: Resource) -> list[str]:
+    """The resource has already left the cluster, so an error only becomes a note."""
+    try:
+        return step(one)
+    except (SundogError, OSError) as error:
+        return [msg("{name}: {error}; follow 'Finish a release by hand' in docs/leave.md", name=one.name, error=error)]
+
+
+def _delete_copies(name: str) -> None:
+    """Without its copy, the zone counts as configured by hand, and a later group can adopt it as it is."""
+    copy = os.path.join(zone.CONFIG_COPIES_DIR, name)
+    manual_zonecfg_edits.delete_baseline(copy)
+    with contextlib.suppress(FileNotFoundError):
+        os.unlink(copy)
+
+
+def _describe_temporary(one: Resource, command: str) -> str:
+    return msg("{name} lasts only until the next reboot; to keep it: {command}", name=one.name, command=command)
+
+
+def _describe_other(one: Resource) -> list[str]:
+    params: Any = one.params
+    if one.type == "hostname":
+        return [msg("the DNS record of {name} stays as it is", name=params.name)]
+    if one.type == "vnic":
+        options = [*(("-m", params.mac) if params.mac else ()), *(("-v", params.vlan) if params.vlan else ())]
+        create = shlex.join(["dladm", "create-vnic", "-l", params.over, *options, params.vnic])
+        return [msg("VNIC {vnic} ends with the next reboot; then run: {command}", vnic=params.vnic, command=create)]
+    if one.type == "service":
+        enable = f"systemctl enable {params.service}" if params.unit else f"svcadm enable {params.service}"
+        return [_describe_temporary(one, f"zlogin {params.zone} {enable}" if params.zone else enable)]
+    if one.type == "dataset":
+        return [_describe_temporary(one, f"zfs set canmount=on {params.dataset}")]
+    notes = [msg("{name} ({type}) is not started at boot; see docs/leave.md", name=one.name, type=one.type)]
+    leftover = resource.by_hook(one.type, "leaves", params)
+    return [*notes, str(leftover)] if leftover else notes
