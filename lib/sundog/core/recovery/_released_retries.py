@@ -43,12 +43,8 @@ class StartSpeed:
 
 class ResourceRetries(ResourceHistory):
     def __init__(self, started_at: float = NEVER, has_returned: bool = False, quick_until: float = NEVER) -> None:
-        super().__init__(started_at, int(has_returned))
+        super().__init__(started_at, has_returned)
         self.speed = StartSpeed(started_at != NEVER, quick_until)
-
-    @property
-    def has_started_in_vain(self) -> bool:
-        return self.starts_in_vain > 0
 
 
 class DisruptiveRounds(DisplacingRounds):

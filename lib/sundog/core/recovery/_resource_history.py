@@ -13,10 +13,11 @@ _LASTING_S = 20.0
 class ResourceHistory:
     """The results of one resource's starts since its group came online on this node.
 
-    `started_at` is NEVER if the group was adopted. `earlier_starts` is `starts_in_vain` from the group's last stay.
+    `started_at` is NEVER if the group was adopted. `has_returned` means that the resource also started in vain during
+    the group's last stay on this node.
     """
 
-    def __init__(self, started_at: float = NEVER, earlier_starts: int = 0) -> None:
+    def __init__(self, started_at: float = NEVER, has_returned: bool = False) -> None:
         self.is_stopped = False  # it is known not to run
         self.has_served = False  # it has worked here, so failures on other nodes belong to an earlier outage
         self.has_never_started = False  # the group went online without it
@@ -30,17 +31,17 @@ class ResourceHistory:
         self._has_failed_only_monitors = False
         self._has_failed_restart = False
         self._restarts_in_vain = 0
-        self._earlier_starts = earlier_starts
+        self._has_returned = has_returned
 
     @property
-    def starts_in_vain(self) -> int:
-        """The number of its successful restarts on this node since its last good result."""
-        return self._earlier_starts + self._restarts_in_vain
+    def has_started_in_vain(self) -> bool:
+        """Whether it has been restarted on this node since its last good result."""
+        return self._has_returned or self._restarts_in_vain > 0
 
     def record_failure(self, now: float, has_passed: bool, by_monitor: bool = False) -> None:
         """Record that the resource is unhealthy. `has_passed` means that the failed check was once good here."""
         if has_passed:
-            self._earlier_starts = 0
+            self._has_returned = False
         if self._failed_at is None:
             if (has_passed or self.is_stopped) and not self.has_failed_start:
                 self._end_work(now)
@@ -85,13 +86,13 @@ class ResourceHistory:
         self._has_failed_restart = True
         self._failed_at = now
         self._restarts_in_vain = 0
-        self._earlier_starts = 0
+        self._has_returned = False
 
     def record_healthy(self) -> None:
         self._record_running()
         self.has_outlasted_fault = False
         self._restarts_in_vain = 0
-        self._earlier_starts = 0
+        self._has_returned = False
 
     def _record_running(self) -> None:
         self.is_stopped = False
@@ -107,7 +108,10 @@ class ResourceHistory:
         """
         if self._failed_at is None or not (can_retry_restart(steps) or self.has_never_started):
             return False
-        if not self.is_stopped and now < self._started_at + pause_s(self.starts_in_vain, steps.restart_window_s):
+        # The rounds restart a group that has returned. More restarts would not leave a slow server its time.
+        window_s = steps.restart_window_s
+        patience_s = window_s if self._has_returned else pause_s(self._restarts_in_vain, window_s)
+        if not self.is_stopped and now < self._started_at + patience_s:
             return False
         return self._pauses.is_due(now, self._failed_at)
 
@@ -119,4 +123,4 @@ class ResourceHistory:
             return self.is_stopped or now >= self._failed_at + _LASTING_S
         if self.is_stopped:
             return self._has_failed_restart or self.has_never_started or self._failed_at < self._started_at + STABLE_S
-        return self.starts_in_vain > 0
+        return self.has_started_in_vain

@@ -91,7 +91,7 @@ class LocalRecovery:
         self._reported_groups: set[str] = set()  # the groups for which a failure is reported to the leader
         self._online_at: dict[str, float] = {}  # by group, unless it was adopted
         self._retries: dict[str, dict[str, ResourceHistory]] = {}  # group -> resource
-        self._starts_in_vain: dict[tuple[str, str], int] = {}  # of each resource when its group left
+        self._left_unhealthy: set[tuple[str, str]] = set()  # the resources that ran in vain when their group left
 
     @property
     def has_failures(self) -> bool:
@@ -109,8 +109,9 @@ class LocalRecovery:
     def _retries_of(self, group: str, resource: str) -> ResourceHistory:
         known = self._retries.setdefault(group, {})
         if resource not in known:
-            starts_in_vain = self._starts_in_vain.pop((group, resource), 0)
-            known[resource] = ResourceHistory(self._online_at.get(group, _NEVER), starts_in_vain)
+            has_returned = (group, resource) in self._left_unhealthy
+            self._left_unhealthy.discard((group, resource))
+            known[resource] = ResourceHistory(self._online_at.get(group, _NEVER), has_returned)
         return known[resource]
 
     # ---- events
@@ -238,8 +239,8 @@ class LocalRecovery:
         """Forget the failures of a group that is no longer online here. Its restarts still count against the limit."""
         self._failures.pop(group, None)
         for resource, history in self._retries.pop(group, {}).items():
-            if history.starts_in_vain and not history.is_stopped:
-                self._starts_in_vain[group, resource] = history.starts_in_vain
+            if history.has_started_in_vain and not history.is_stopped:
+                self._left_unhealthy.add((group, resource))
         self._unsuccessful_restarts = {
             key: count for key, count in self._unsuccessful_restarts.items() if key[0] != group
         }
