@@ -65,6 +65,8 @@ class Script:
         self.asked.append(line)
         prefixes = [key for key in self.answers if line == key or line.startswith(key + " ")]
         ordinary = [error for beginning, error in ORDINARY.items() if f"{line} ".startswith(f"{beginning} ")]
+        if "name,sundog:mount-blocked" in line and not any("sundog:mount-blocked" in key for key in prefixes):
+            return CommandResult(tuple(argv), 0, "", "", False, 0.0)  # no file system is marked
         if not prefixes and line == "true":
             return CommandResult(tuple(argv), 0, "", "", False, 0.0)
         if not prefixes and line == "uname -v":

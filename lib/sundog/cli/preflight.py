@@ -29,6 +29,8 @@ def command(session: Session, groups: Sequence[str], node: str) -> int:
     node that runs the group. It also checks the group's SMF instances and the prerequisites of its resources and
     monitors. Nothing is imported, mounted or started. Every node runs the same check each night, shortly after 03:00.
 
+    The owner of a running group checks whether the group would start again. Its findings are warnings.
+
     The exit status is 1 if a standby is not ready or does not respond.
 
     docs/failover-tests.md compares the six test commands: check, preflight, simulate, rehearse, drill and trial.
@@ -51,6 +53,8 @@ def command(session: Session, groups: Sequence[str], node: str) -> int:
         else msg("there is no standby")
     )
     remarks = [*_describe_tolerated(standbys), *move_blocking_maintenance_lines(status)]
+    if at_risk := [row["group"] for row in rows if row["state"] == "active" and row["problems"]]:
+        remarks.append(msg("the next start of {groups} is at risk, on any node", groups=", ".join(at_risk)))
     if any(one["code"] == NO_TIE_BREAKER for row in standbys for one in row.get("findings", ())):
         remarks.append(msg("if the owner is lost, a failover needs a third vote, such as a quorum disk or a witness"))
     notes = [msg("note: {text}", text=line) for line in remarks]

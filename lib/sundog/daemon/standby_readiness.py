@@ -1,6 +1,7 @@
 """Keeps this node's answer to "could this group start here now?", as findings (core/group/readiness.py).
 
-The resources are checked twice a minute and on request. Heartbeats carry a summary to the leader.
+The resources are checked twice a minute and on request. Heartbeats carry a summary to the leader. A standby that
+lacks something only for resources that are not critical is ready. _owner_readiness.py checks the groups that run here.
 """
 
 import asyncio
@@ -30,6 +31,7 @@ from sundog.core.ledger._node_readiness import (
 from sundog.core.ledger.ledger import ONLINE
 from sundog.core.messages.events import PreflightChecked
 from sundog.daemon import node_findings
+from sundog.daemon._owner_readiness import OwnerReadiness
 from sundog.daemon.config.node_name_and_key import NodeIdentity
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.groups.execution import GroupExecutor
@@ -85,6 +87,7 @@ class Readiness:
         self.loop = daemon.loop
         self.name = daemon.name
         self.handed_over = False  # the coordinator is shutting down, so no group may be assigned to this node
+        self.of_owner = OwnerReadiness(daemon, host)
         self._standby = StandbyWarnings(daemon.log)
         self._checking_since: list[float] = []  # for each periodic check that has not ended
         self._progressed_at = self.loop.time()
@@ -117,6 +120,7 @@ class Readiness:
         self.loop.call_later(_FIRST_PREFLIGHT_DELAY_S, self.start_preflight)
         self.daemon.start_task(self._rechecks.run())
         self.daemon.start_task(self._report_regularly())
+        self.daemon.start_task(self.of_owner.run(lambda: host_speed.scale(PREFLIGHT_INTERVAL_S)))
 
     def start_preflight(self) -> None:
         self.daemon.start_task(self._run_preflight())
@@ -235,7 +239,7 @@ class Readiness:
             if tidies:
                 groups = [replace(one.group, resources=tuple(one.resources)) for one in checks]
                 self.host.tidy_standby(groups, {one.group.name: one.known for one in checks})
-            return self.host.check_readiness(cluster, self.name, checks)
+            return _tolerate_non_critical(cluster, self.host.check_readiness(cluster, self.name, checks))
 
         found = await self.loop.run_in_executor(self.slow_pool, run)
         self._progressed_at = self.loop.time()
@@ -284,9 +288,10 @@ class Readiness:
             self._advisory.update({check.group.name: found.get(check.group.name, []) for check in checks})
             self.report()
 
-    def _check_without_disks(self, checks: Sequence[GroupCheck]) -> "asyncio.Future[FindingsByGroup]":
+    async def _check_without_disks(self, checks: Sequence[GroupCheck]) -> FindingsByGroup:
         cluster = self.daemon.rollout.cluster
-        return in_thread(self.loop, partial(self.host.check_readiness, cluster, self.name, checks, reads_disks=False))
+        run = partial(self.host.check_readiness, cluster, self.name, checks, reads_disks=False)
+        return _tolerate_non_critical(cluster, await in_thread(self.loop, run))
 
     def _schedule_preflight(self, due_at: float, identities: Mapping[str, Mapping[str, str]]) -> None:
         """Run the next preflight when it is due, or as soon as a problem rests on outdated resource identities.
@@ -365,7 +370,9 @@ class Readiness:
         }
 
     def warnings(self) -> list[Problem]:
-        """Return, as problems of the cluster's health, what this node lacks although it could take over."""
+        """Return, as problems of the cluster's health, what this node lacks although it could take over, and what
+        would harm the next start of its own groups.
+        """
         by_resource: dict[tuple[str, str], list[kinds.Problem]] = {}
         latent = {
             name: [one for one in findings if one.is_resource_warning] for name, findings in self._checked.items()
@@ -373,7 +380,8 @@ class Readiness:
         for name, findings in _merge(latent, self._advisory).items():
             for one in findings:
                 by_resource.setdefault((name, one.resource), []).append(kinds.Problem(one.text, one.remedy))
-        return [describe_standby_warning(*key, self.name, problems) for key, problems in by_resource.items()]
+        of_standby = [describe_standby_warning(*key, self.name, problems) for key, problems in by_resource.items()]
+        return [*of_standby, *self.of_owner.list_problems()]
 
     async def _report_regularly(self) -> None:
         """No event announces that failfast has fallen silent."""
@@ -396,6 +404,28 @@ class Readiness:
             self._reported = entries
             self._reported_at = self.loop.time()
             self.daemon.submit(PreflightChecked(entries))
+
+
+def _tolerate_non_critical(cluster: Cluster, found: FindingsByGroup) -> FindingsByGroup:
+    """Turn into warnings the findings of resources without which a group starts, unless they are active here."""
+
+    def rate(group: Group, finding: Finding) -> Finding:
+        config = group.find_resource(finding.resource)
+        if config is None or config.critical or finding.is_tolerated or finding.code == readiness.ACTIVE_HERE:
+            return finding
+        return finding._replace(severity=WARNING, applies_to=readiness.ANY_START)
+
+    tolerated = dict(found)
+    for name, findings in found.items():
+        group = cluster.groups[name]
+        if all(one.critical for one in group.resources):
+            continue
+        failing = {one.resource for one in findings if one.is_obstacle}
+        served = [one for one in group.resources if trait(one.type, "RECOVERY_ROLE") not in ("storage", "support")]
+        # A node on which none of the applications would start is of no use to the group.
+        if not served or any(one.name not in failing for one in served):
+            tolerated[name] = [rate(group, one) for one in findings]
+    return tolerated
 
 
 def _merge(*sources: FindingsByGroup) -> FindingsByGroup:

@@ -20,7 +20,7 @@ from sundog.messages import msg
 #: An owner reports these problems only for nodes of earlier releases.
 _VERDICT_PROBLEMS = ("group-down", "group-unhealthy", "group-in-transition")
 #: An owner's report of these problems is valid only while the group is online on that node.
-_CHECK_PROBLEMS = ("check-failed", "check-warning", "check-unknown")
+_CHECK_PROBLEMS = ("check-failed", "check-warning", "check-unknown", "next-start-at-risk")
 
 
 def is_current(problem: Problem, evidence: Evidence) -> bool:

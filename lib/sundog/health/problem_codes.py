@@ -88,6 +88,9 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "wan-dependent": ProblemType(WARNING, "site", 60, "groups run at a site that has no quorum without another site"),
     "no-standby": ProblemType(WARNING, "group", 60, "none of the group's other nodes could take it over"),
     "standby-not-ready": ProblemType(WARNING, "group", 60, "one of the group's standbys fails its preflight"),
+    "next-start-at-risk": ProblemType(
+        WARNING, "resource", 60, "a change under a running group would harm its next start, on any node"
+    ),
     "standby-pool-degraded": ProblemType(WARNING, "pool", 60, "the pool of a standby's replica has lost a disk"),
     "ping-target-lost": ProblemType(WARNING, "vote", 60, "a ping target is silent, but enough others answer"),
     "replicad-down": ProblemType(

@@ -19,6 +19,9 @@ These optional hooks must not change anything:
 * `has_changed(host, params) -> bool`: whether `known` should be read again, because of a change since the last call.
 * `standby_warnings(host, params, known) -> list[Problem]`: what this standby lacks, although it could take over.
   The type must set IS_SURVEYED or MAY_FINISH_LATER.
+* `next_start(host, params, known) -> list[Problem]`: on the owner, the changes that would harm the next start and that
+  `lacks`, `prerequisites` and `check_start`, which are called there too, do not find. A pool's hook also marks the file
+  systems that the next start must not mount.
 * `holders(host, params) -> list[str]`: one sentence for each process or mount that would block a stop.
 * `lost(host, params) -> str`: why the resource and those on it cannot stop without a host reset; "" if they can.
 * `links_down(host, params) -> list[str]`: the resource's datalinks that are down, if its preflight tolerates that.

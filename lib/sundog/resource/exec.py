@@ -737,6 +737,15 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     return problems + (_check_user(params.user, known) if params.user is not None else [])
 
 
+def next_start(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
+    """The owner has the group's storage, so it must have every program."""
+    from sundog.resource.parts import exec_program_checks as programs
+
+    commands = (params.start, params.stop, params.probe)
+    locations = {programs.identity_key(one): programs.ON_HOST for one in programs.find_programs(commands)}
+    return preflight(host, params, {**known, **locations})
+
+
 def lacks(params: Params, files: Mapping[str, str]) -> list[Problem]:
     from sundog.resource.parts import exec_program_checks
 

@@ -55,6 +55,8 @@ class AddressNotReady(SundogError):
 class NoLink(ConfigProblem):
     """The interface in the address's network has lost its link."""
 
+    code = "link-down"
+
 
 class InterfaceName(Field):
     """An IP interface: letters, digits and '_', beginning with a letter and ending with a digit."""
@@ -286,7 +288,7 @@ def probe(host: Host, params: Params) -> State:
             Condition.FAILED, msg("address {address} is not in zone {zone}", address=params.address, zone=params.zone)
         )
     if existing.state == "ok":
-        warning = duplicate_warning(host, existing, params) or join("", map(str, _prefix_problems(params, addresses)))
+        warning = duplicate_warning(host, existing, params)
         return State(Condition.ONLINE, msg("{existing} is ok", existing=existing.name), warning=warning)
     if existing.state == "tentative":
         return State(Condition.UNKNOWN, msg("{existing} is tentative", existing=existing.name))

@@ -405,6 +405,12 @@ def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
         read_state(host, params)
 
 
+def next_start(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
+    """`svcadm enable` without -t changes nothing now, but the next boot starts the service without its group."""
+    found = [] if params.unit else preflight(host, params, known)
+    return [one for one in found if isinstance(one, CodedProblem) and one.code == "starts-outside-cluster"]
+
+
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that the service exists and could start, and that the host does not start it at boot."""
     if params.unit:

@@ -17,6 +17,7 @@ from sundog.platforms.problems import CodedProblem
 from sundog.replication.receive_guard import ReceiveGuard
 from sundog.resource import zpool as zpool_type
 from sundog.resource.parts import (
+    _blocked_mounts,
     host_dependencies,
     mount_operations,
     pool_mount_check,
@@ -104,6 +105,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         from sundog.replication.zfs.selection import open_zfs
 
         open_zfs().load_keys(dataset)
+    _blocked_mounts.keep_present_mounts(host.run, dataset)
     replica_pool.mount_top(host, dataset)
     pool_mounting.mount_and_share(host.run, dataset)
 
@@ -212,6 +214,12 @@ def has_changed(host: Host, params: Params) -> bool:
     from sundog.resource.parts import pool_keys
 
     return pool_keys.has_new_mounts(host, params.dataset)
+
+
+def next_start(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
+    from sundog.resource.parts import _pool_next_start
+
+    return _pool_next_start.find_problems(host.run, params.dataset)
 
 
 def is_other(host: Host, params: Params, known: Mapping[str, str]) -> bool:

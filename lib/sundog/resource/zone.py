@@ -493,7 +493,7 @@ def probe(host: Host, params: Params) -> State:
                 multi_user=MULTI_USER,
             ),
         )
-    return State(Condition.ONLINE, existing.state, warning=manual_edit_warning(host, params))
+    return State(Condition.ONLINE, existing.state)
 
 
 def manual_edit_warning(host: Host, params: Params) -> str:
@@ -726,3 +726,10 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
             )
         )
     return problems
+
+
+def next_start(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
+    from sundog.resource.parts import _zone_next_start
+
+    text = read_config(params) or ""
+    return _zone_next_start.find_problems(host, params.zone, text, known, manual_edit_warning(host, params))

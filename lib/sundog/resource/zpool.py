@@ -18,6 +18,7 @@ from sundog.messages import join, msg, msg_in
 from sundog.platforms.problems import CodedProblem
 from sundog.replication.store import is_in_copy
 from sundog.resource.parts import (
+    _blocked_mounts,
     first_import_after_restore,
     host_dependencies,
     mount_conflicts,
@@ -139,6 +140,7 @@ def ensure_imported(host: Host, params: Params, permit: Permit) -> None:
         )
         # The pool is still imported from its creation, or from an import that was interrupted or only partly mounted.
         zpool.uncache_pool(host.run, params.pool)
+        _blocked_mounts.keep_present_mounts(host.run, params.pool)
 
 
 def verify_and_mount(host: Host, params: Params, permit: Permit) -> None:
@@ -480,6 +482,12 @@ def has_changed(host: Host, params: Params) -> bool:
     from sundog.resource.parts import pool_keys
 
     return pool_keys.has_new_mounts(host, params.pool)
+
+
+def next_start(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
+    from sundog.resource.parts import _pool_next_start
+
+    return _pool_next_start.find_problems(host.run, params.pool)
 
 
 def is_other(host: Host, params: Params, known: Mapping[str, str]) -> bool:

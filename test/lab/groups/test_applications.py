@@ -4,6 +4,7 @@ All four run in the global zone. A second PostgreSQL and a second nginx run in a
 agents run beside them.
 """
 
+import json
 import shutil
 import subprocess
 from typing import Iterator
@@ -207,6 +208,7 @@ def test_servers_survive_a_switchover_a_hang_and_a_power_cut(site):
     def standby_problems():
         return site.lab.exec(first, ["sundog", "preflight", "--json"], check=False, timeout=WITHIN_S).stdout
 
+    assert [row["problems"] for row in json.loads(standby_problems())["preflight"] if row["node"] == first] == [[]]
     site.sh(second, "cp /etc/passwd /etc/passwd.good && sed -i 's/^postgres:x:[0-9]*/postgres:x:54321/' /etc/passwd")
     site.until("the standby reports the user ID", lambda: "has ID 54321" in standby_problems(), WITHIN_S)
     site.sh(second, "cp /etc/passwd.good /etc/passwd")

@@ -10,7 +10,7 @@ from sundog.replication.zfs import _queries, dialect, invocation, solaris_encryp
 from sundog.replication.zfs.command import CommandZfs
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
 from sundog.resource import dataset, zpool
-from sundog.resource.parts import _zone_keys, pool_keys, pool_mount_check
+from sundog.resource.parts import _zone_keys, pool_keys
 from sundog.solaris.host import Host
 from sundog.solaris.storage import encryption_keys
 from sundog.system.run import CommandFailed, run
@@ -234,7 +234,7 @@ def test_advice_for_a_failed_receive_depends_on_the_keysource(source: str, advic
 @pytest.mark.parametrize("top", ["tank", "tank/z"])
 @pytest.mark.parametrize(("file", "is_warned"), [("only-zone", True), ("shared", False), ("in-zone", False)])
 def test_owner_warns_of_a_key_file_that_the_next_start_leaves_to_a_zone(
-    tmp_path: Any, monkeypatch: pytest.MonkeyPatch, top: str, file: str, is_warned: bool
+    tmp_path: Any, top: str, file: str, is_warned: bool
 ) -> None:
     for name in ("only-zone", "shared"):
         (tmp_path / name).touch()
@@ -243,8 +243,5 @@ def test_owner_warns_of_a_key_file_that_the_next_start_leaves_to_a_zone(
     script.answers[f"{ILLUMOS_KEYS} tank"] = (0, f"tank/a\tavailable\tfile://{tmp_path}/shared\toff\n{zoned}", "")
     script.answers[f"{ILLUMOS_KEYS} tank/z"] = (0, zoned, "")
     here = Host(lambda argv, **options: (run if argv[0] == "/bin/sh" else script)(argv, **options))
-    monkeypatch.setattr(_zone_keys, "_warnings", {})
-    monkeypatch.setattr(pool_mount_check, "_check_with_zfs", lambda *_: ([], pool_mount_check.MountHealth()))
-    pool_keys.key_file_identities(here, top)
-    health = pool_mount_check.check_mounts(script, top)
-    assert ("tank/z" in health.warning) == is_warned and not health.failure and not health.is_unavailable
+    problems = _zone_keys.find_problems(here.run, top, encryption_keys.list_keys(here.run, top))
+    assert ["tank/z" in one.what for one in problems] == [True] * is_warned

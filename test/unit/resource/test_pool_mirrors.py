@@ -132,9 +132,8 @@ def test_start_refuses_the_stale_half_even_if_that_disk_is_known(disks):
 
 
 def test_pool_imported_by_hand_from_the_stale_half_is_neither_adopted_nor_started(disks):
-    here, _ = host(
-        zpool_list=(0, f"tank\tDEGRADED\t{POOL_GUID}\n", ""), zpool_status=ONLY_B, zpool_set=NOTHING, zpool_get=NOTHING
-    )
+    imported = (0, f"tank\tDEGRADED\t{POOL_GUID}\n", "")
+    here, _ = host(zpool_list=imported, zpool_status=ONLY_B, zpool_set=NOTHING, zpool_get=NOTHING, zfs_list=NOTHING)
     assert zpool.activity(here, POOL, permit([B]).known).adoptable
     assert not zpool.activity(here, POOL, permit([A]).known).adoptable
     with pytest.raises(pool_stale_check.PoolStale):

@@ -57,10 +57,10 @@ class Owner:
         zone.start(Host(self), ZONE, Permit(4, False, "first start"))
 
     def warnings(self) -> list[str]:
-        """Return the warnings of three health checks."""
-        states = [zone.probe(Host(self), ZONE) for _ in range(3)]
-        assert {state.condition for state in states} == {Condition.ONLINE}
-        return [state.warning for state in states if state.warning]
+        """Return the warnings of three checks for the next start."""
+        assert zone.probe(Host(self), ZONE).condition is Condition.ONLINE
+        problems = [one for _ in range(3) for one in zone.next_start(Host(self), ZONE, {})]
+        return [one.what for one in problems if one.code == "zone-edited"]
 
 
 @pytest.fixture

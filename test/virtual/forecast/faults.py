@@ -8,6 +8,8 @@ from pathlib import Path
 from unittest.mock import patch
 
 from sundog.errors import SundogError
+from sundog.resource.parts.preflight import ON_OWNER
+from virtual import threads
 from virtual.forecast.shapes import SECRET
 
 
@@ -21,6 +23,29 @@ async def missing_program(cluster, standby, group):
     failing = patch.object(standby.resource(group, "app"), "start_error", "no such program")
     with failing, patch.dict(standby.missing, {(group, "app"): "no such program"}):
         yield
+
+
+@asynccontextmanager
+async def changed_under_owner(cluster, owner, group):
+    """The running group does not notice the change. Its next start on this node would fail."""
+    async with missing_program(cluster, owner, group):
+        yield
+
+
+@asynccontextmanager
+async def hanging_on_owner(cluster, owner, group):
+    """The owner's check is stuck in the kernel, which must hold up neither a command nor a stop."""
+    check = owner.smf.check_readiness
+    released = threads.Event()
+
+    def hang(config, node, checks, reads_disks=True):
+        if any(one.hooks == ON_OWNER for one in checks):
+            released.wait()
+        return check(config, node, checks, reads_disks)
+
+    with patch.object(owner.smf, "check_readiness", hang):
+        yield
+    released.set()
 
 
 @asynccontextmanager
@@ -155,6 +180,7 @@ async def powered_off(cluster, standby, group):
 
 
 OF_CHECKS = (slow_check, hanging_check)
+OF_OWNER = (changed_under_owner, hanging_on_owner)
 OF_FENCING = (dead_fence_device, distrusted_fence_device, unreachable_fence_device)
 OF_QUORUM = (lost_quorum_device, unreachable_quorum_device)
 #: These may begin or end just before a move, so that no periodic check has seen that.

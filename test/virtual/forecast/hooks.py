@@ -1,18 +1,19 @@
 """Lets the shipped runner of readiness checks examine a virtual machine. Only the hooks of the types are models."""
 
+from contextlib import contextmanager
 from types import SimpleNamespace
 from unittest.mock import patch
 
 from sundog import resource
 from sundog.errors import SundogError
 from sundog.kinds import Problem
-from sundog.resource.parts import preflight
+from sundog.resource.parts import _unmanaged_zones, preflight
 
 _COMMAND_TIMEOUT_S = 1.0
 
 
 def use_runner(machine):
-    """`machine.missing` then has, by group and resource, what the hook `preflight` finds."""
+    """`machine.missing` then has, by group and resource, what the hooks `preflight` and `next_start` find."""
 
     def check_readiness(cluster, node, checks, reads_disks=True):
         return {one.group.name: preflight.run_check((machine, one.group), one, cluster.files) for one in checks}
@@ -32,9 +33,14 @@ def _check_resource(host, params, known):
     return []
 
 
+@contextmanager
 def replace_hooks():
     models = {
-        "hook": lambda type_name, name: _check_resource if name == "preflight" else None,
+        "hook": lambda type_name, name: _check_resource if name in ("preflight", "next_start") else None,
         "RESOURCES": SimpleNamespace(lacking=lambda type_name: ()),
     }
-    return patch.object(preflight, "resource", SimpleNamespace(**{**vars(resource), **models}))
+    with (
+        patch.object(preflight, "resource", SimpleNamespace(**{**vars(resource), **models})),
+        patch.object(_unmanaged_zones, "has_storage", return_value=False),  # a virtual host has no zoneadm
+    ):
+        yield

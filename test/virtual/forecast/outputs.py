@@ -45,5 +45,17 @@ async def read_preflight(machine):
     return {row["group"] for row in ready if _has_automatic_standby(machine, [row["node"]])}
 
 
+async def read_risks(machine):
+    """Return, by output, the groups whose next start is at risk. Health comes first, as below."""
+    problems = (await machine.sundog("health", "--json")).json()["problems"]
+    status = (await machine.sundog("status")).out
+    rows = (await machine.sundog("preflight", "--node", "n1", "--json")).json()["preflight"]
+    return {
+        "health": {one["group"] for one in problems if one["code"] == "next-start-at-risk"},
+        "status": {group for group in GROUPS if f"the next start of {group}." in status},
+        "preflight": {row["group"] for row in rows if any(one["severity"] == "warning" for one in row["findings"])},
+    }
+
+
 #: A preflight comes last, because it checks the nodes afresh and so would correct the other outputs.
 READERS = (read_health, read_explain, read_availability, read_simulate, read_preflight)

@@ -20,6 +20,7 @@ _SHORTER_WAITS = {
 }
 #: The time for a check, and for its result to spread.
 _CHECKS_S = 8.0
+_OWNER_CHECKS_S = 12.0
 _FAILOVER_S = 45.0
 #: A failover that was not promised is awaited only for this time.
 _DENIED_FAILOVER_S = 16.0
@@ -46,6 +47,7 @@ class ForecastSequence:
         self.outcomes = Counter()
         self._plan = plan
         self._planted = {}
+        self._on_owner = {}  # these faults must change no forecast, so they are kept apart
 
     def run(self, folder):
         with hooks.replace_hooks(), ExitStack() as patches:
@@ -72,6 +74,7 @@ class ForecastSequence:
             await self._await_start()
         if self.action != "fail_back":
             await self._prepare_faults()
+            await self._prepare_owner()
         await getattr(self, self.action)()
         crashes = [text for one in cluster.machines for text in one.service_log if "Traceback" in text]
         assert not crashes, f"crash: {crashes[0]}"
@@ -104,6 +107,34 @@ class ForecastSequence:
         if plan and self._plan is None and self._draw_chance("repairs_last", 0.25):
             await self._repair(plan[-1])
             await self._let_checks_run(plan[-1:])
+
+    def _draw_owner_faults(self, random):
+        changed = random.sample(GROUPS, random.choice((0, 1, 1, 2)))
+        hanging = [("hanging_on_owner", GROUPS[0])] if random.random() < 0.15 else []
+        return [*(("changed_under_owner", group) for group in changed), *hanging]
+
+    async def _prepare_owner(self):
+        """Plant faults on the owner, and see each warning come, and some go, while nothing stops."""
+        plan = self.script.draw("owner_plan", self._draw_owner_faults) if self._plan is None else ()
+        stops = self._count_stops()
+        for name, group in plan:
+            self.cluster.note("n1", f"* {name} ({group})")
+            context = self._on_owner[name, group] = getattr(faults, name)(self.cluster, self.cluster["n1"], group)
+            await context.__aenter__()
+            await self._judge_risks()
+        if plan and self._draw_chance("repairs_owner", 0.3):
+            await self._on_owner.pop(tuple(plan[-1])).__aexit__(None, None, None)
+            await self._judge_risks()
+        assert self._count_stops() == stops, "needless stop: for a finding of the owner"
+
+    def _list_at_risk(self):
+        return {group for name, group in self._on_owner if name == "changed_under_owner"}
+
+    async def _judge_risks(self):
+        await asyncio.sleep(_OWNER_CHECKS_S)
+        said = await outputs.read_risks(self._any_node())
+        assert all(one == self._list_at_risk() for one in said.values()), f"wrong warning: {said}, {[*self._on_owner]}"
+        self.outcomes["warnings of the owner"] += len(self._list_at_risk())
 
     async def _plant(self, fault, node, group):
         self.cluster.note(node, f"* {fault.__name__} ({group})")
@@ -233,6 +264,9 @@ class ForecastSequence:
         if words[0] == "site":
             return {} if ran.status else {row["group"]: row["target"] for row in ran.json()["groups"]}
         rows = [row for first in ran.json()["groups"] if not first["refusal"] for row in (first, *first["others"])]
+        if not any(name == "hanging_on_owner" for name, _ in self._on_owner):
+            warned = {row["group"] for row in rows if any(text.startswith("app: ") for text in row["warnings"])}
+            assert warned == self._list_at_risk() & {row["group"] for row in rows}, f"wrong warning: {rows}"
         return {row["group"]: row["to"] for row in rows}
 
     async def fail_back(self):

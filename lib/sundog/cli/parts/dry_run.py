@@ -139,5 +139,7 @@ def format_preview(preview: GroupChange) -> Iterator[str]:
             estimate=format_estimate(preview["start_s"]),
         )
     yield from ("  " + msg("blocked: {text}", text=text) for text in preview["obstacles"])
+    for text in preview.get("warnings", ()):
+        yield "  " + msg("warning: {text}", text=formatting.printable(text))
     for other in _others(preview):
         yield "  " + msg("with it, {preview}", preview=join("\n  ", format_preview(other)))

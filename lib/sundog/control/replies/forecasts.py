@@ -122,6 +122,7 @@ class GroupChange(_GroupChangeEnds):
     away_s: Annotated[Optional[float], "The expected downtime in seconds."]
     samples: Annotated[int, "The number of earlier starts behind these figures."]
     obstacles: Annotated[list[str], "The processes that could block the stop."]
+    warnings: NotRequired[Annotated[list[str], "The findings that put the next start at risk, but block nothing."]]
 
 
 class GroupPreview(GroupChange):

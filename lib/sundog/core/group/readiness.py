@@ -29,6 +29,7 @@ NO_TIE_BREAKER = "no-tie-breaker"
 NOT_CHECKED = "not-checked"
 SECRET_OUTDATED = "secret-outdated"
 UNSPECIFIED = "unspecified"
+USER_REQUIRED = "user-required"
 
 #: Hints are resource identities that serve only the standbys' checks. For a "program", the latest report counts.
 _HINT_PREFIX = "program hint "
@@ -52,8 +53,11 @@ class Finding(NamedTuple):
 
     @property
     def is_obstacle(self) -> bool:
-        """Whether every start would fail, or might. The node is then not ready."""
-        return self.severity in (ERROR, UNKNOWN) and self.applies_to == ANY_START
+        """Whether every start would fail, or might. The node is then not ready.
+
+        The owner's hint of `user-required` forbids a switchover. A failover is tried, but would probably fail too.
+        """
+        return self.severity in (ERROR, UNKNOWN) and (self.applies_to == ANY_START or self.code == USER_REQUIRED)
 
     @property
     def is_resource_warning(self) -> bool:

@@ -79,6 +79,7 @@ class Feature:
     VOTER_LOCATIONS = 5  # the ledger has the quorum devices and ping targets of its voters
 
     # Version 0.5.0
+    OWNER_CHECKS = 6  # an owner reports what would harm the next start of its groups
     POWER_ON_RETRIES = 6  # the ledger records who has switched a node off, so that any node can power it on again
 
 

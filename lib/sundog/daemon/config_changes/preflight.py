@@ -1,7 +1,8 @@
 """Runs the preflight of every group for which this node is a standby, on request and every night.
 
 The preflight performs the harmless steps of a failover: it queries the owner's fence devices, looks up the SMF
-instances, and checks each resource and monitor. Nothing is powered off, imported, mounted or started.
+instances, and checks each resource and monitor. Nothing is powered off, imported, mounted or started. A group that runs
+here is checked for its next start.
 """
 
 import asyncio
@@ -30,6 +31,7 @@ NIGHTLY_HOUR = 3
 _POLL_S = 30.0
 #: With multihost, the check of a target may take a minute, and wait as long for a periodic check.
 TARGET_TIMEOUT_S = 150.0
+_OWNER_TIMEOUT_S = 20.0
 
 ResultRow = dict[str, Any]
 
@@ -65,7 +67,10 @@ async def run_local_preflight(
         if tests_fencing:
             await daemon.fencer.test(by_operator=False)
         check = daemon.readiness.check_now(local, reuses_recent)
-        found = await limit_check_time(daemon.name, check, within_s, None if tests_fencing else TARGET_TIMEOUT_S)
+        found, of_owner = await asyncio.gather(
+            limit_check_time(daemon.name, check, within_s, None if tests_fencing else TARGET_TIMEOUT_S),
+            daemon.readiness.of_owner.check_now(local, min(_OWNER_TIMEOUT_S, within_s or _OWNER_TIMEOUT_S)),
+        )
     except SundogError as error:
         return [_make_unchecked_row(name, daemon.name, str(error)) for name in local]
 
@@ -78,7 +83,8 @@ async def run_local_preflight(
 
     def result_for(name: str) -> ResultRow:
         if name not in found:
-            return make_row(name, daemon.name, ACTIVE)
+            risks = of_owner.get(name, [])
+            return make_row(name, daemon.name, ACTIVE, list(map(str, risks)), risks)
         problems = [str(one) for one in found[name] if one.severity != readiness.NOTICE]
         return make_row(name, daemon.name, NOT_READY if problems else READY, problems, found[name])
 
@@ -162,7 +168,9 @@ async def run_nightly(daemon: PreflightContext) -> None:
 
 
 def _describe_problems(row: ResultRow) -> str:
-    if all(readiness.read_finding(one).is_tolerated for one in row["findings"]):
+    if row["state"] == ACTIVE:
+        text = msg("the next start of group {group}, which runs on {node}, is at risk: {problems}")
+    elif all(readiness.read_finding(one).is_tolerated for one in row["findings"]):
         text = msg("{node}, a standby of group {group}, needs a repair: {problems}")
     else:
         text = msg("group {group} could not fail over to {node}: {problems}")

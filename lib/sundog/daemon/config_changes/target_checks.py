@@ -123,6 +123,7 @@ class TargetChecker:
     async def find_objection(self, group: Group) -> str:
         """Return why the group should not stop, or "". A group that fails here does not wait for a slow check."""
         daemon = self._daemon
+        await daemon.readiness.of_owner.refresh_marks(group)
         entries = daemon.node.ledger.groups
         entry = entries.get(group.name, NEW_ENTRY)
         # A restart for a new configuration names a node. It may be the one that adds the key `user`.

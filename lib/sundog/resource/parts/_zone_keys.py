@@ -1,12 +1,13 @@
 """Warns of a key that the host could load for a zone's dataset, but leaves to the zone.
 
-Releases up to 0.4.0 loaded such a key, so the dataset would first stay locked at a start after the upgrade. The keys
-are listed together with the pool's identity, because a health check touches no disk.
+Releases up to 0.4.0 loaded such a key, so the dataset would first stay locked at a start after the upgrade.
 """
 
 from typing import Sequence
 
+from sundog.kinds import Problem
 from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
 from sundog.solaris.storage.encryption_keys import EncryptionKey, list_keys
 from sundog.system.run import Run
 
@@ -16,11 +17,9 @@ _MAX_KEYS = 100
 _TIMEOUT_S = 2.0
 _TEST_FILES = 'for f; do [ -f "$f" ] && echo yes || echo no; done'
 
-_warnings: dict[str, str] = {}  # by pool or replicated dataset
 
-
-def review_keys(run: Run, top: str, keys: Sequence[EncryptionKey]) -> None:
-    """Update the warning, given the keys from `top` down. Raises CommandFailed."""
+def find_problems(run: Run, top: str, keys: Sequence[EncryptionKey]) -> list[Problem]:
+    """Return the warning, if any, given the keys from `top` down. Raises CommandFailed."""
     zoned = [key for key in keys if key.is_zoned and ":" in key.place]
     if zoned and "/" in top:
         keys = list_keys(run, top.partition("/")[0])
@@ -32,14 +31,11 @@ def review_keys(run: Run, top: str, keys: Sequence[EncryptionKey]) -> None:
         answers = run(["/bin/sh", "-c", _TEST_FILES, "sh", *paths], timeout_s=_TIMEOUT_S).out.split()
         in_zone = {key for key, answer in zip(files, answers) if answer == "no"}
         left = [key for key in left if key not in in_zone]
-    _warnings.pop(top, None)
-    if left:
-        _warnings[top] = msg(
-            "a start does not load the key of {dataset}, which belongs to a zone: unless the zone loads it, create a "
-            "dataset with zoned=off and the same key location in the pool",
-            dataset=left[0].name,
-        )
-
-
-def read_warning(top: str) -> str:
-    return _warnings.get(top, "")
+    if not left:
+        return []
+    text = msg(
+        "a start does not load the key of {dataset}, which belongs to a zone: unless the zone loads it, create a "
+        "dataset with zoned=off and the same key location in the pool",
+        dataset=left[0].name,
+    )
+    return [CodedProblem("key-unusable", text)]

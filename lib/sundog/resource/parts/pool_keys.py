@@ -10,7 +10,7 @@ from typing import Callable, Iterator, Mapping
 from sundog.kinds import Problem
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
-from sundog.resource.parts import _zone_keys, exec_program_checks, zone_requirements
+from sundog.resource.parts import exec_program_checks, zone_requirements
 from sundog.solaris.host import Host
 from sundog.solaris.storage import encryption_keys, mnttab, zpool
 from sundog.solaris.storage.dataset_trees import describe_tree, is_in_tree
@@ -41,11 +41,8 @@ def key_file_identities(host: Host, pool: str) -> dict[str, str]:
     Raises CommandFailed.
     """
     if not zpool.has_encryption(host.run, pool.partition("/")[0]):
-        _zone_keys.review_keys(host.run, pool, ())
         return {}
-    all_keys = encryption_keys.list_keys(host.run, pool)
-    _zone_keys.review_keys(host.run, pool, all_keys)
-    keys = [key for key in all_keys if key.place.startswith(FILE_SCHEME)]
+    keys = [key for key in encryption_keys.list_keys(host.run, pool) if key.place.startswith(FILE_SCHEME)]
     # A zone could name any file, and thus make every standby unready.
     paths = [key.place.removeprefix(FILE_SCHEME) for key in keys if not key.is_zoned]
     local = zone_requirements.local_paths(host, list(dict.fromkeys(paths)))

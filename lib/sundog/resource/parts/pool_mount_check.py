@@ -3,7 +3,7 @@
 A start records which file systems it has left mounted and shared. A health check compares that record with the mount
 table and sharetab(5), which touches no disk. Only if they differ does it query ZFS, because an operator may have
 destroyed, renamed or reconfigured the file system since. It also does so after any change of sharetab, to
-find new shares. Other file systems created after the start are not checked.
+find new shares. _blocked_mounts.py checks the other file systems that were created after the start.
 
 The pool has failed only if its root file system is not mounted, or none of the recorded ones is. Anything less is a
 warning, because a restart would interrupt the whole group for a change that an operator probably made on purpose.
@@ -21,7 +21,7 @@ from sundog.atomic_files import write_atomically
 from sundog.kinds import State
 from sundog.messages import join, msg, msg_plural
 from sundog.replication.store import is_in_copy, store_name
-from sundog.resource.parts import _zone_keys
+from sundog.resource.parts._mount_record import record_path
 from sundog.resource.parts.name_lists import abbreviate_names
 from sundog.solaris.storage import mnttab, pool_disk_cache, zfs
 from sundog.solaris.storage import shares as sharetab
@@ -59,7 +59,7 @@ class MountHealth(NamedTuple):
 
 def save_expected(pool: str, expected: ExpectedMounts) -> None:
     """Record the expected mounts and shares. If this fails, each health check queries ZFS instead."""
-    path = _record_path(pool)
+    path = record_path(pool)
     with contextlib.suppress(OSError):
         os.makedirs(pool_disk_cache.CACHE_DIRECTORY, 0o700, exist_ok=True)
         write_atomically(path, json.dumps(expected._asdict()).encode(), sync=False)
@@ -67,16 +67,11 @@ def save_expected(pool: str, expected: ExpectedMounts) -> None:
 
 def delete_expected(pool: str) -> None:
     with contextlib.suppress(OSError):
-        os.unlink(_record_path(pool))
+        os.unlink(record_path(pool))
 
 
 def check_mounts(run: Run, pool: str) -> MountHealth:
     """Check the mounts and shares of a pool that is imported and not suspended. Raises CommandFailed."""
-    health = _check_mounts_and_shares(run, pool)
-    return health._replace(warning=join("; ", filter(None, (health.warning, _zone_keys.read_warning(pool)))))
-
-
-def _check_mounts_and_shares(run: Run, pool: str) -> MountHealth:
     recorded = _load_expected(pool)
     sharetab_ns = _read_sharetab_time()
     if recorded is not None and not recorded.locked and recorded.sharetab_ns == sharetab_ns and _is_met(run, recorded):
@@ -223,7 +218,7 @@ def _is_met(run: Run, expected: ExpectedMounts) -> bool:
 
 def _load_expected(pool: str) -> Optional[ExpectedMounts]:
     try:
-        with open(_record_path(pool), encoding="utf-8") as file:
+        with open(record_path(pool), encoding="utf-8") as file:
             stored = json.load(file)
         return ExpectedMounts(
             list(stored["mounts"]),
@@ -233,10 +228,6 @@ def _load_expected(pool: str) -> Optional[ExpectedMounts]:
         )
     except (OSError, ValueError, KeyError, TypeError):
         return None
-
-
-def _record_path(pool: str) -> str:
-    return f"{pool_disk_cache.CACHE_DIRECTORY}/{pool.replace('/', '+')}.expected"
 
 
 def _format_names(names: Sequence[str]) -> str:

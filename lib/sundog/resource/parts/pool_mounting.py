@@ -8,7 +8,7 @@ from typing import Iterator, Sequence
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import msg
 from sundog.replication.store import is_in_copy
-from sundog.resource.parts import pool_mount_check
+from sundog.resource.parts import _blocked_mounts, pool_mount_check
 from sundog.resource.parts.name_lists import abbreviate_names
 from sundog.solaris.storage import mnttab, zfs
 from sundog.solaris.storage.dataset_trees import describe_tree
@@ -51,6 +51,7 @@ def mount_missing(run: Run, pool: str, replicas: Sequence[str] = ()) -> list[str
 def _mount_missing(run: Run, pool: str, replicas: Sequence[str]) -> tuple[list[str], tuple[str, ...]]:
     """Return the sorted names of the file systems that are mounted afterwards, and of those that lack their key."""
     file_systems = [entry for entry in zfs.list_file_systems(run, pool) if not is_in_copy(entry.name, replicas)]
+    file_systems = _blocked_mounts.set_aside(run, file_systems)
     mounted = {entry.name for entry in file_systems if entry.wanted and entry.mounted}
     missing = zfs.find_unmounted(run, file_systems)
     mountable = {entry.name for entry in missing}
@@ -132,15 +133,26 @@ def _find_occupied_in(
         if nested := first_below.get(mountpoint.rstrip("/")):
             yield _describe_nested_mount(pool, mountpoint, nested)
         elif entries := list_contents(mountpoint, places):
-            yield MountpointNotEmpty(
-                msg(
-                    "{mountpoint}, a mount point of {tree}, is not empty on this host: it contains {entries}",
-                    mountpoint=mountpoint,
-                    tree=describe_tree(pool),
-                    entries=abbreviate_names(entries, MAX_LISTED),
-                ),
-                msg("inspect it and move it away: ls -la {mountpoint}", mountpoint=mountpoint),
-            )
+            yield _describe_contents(pool, mountpoint, entries, _blocked_mounts.find_holder(mounted, mountpoint))
+
+
+def _describe_contents(pool: str, mountpoint: str, entries: Sequence[str], holder: mnttab.Mount) -> MountpointNotEmpty:
+    """Files in the pool itself, or in a dataset that is mounted there, are no leftovers of this host."""
+    is_in_pool = holder.source.partition("/")[0] == pool.partition("/")[0]
+    if holder.kind == "zfs" and (is_in_pool or holder.place == mountpoint):
+        what = msg("{mountpoint}, a mount point of {tree}, contains files of dataset {other}: {entries}")
+        remedy = msg(
+            "'zfs list -r -o name,mountpoint,mounted {pool}' shows which dataset is not mounted there; set "
+            "canmount=noauto on it, or give it another mount point",
+            pool=pool,
+        )
+    else:
+        what = msg("{mountpoint}, a mount point of {tree}, is not empty on this host: it contains {entries}")
+        remedy = msg("inspect it and move it away: ls -la {mountpoint}", mountpoint=mountpoint)
+    listed = abbreviate_names(entries, MAX_LISTED)
+    return MountpointNotEmpty(
+        what.format(mountpoint=mountpoint, tree=describe_tree(pool), other=holder.source, entries=listed), remedy
+    )
 
 
 def _describe_nested_mount(pool: str, mountpoint: str, mount: mnttab.Mount) -> MountpointNotEmpty:

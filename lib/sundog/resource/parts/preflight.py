@@ -1,6 +1,6 @@
 """The runner of readiness checks: calls the hooks of resource types, and converts their results to findings.
 
-The checks change nothing. Callers differ only in the hooks that they select.
+The checks change nothing but the marks of _blocked_mounts.py. Callers differ only in the hooks that they select.
 """
 
 import contextlib
@@ -28,6 +28,9 @@ _COMMAND_FOR_GROUP = re.compile(r"\b(accept|online) GROUP")
 ON_STANDBY = ("preflight", "lacks", "monitors")
 ADVISORY = ("standby_warnings",)
 AFTER_FAILURE = ("preflight", "links_down")
+ON_OWNER = ("next_start", "lacks", "prerequisites", "check_start")
+#: On the owner these are present failures, which the health checks report.
+_PRESENT_FAILURES = (readiness.LINK_DOWN, "server-unreachable")
 
 
 class _Hook(NamedTuple):
@@ -41,6 +44,7 @@ _HOOKS = {
     "prerequisites": _Hook(("host", "params", "known", "files"), "prerequisite-missing"),
     "lacks": _Hook(("params", "files"), "prerequisite-missing"),
     "check_start": _Hook(("host", "params", "files"), "start-refused"),
+    "next_start": _Hook(("host", "params", "known"), "prerequisite-missing"),
     "conflicts": _Hook(("host", "params"), readiness.CONFLICT),
     "missing_data": _Hook(("host", "params"), readiness.DATA_MISSING),
     "links_down": _Hook(("host", "params"), readiness.LINK_DOWN),
@@ -55,6 +59,7 @@ class GroupCheck(NamedTuple):
     hooks: Sequence[str] = ON_STANDBY
     known: Mapping[str, str] = {}
     only: Optional[Sequence[Resource]] = None
+    all_groups: Sequence[Group] = ()  # for ON_OWNER, which looks for zones that no group manages
 
     @property
     def resources(self) -> Sequence[Resource]:
@@ -91,6 +96,44 @@ def cache_commands(run: Run, over: Callable[[], bool] = never_cancelled) -> Run:
 
 def run_check(host: Host, check: GroupCheck, files: Mapping[str, str] = {}) -> list[Finding]:
     """Return the group's findings on this host. `files` are those of the configuration. Raises nothing."""
+    return _check_owner(host, check, files) if check.hooks == ON_OWNER else _call_hooks(host, check, files)
+
+
+def _check_owner(host: Host, check: GroupCheck, files: Mapping[str, str]) -> list[Finding]:
+    """Check a running group for its next start. A finding is a warning, or says that a check had no result."""
+    from sundog.resource.parts import _unmanaged_zones
+
+    group = check.group
+    try:
+        for config in group.resources:
+            # A file on a suspended pool would block this thread until the host is reset.
+            find_loss = resource.hook(config.type, "lost")
+            if find_loss is not None and (loss := find_loss(host, config.params)):
+                return [readiness.not_checked(loss)]
+        findings = _call_hooks(host, check._replace(only=_omit_in_halted_zones(host, check.resources)), files)
+        if _unmanaged_zones.has_storage(group) and platforms.current() is not platforms.LINUX:
+            findings += _unmanaged_zones.find_unmanaged(host.run, group, check.all_groups)
+    except Exception as error:  # noqa: BLE001 (as below)
+        findings = [_read_error("", group.name, error)._replace(code=readiness.NOT_CHECKED)]
+    return [
+        one._replace(severity=UNKNOWN if one.code == readiness.NOT_CHECKED else WARNING, applies_to=readiness.ANY_START)
+        for one in findings
+        if one.code not in _PRESENT_FAILURES
+    ]
+
+
+def _omit_in_halted_zones(host: Host, resources: Sequence[Resource]) -> list[Resource]:
+    """Raises CommandFailed."""
+    from sundog.solaris.zone import zones
+
+    def is_reachable(config: Resource) -> bool:
+        name = None if config.exclusive_names("zone") else getattr(config.params, "zone", None)
+        return not name or getattr(zones.list_zones(host.run).get(name), "state", "") == "running"
+
+    return list(filter(is_reachable, resources))
+
+
+def _call_hooks(host: Host, check: GroupCheck, files: Mapping[str, str]) -> list[Finding]:
     group = check.group
     known = check.known
     if check.resources and not {"preflight", "prerequisites"}.isdisjoint(check.hooks):
@@ -131,7 +174,8 @@ def run_hook(
 
 
 def _select_code(hook: str, error: Exception) -> str:
-    return "user-required" if getattr(error, "code", "") == "user-required" else _HOOKS[hook].code
+    code = getattr(error, "code", "")
+    return code if code in (readiness.USER_REQUIRED, readiness.LINK_DOWN) else _HOOKS[hook].code
 
 
 def _may_be_supplied(problem: object, config: Resource, group: Optional[Group]) -> bool:

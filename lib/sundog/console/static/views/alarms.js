@@ -28,6 +28,7 @@ const ALARMS = {
   "link-lost": (p) => t("Heartbeat link {name} does not work.", p),
   "fence-device-failed": (p) => p.node ? t("Fence device {name} failed its last test.", p) : null,
   "no-standby": (p) => t("No standby can take over group {name}.", p),
+  "next-start-at-risk": (p) => t("The next start of {name} is at risk.", p),
   "standby-not-ready": (p) => t("Standby {node} is not ready for group {name}.", p),
   "standby-pool-degraded": (p) => t("Pool {name} on standby {node} has lost a disk.", p),
   "ping-target-lost": (p) => t("Ping target {name} does not answer {node}.", p),

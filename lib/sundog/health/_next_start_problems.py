@@ -1,0 +1,40 @@
+"""Converts the findings of a group's owner to problems of the cluster's health."""
+
+from typing import Iterator, Sequence
+
+from sundog.core.group.readiness import USER_REQUIRED, Finding
+from sundog.core.ledger import maintenance
+from sundog.core.ledger._features import Feature, supports
+from sundog.core.ledger.ledger import Ledger
+from sundog.health.problem import Problem
+from sundog.messages import join, msg
+
+_MAX_FINDINGS = 3
+
+
+def describe_findings(group: str, node: str, findings: Sequence[Finding], ledger: Ledger) -> Iterator[Problem]:
+    """Yield one problem for each resource with findings."""
+    by_resource: dict[str, list[Finding]] = {}
+    for one in findings:
+        if one.code != USER_REQUIRED:  # the server's health check reports that, because it changes how it checks
+            by_resource.setdefault(one.resource, []).append(one)
+    for resource, found in by_resource.items():
+        name = f"{group}.{resource}" if resource else group
+        shown = found[:_MAX_FINDINGS]
+        text = join("; ", (one.text for one in shown))
+        remedies = list(dict.fromkeys(one.remedy for one in shown if one.remedy))
+        if found[_MAX_FINDINGS:]:
+            text = msg("{names} and {count} more", names=text, count=len(found) - _MAX_FINDINGS)
+        if found[_MAX_FINDINGS:] or not remedies:
+            remedies.append(msg("see 'sundog preflight {group}'", group=group))
+        is_suspended = maintenance.find_suspension(ledger.maintenance, group) is not None
+        yield Problem(
+            # An earlier release would show an unknown code as a missing report.
+            "next-start-at-risk" if supports(ledger.format, Feature.OWNER_CHECKS) else "check-warning",
+            name,
+            node,
+            msg("the next start of {name} is at risk: {text}", name=name, text=text),
+            join("; ", remedies),
+            group,
+            planned=is_suspended or resource in maintenance.suspended_parts(ledger.maintenance, group),
+        )

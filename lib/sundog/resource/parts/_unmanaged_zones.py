@@ -1,0 +1,57 @@
+"""Finds the zones that are installed on a group's storage, and that no group manages.
+
+Such a zone blocks a switchover while it runs, and nothing boots it after a failover.
+"""
+
+from typing import Iterator, Sequence
+
+from sundog.config.model import Group
+from sundog.core.group.readiness import WARNING, Finding
+from sundog.messages import msg_plural
+from sundog.replication.store import store_name
+from sundog.resource.parts._blocked_mounts import find_holder
+from sundog.solaris.storage import mnttab
+from sundog.solaris.storage.path_sets import list_enclosing
+from sundog.solaris.zone import zones
+from sundog.system.run import Run
+
+_STORAGE_KINDS = ("pool", "dataset", "mountpoint")
+
+
+def has_storage(group: Group) -> bool:
+    return any(one.exclusive_names(kind) for one in group.resources for kind in _STORAGE_KINDS)
+
+
+def find_unmanaged(run: Run, group: Group, all_groups: Sequence[Group]) -> Iterator[Finding]:
+    """Yield a finding for each storage resource of the group that has such zones. Raises CommandFailed."""
+    installed = {name: zone for name, zone in zones.list_zones(run).items() if zone.state in ("installed", "running")}
+    groups = [group, *all_groups] if installed else []
+    resources = [(other.name, one) for other in groups for one in other.resources]
+    managed = {name for _, one in resources for name in one.exclusive_names("zone")}
+    if installed.keys() <= managed:
+        return
+    claims = {
+        name.rstrip("/"): (group_name, one.name)
+        for group_name, one in resources
+        for kind in _STORAGE_KINDS
+        for name in one.exclusive_names(kind)
+    }
+    # The store of a replica has the zones of drills.
+    claims.update({store_name(other.replica.dataset): ("", "") for other in groups if other.replica is not None})
+    mounts = mnttab.list_mounts(run)
+    by_resource: dict[str, list[str]] = {}
+    for name in sorted(installed.keys() - managed):
+        holder = find_holder(mounts, installed[name].path)
+        keys = list_enclosing(holder.source) if holder.kind == "zfs" else [holder.place]
+        group_name, resource = next((claims[key] for key in keys if key in claims), ("", ""))
+        if group_name == group.name:
+            by_resource.setdefault(resource, []).append(name)
+    for resource, names in by_resource.items():
+        text = msg_plural(
+            "zone {names} is on this storage but in no group, so a failover would leave it down",
+            "zones {names} are on this storage but in no group, so a failover would leave them down",
+            len(names),
+            names=", ".join(names),
+        )
+        command = f"sundog group add {group.name}" + "".join(f" --zone {name}" for name in names)
+        yield Finding("zone-unmanaged", resource, WARNING, text, command)

@@ -1,0 +1,83 @@
+"""Finds the changes around a running zone that would keep it from booting again, or that a move would lose."""
+
+import os
+import re
+import stat
+from typing import Iterator, Mapping, Sequence
+
+from sundog.kinds import Problem
+from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
+from sundog.resource.parts import zone_file, zone_requirements
+from sundog.solaris.host import Host
+from sundog.solaris.storage import zfs
+from sundog.solaris.storage._listing import read_listing
+from sundog.solaris.zone import zones
+from sundog.solaris.zone.brands import get_brand
+from sundog.system.run import CommandFailed, Run
+
+#: A path may be on storage that hangs, so a command tests it.
+_LIST_MISSING = 'for f; do [ -e "$f" ] || printf "%s\\n" "$f"; done'
+_PATH_TIMEOUT_S = 10.0
+_AUTOBOOT = re.compile(r"""<zone\s[^>]*\bautoboot=["']true""")
+
+
+def find_problems(host: Host, zone: str, text: str, known: Mapping[str, str], manual_edit: str) -> list[Problem]:
+    """`text` is the zone's file, and `manual_edit` the warning of a change with zonecfg. Raises CommandFailed."""
+    problems = [*_check_paths(host.run, zone, text), *_check_datasets(host.run, zone, text)]
+    existing = zones.list_zones(host.run).get(zone)
+    if existing is not None and get_brand(existing.brand).files:
+        problems += _check_modes(zone, existing.path)
+        problems += filter(None, [zone_requirements.parent_problem(host, zone, known, text)])
+    if _AUTOBOOT.search(zones.read_config_xml(zone)):
+        what = msg("zone {zone} has autoboot=true, so the host would boot it on its own", zone=zone)
+        problems.append(CodedProblem("starts-outside-cluster", what, f"zonecfg -z {zone} set autoboot=false"))
+    elif manual_edit:
+        problems.append(CodedProblem("zone-edited", manual_edit))
+    return problems
+
+
+def _check_paths(run: Run, zone: str, text: str) -> Iterator[Problem]:
+    """A mount in the zone survives the rename of its source, but the next boot needs the old name."""
+    paths = zone_file.host_paths(text)
+    if not paths:
+        return
+    result = run(["/bin/sh", "-c", _LIST_MISSING, "sh", *paths], timeout_s=_PATH_TIMEOUT_S)
+    if not result.ok:
+        raise CommandFailed(result)
+    for path in result.out.splitlines():
+        what = msg("zone {zone} uses {path}, which does not exist", zone=zone, path=path)
+        yield CodedProblem("file-missing", what, _describe_remedy())
+
+
+def _check_datasets(run: Run, zone: str, text: str) -> Iterator[Problem]:
+    for name in dict.fromkeys(zone_file.ZoneFile.datasets(text)):
+        if name and not set(name) & set("*?[%@") and name not in _list_datasets(run, name.partition("/")[0]):
+            what = msg("zone {zone} uses dataset {dataset}, which does not exist", zone=zone, dataset=name)
+            yield CodedProblem("storage-missing", what, _describe_remedy())
+
+
+def _describe_remedy() -> str:
+    return msg("restore it, or correct the zone's file and run 'sundog apply'")
+
+
+def _list_datasets(run: Run, pool: str) -> Sequence[str]:
+    """One listing serves all zones of a pool."""
+    query = ("list", "-H", "-r", "-t", "filesystem,volume", "-o", "name", pool)
+    listing = read_listing(run, *query, timeout_s=zfs.QUERY_TIMEOUT_S)
+    if not listing.result.ok and "does not exist" not in listing.result.said:
+        raise CommandFailed(listing.result)
+    return listing.values
+
+
+def _check_modes(zone: str, zonepath: str) -> Iterator[Problem]:
+    """Apply the rules of zoneadm.c, validate_zonepath. The hook `check_start` reports a missing zonepath."""
+    parent = os.path.dirname(os.path.normpath(zonepath))
+    for path, forbidden, mode in ((zonepath, 0o077, "700"), (parent, 0o022, "go-w")):
+        try:
+            status = os.stat(path)
+        except FileNotFoundError:
+            return
+        if status.st_uid or stat.S_IMODE(status.st_mode) & (stat.S_IRWXU | forbidden) != stat.S_IRWXU:
+            what = msg("zoneadm would refuse zone {zone} because of the owner or mode of {path}", zone=zone, path=path)
+            yield CodedProblem("zone-unusable", what, f"chown root {path}; chmod {mode} {path}")

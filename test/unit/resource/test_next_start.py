@@ -1,0 +1,287 @@
+"""The owner finds the changes that would harm a group's next start, and a start mounts what was mounted before."""
+
+import os
+
+import pytest
+
+from sundog.config.fields import PoolName, ZoneName
+from sundog.config.model import Group, Resource
+from sundog.kinds import Permit
+from sundog.resource import dataset, zone, zpool
+from sundog.resource import exec as exec_type
+from sundog.resource.parts import _pool_next_start, pool_mounting
+from sundog.resource.parts._blocked_mounts import MARK
+from sundog.resource.parts.preflight import ON_OWNER, GroupCheck, cache_commands, run_check
+from sundog.resource.parts.zone_file import ZoneFile
+from sundog.solaris.host import Host
+from sundog.solaris.storage import pool_disk_cache
+from sundog.solaris.zone import zones
+from sundog.system.run import CommandResult, run
+
+POOL = Resource("data", "zpool", (), zpool.Params(PoolName("tank")))
+PERMIT = Permit(4, False, "move")
+LIVE = "tank/shop"
+BACKUP = "tank/backup/shop"
+
+
+class Owner:
+    """A host with the pool tank. An import mounts the file systems in `import_order`, where their places are free."""
+
+    def __init__(self, folder):
+        self.folder = folder
+        self.datasets = {}
+        self.mounts = []
+        self.zones = {}
+        self.asked = []
+        self.import_order = []
+        self.is_imported = True
+        self.is_suspended = False
+        self.key_error = ""
+        self.create("tank", "tank")
+
+    def create(self, name, place, is_mounted=True, **properties):
+        defaults = {"name": name, "canmount": "on", "zoned": "off", "createtxg": str(len(self.datasets))}
+        self.datasets[name] = {**defaults, "mountpoint": f"{self.folder}/{place}", **properties}
+        if is_mounted:
+            os.makedirs(self.datasets[name]["mountpoint"], 0o700, exist_ok=True)
+            self.mounts.append(name)
+
+    def add_zone(self, name, text="", parent="tank"):
+        self.create(f"{parent}/{name}", f"{parent}/{name}")
+        self.zones[name] = f"{self.folder}/{parent}/{name}"
+        os.mkdir(f"{self.zones[name]}/root")
+        (self.folder / f"{name}.cfg").write_text(f"create -b\nset zonepath={self.zones[name]}\n{text}")
+        return Resource(name, "zone", ("data",), zone.Params(ZoneName(name), ZoneFile(f"{name}.cfg")))
+
+    def move(self, *import_order):
+        self.mounts = []
+        self.is_imported = False
+        self.import_order = ["tank", *import_order]
+        zpool.start(Host(self), POOL.params, PERMIT)
+        return self.mounts[1:]
+
+    def check(self, *resources, others=()):
+        group = Group("web", ("n1",), (POOL, *resources))
+        files = {path.name: path.read_text() for path in self.folder.glob("*.cfg")}
+        return run_check(Host(cache_commands(self)), GroupCheck(group, ON_OWNER, all_groups=others), files)
+
+    def __call__(self, argv, timeout_s, input=None):
+        if argv[0] == "/bin/sh":
+            return run(argv, timeout_s=timeout_s)
+        self.asked.append(" ".join(argv))
+        if argv[1] == "load-key":
+            return CommandResult(tuple(argv), int(bool(self.key_error)), "", self.key_error, False, 0.0)
+        answer = getattr(self, os.path.basename(argv[0]), lambda *_: ())(*argv[1:]) or ()
+        return CommandResult(tuple(argv), 0, "".join(f"{line}\n" for line in answer), "", False, 0.0)
+
+    def mount(self, _):
+        return [f"{name} - {self.datasets[name]['mountpoint']} zfs - no rw" for name in self.mounts]
+
+    def zoneadm(self, *_):
+        return [f"1:{name}:running:{path}:u:lx:excl" for name, path in self.zones.items()]
+
+    def zpool(self, verb, *words):
+        self.is_imported |= verb == "import"
+        for name in self.import_order if verb == "import" else ():
+            self._mount(name)
+        if verb == "get":
+            return ["active" if any("keystatus" in one for one in self.datasets.values()) else "enabled"]
+        health = "SUSPENDED" if self.is_suspended else "ONLINE"
+        return [f"tank\t{health}\t1"] if verb == "list" and self.is_imported else []
+
+    def _mount(self, name):
+        is_free = all(self.datasets[one]["mountpoint"] != self.datasets[name]["mountpoint"] for one in self.mounts)
+        self.mounts += [name] * is_free
+        return is_free
+
+    def zfs(self, verb, *words):
+        name = words[-1]
+        if verb == "mount":
+            assert self._mount(name), "the mount point is busy"
+        elif verb == "unmount":
+            self.mounts.remove(name)
+        elif verb == "set":
+            self.datasets[name].update([words[0].split("=")])
+        elif verb == "inherit":
+            del self.datasets[name][words[0]]
+        elif "createtxg" in words:
+            return [f"{one}\t{self.datasets[one]['createtxg']}" for one in words[words.index("createtxg") + 1 :]]
+        elif verb == "list":
+            rows = [{**one, "mounted": "yes" if key in self.mounts else "no"} for key, one in self.datasets.items()]
+            columns = words[words.index("-o") + 1].split(",")
+            rows = [row for row in rows if f"{row['name']}/".startswith(f"{name}/")]
+            return ["\t".join(row.get(column, "-") for column in columns) for row in rows]
+        return []
+
+
+@pytest.fixture
+def owner(tmp_path, monkeypatch):
+    monkeypatch.setattr(pool_disk_cache, "CACHE_DIRECTORY", str(tmp_path / "cache"))
+    monkeypatch.setattr(zone, "CARRIED", str(tmp_path))
+    monkeypatch.setattr(zone, "CONFIG_COPIES_DIR", str(tmp_path / "copies"))
+    monkeypatch.setattr(zones, "CONFIGURATIONS", str(tmp_path))
+    monkeypatch.setattr(_pool_next_start, "_verified", {})
+    real_stat = os.stat
+
+    def stat_as_root(path, **options):
+        status = real_stat(path, **options)
+        is_of_test = str(path).startswith(f"{tmp_path}/tank") and status.st_uid
+        return os.stat_result((*status[:4], 0, *status[5:])) if is_of_test else status
+
+    monkeypatch.setattr(os, "stat", stat_as_root)
+    return Owner(tmp_path)
+
+
+@pytest.fixture
+def with_backup(owner):
+    owner.create(LIVE, "shop")
+    owner.create(f"{LIVE}/db", "shop/db")
+    owner.create(BACKUP, "shop", is_mounted=False)
+    owner.create(f"{BACKUP}/db", "shop/db", is_mounted=False)
+    return owner
+
+
+def list_codes(findings):
+    assert {one.severity for one in findings} <= {"warning"}
+    return [(one.resource, one.code) for one in findings]
+
+
+def test_backup_with_the_same_mount_point_is_one_warning_that_names_both_datasets(with_backup):
+    (finding,) = with_backup.check()
+    assert (finding.code, finding.severity) == ("mountpoint-in-use", "warning")
+    assert f"{LIVE} " in finding.text and f"zfs set canmount=noauto {BACKUP}'" in finding.remedy
+    with_backup.datasets[BACKUP]["canmount"] = "noauto"
+    assert with_backup.check() == []
+
+
+@pytest.mark.parametrize("is_checked", [True, False])
+@pytest.mark.parametrize("first", [(LIVE, f"{LIVE}/db"), (BACKUP, f"{BACKUP}/db"), (LIVE, f"{BACKUP}/db"), ()])
+def test_start_mounts_the_live_dataset_whichever_the_import_has_chosen(with_backup, is_checked, first):
+    if is_checked:
+        with_backup.check()
+    assert with_backup.move(*first) == [LIVE, f"{LIVE}/db"]
+    assert len(with_backup.check()) == 1
+
+
+@pytest.mark.parametrize("is_adopted", [True, False])
+def test_start_keeps_a_newer_dataset_that_the_operator_has_put_in_use(with_backup, is_adopted):
+    if not is_adopted:
+        with_backup.check()
+    with_backup.mounts = ["tank", BACKUP, f"{BACKUP}/db"]
+    if is_adopted:
+        zpool.start(Host(with_backup), POOL.params, PERMIT)
+        assert not any(" unmount " in line for line in with_backup.asked)
+    else:
+        with_backup.check()
+    assert with_backup.move(LIVE, f"{LIVE}/db") == [BACKUP, f"{BACKUP}/db"]
+
+
+def test_mark_lapses_when_the_backup_gets_another_mount_point(with_backup):
+    with_backup.check()
+    with_backup.datasets[BACKUP]["mountpoint"] += "-backup"
+    assert BACKUP in with_backup.move(LIVE, f"{LIVE}/db")
+
+
+def test_backup_leaves_the_mount_point_to_a_dataset_resource(with_backup):
+    with_backup.datasets[LIVE]["canmount"] = "noauto"
+    with_backup.check()
+    assert with_backup.move(BACKUP, f"{BACKUP}/db") == []
+
+
+def test_files_of_the_pool_in_a_mount_point_are_not_blamed_on_the_host(owner):
+    owner.create("tank/copy", "tank/www", is_mounted=False)
+    (owner.folder / "tank/www").mkdir()
+    (owner.folder / "tank/www/index").touch()
+    with pytest.raises(pool_mounting.MountpointNotEmpty, match="files of dataset tank: index"):
+        owner.move()
+    assert list_codes(owner.check()) == [("data", "mountpoint-in-use")]
+    assert owner.move() == []
+
+
+def test_dataset_that_was_in_use_is_not_left_out_because_its_directory_has_filled(owner):
+    owner.create(LIVE, "shop")
+    owner.move(LIVE)
+    owner.mounts.remove(LIVE)
+    (owner.folder / "shop/stray").touch()
+    assert list_codes(owner.check()) == [("data", "mountpoint-in-use")]
+    assert MARK not in owner.datasets[LIVE]
+
+
+def test_key_file_that_is_gone_wrong_or_locked_in_is_a_warning(owner):
+    key = owner.folder / "key"
+    key.write_text("secret")
+    owner.create(LIVE, "shop", keystatus="available", keylocation=f"file://{key}")
+    assert owner.check() == owner.check() == []
+    assert sum("load-key -n" in line for line in owner.asked) == 1
+    key.rename(owner.folder / "shop/key")
+    assert "does not exist" in owner.check()[0].text
+    key.write_text("another")
+    owner.key_error = f"Key load error: Incorrect key provided for '{LIVE}'."
+    assert "does not hold the key" in owner.check()[0].text
+    owner.key_error = ""
+    for location in (f"file://{owner.folder}/shop/key", "prompt"):
+        owner.datasets[LIVE]["keylocation"] = location
+        assert list_codes(owner.check()) == [("data", "key-unusable")]
+
+
+@pytest.mark.parametrize(
+    ("change", "code"),
+    [
+        (lambda owner: (owner.folder / "media").rmdir(), "file-missing"),
+        (lambda owner: owner.datasets.pop("tank/given"), "storage-missing"),
+        (lambda owner: owner.datasets.pop("tank/disk"), "storage-missing"),
+        (lambda owner: (owner.folder / "tank/www").chmod(0o750), "zone-unusable"),
+        (lambda owner: (owner.folder / "tank").chmod(0o775), "zone-unusable"),
+        (lambda owner: (owner.folder / "www.xml").write_text('<zone name="www" autoboot="true">'), None),
+    ],
+)
+def test_change_around_a_running_zone(owner, change, code):
+    (owner.folder / "media").mkdir()
+    owner.create("tank/given", "given", is_mounted=False, zoned="on")
+    owner.create("tank/disk", "disk", is_mounted=False, mountpoint="-")
+    www = owner.add_zone(
+        "www",
+        f"set brand=lx\nadd fs; set special={owner.folder}/media; set type=lofs; end\n"
+        "add dataset; set name=tank/given; end\nadd device; set match=/dev/zvol/rdsk/tank/disk; end\n"
+        "add device; set match=/dev/zvol/rdsk/tank/more/*; end\n",
+    )
+    assert owner.check(www) == []
+    change(owner)
+    assert list_codes(owner.check(www)) == [("www", code or "starts-outside-cluster")]
+
+
+def test_zones_of_no_group_are_named_with_the_command_that_adds_them(owner):
+    www = owner.add_zone("www")
+    shop = Resource("shop", "dataset", (), dataset.Params(dataset.DatasetName(LIVE)))
+    other = Group("other", ("n1",), (shop, owner.add_zone("mail")))
+    for name, parent in (("wiki", "tank"), ("git", "tank"), ("local", "rpool"), ("till", LIVE)):
+        owner.add_zone(name, parent=parent)
+    (finding,) = owner.check(www, others=[other])
+    assert (finding.code, finding.remedy) == ("zone-unmanaged", "sundog group add web --zone git --zone wiki")
+
+
+def test_program_on_the_pool_and_a_removed_user_are_found(owner):
+    program = owner.folder / "tank/stop"
+    job = Resource("job", "exec", (), exec_type.Params("/bin/true", stop=str(program), user="sundog-none"))
+    assert list_codes(owner.check(job)) == [("job", "software-missing"), ("job", "user-missing")]
+
+
+def test_suspended_pool_is_not_touched(owner):
+    www = owner.add_zone("www")
+    owner.is_suspended = True
+    assert [(one.code, one.severity) for one in owner.check(www)] == [("not-checked", "unknown")]
+    assert all(line.startswith("/usr/sbin/zpool ") for line in owner.asked)
+
+
+def test_number_of_commands_does_not_grow_with_zones_and_datasets(owner):
+    def count_commands(zone_numbers):
+        for number in zone_numbers:
+            resources.append(owner.add_zone(f"z{number}", f"add dataset; set name=tank/z{number}/d0; end\n"))
+            for child in range(14):
+                owner.create(f"tank/z{number}/d{child}", "none", is_mounted=False, zoned="on")
+        owner.asked.clear()
+        assert owner.check(*resources) == []
+        return len(owner.asked)
+
+    resources = []
+    assert count_commands([0]) == count_commands(range(1, 20)) <= 10
