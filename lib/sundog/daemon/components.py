@@ -179,7 +179,6 @@ class Daemon(LocalNode):
             self.log,
             self._read_states_if_older,
         )
-        execution.on_stop = self.health_tracker.end_checks
         execution.check_target = TargetChecker(self).find_objection
         execution.is_failing = self.health_tracker.is_failing
         self.requested_restarts = RequestedRestarts(execution, self.submit)

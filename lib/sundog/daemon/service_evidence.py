@@ -14,8 +14,8 @@ from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.core.recovery.failure_records import check_settings, recheck_period_s
 from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups._phases import DEACTIVATING
 from sundog.daemon.groups.execution import GroupExecutor
-from sundog.daemon.groups.state_machine import DEACTIVATING
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.planned_waits import PlannedWait, find_planned_wait
 from sundog.incident.outage_record import Outage
@@ -118,7 +118,7 @@ class VerdictRecorder:
         if self._unwatched_since is None or self.unconfirmed_failure_s():
             return False
         unwatched_s = self._daemon.loop.time() - self._unwatched_since
-        settings = check_settings(self._execution.tracks[self._group].checked_group)
+        settings = check_settings(self._execution.snapshots.latest[self._group].checked_group)
         return any(unwatched_s > watch.every_s / 2 for watch, _ in settings.values())
 
     def _record_stoppage(self, cause: Cause, ago_s: float, is_unseen: bool) -> None:
@@ -129,7 +129,7 @@ class VerdictRecorder:
 
     def _record_ordered_stop(self, ago_s: float) -> None:
         fields: dict[str, Any] = {"checks": []}
-        if self._execution.tracks[self._group].phase == DEACTIVATING:
+        if self._execution.snapshots.latest[self._group].phase == DEACTIVATING:
             cause = Cause(codes.OTHER, detail=msg("its resources stop"))  # the ledger has the cause
         elif self._execution.variables.return_cause(self._group) == RECONFIGURED:
             cause = Cause(codes.OTHER, detail=msg("its resources are being changed"))
@@ -156,7 +156,7 @@ class VerdictRecorder:
     def _follow_wait(self, name: str, cause: Cause, earlier: PlannedWait) -> None:
         """Make the outage unplanned if a check still fails when it has had time to notice the end of the work."""
         wait = find_planned_wait(self._daemon, self._history.outages, self._group, cause, earlier)
-        group = self._execution.tracks[self._group].group
+        group = self._execution.snapshots.latest[self._group].group
         periods = (recheck_period_s(group, one) for one in group.resources if one.name == cause.resource)
         if wait is not None or self._daemon.loop.time() > earlier.seen_at + max(periods, default=0.0):
             self._recorded[name] = wait
@@ -286,7 +286,7 @@ class VerdictRecorder:
 
     def _has_passed_late(self, started_at: float) -> bool:
         """Return whether a check needed more than its interval to pass. No downtime is more precise than that."""
-        settings = check_settings(self._execution.tracks[self._group].checked_group)
+        settings = check_settings(self._execution.snapshots.latest[self._group].checked_group)
         return any(
             (self._checks.passed_at(self._group, one.name) or started_at) - started_at
             > host_speed.scale(max(_FIRST_RESULT_S, settings[one.name][0].every_s))

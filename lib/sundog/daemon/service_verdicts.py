@@ -16,8 +16,9 @@ from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups import stoppages
+from sundog.daemon.groups._phases import ACTIVE, DEACTIVATING
+from sundog.daemon.groups._snapshots import GroupSnapshot, Step
 from sundog.daemon.groups.execution import GroupExecutor
-from sundog.daemon.groups.state_machine import ACTIVE, DEACTIVATING, GroupStateMachine
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.health_reports.exception_guard import HEALTH, HISTORY, InternalErrors
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
@@ -52,11 +53,11 @@ class ServiceVerdicts:
         self._history = recorder
         self._defects = defects
         self._assignments: dict[str, _Assignment] = {}
-        checks.on_result = execution.on_progress = execution.requests.on_stop_accepted = self.examine
+        self._groups = execution.snapshots.latest
+        # A step may end health checks, whose last results date the outage.
+        execution.snapshots.listeners.insert(0, self._follow_step)
+        checks.on_result = self.examine
         checks.on_restart = self.record_restart
-        checks.on_bad_start = self.record_bad_start
-        execution.on_outcome = self.record_outcome
-        execution.on_permit = self.record_permit
 
     def find_verdict(self, group: str) -> Optional[Verdict]:
         """Return the present verdict, or None if the group is not assigned to this boot."""
@@ -69,6 +70,16 @@ class ServiceVerdicts:
         return sentences.render_cause(verdict.cause) if verdict is not None and verdict.state == FAILED else ""
 
     # ---- new evidence
+
+    def _follow_step(self, step: Step) -> None:
+        group = step.snapshot.group.name
+        report = step.report
+        if report is None:
+            self.examine(group, step.stopping_s)
+        elif report.ok is None:
+            self.record_permit(group, report.resource)
+        else:
+            self.record_outcome(group, report.resource, report.method, report.ok, report.error, report.refused)
 
     def record_permit(self, group: str, resource: str) -> None:
         """Record that a start method begins. In an active group, its resource is down until that has succeeded."""
@@ -94,32 +105,32 @@ class ServiceVerdicts:
         assignment = self._find_assignment(group)
         if assignment is None:
             return
-        track = self._execution.tracks[group]
+        snapshot = self._groups[group]
         if not resource:
             if method == "stop":
                 assignment.recorder.record_stop_begun()
         elif method == "start" and ok:
             assignment.units.record_start(self._daemon.loop.time(), resource)
-        elif method == "start" and assignment.recorder.is_open and not (refused and track.phase == DEACTIVATING):
+        elif method == "start" and assignment.recorder.is_open and not (refused and snapshot.phase == DEACTIVATING):
             self.examine(group, failure=stoppages.describe_failure(resource, error))
         elif method == "stop" and self._is_expected_to_run(group, resource):
             assignment.units.stopped_at.setdefault(resource, self._daemon.loop.time())
 
     def _is_expected_to_run(self, group: str, resource: str) -> bool:
-        track = self._execution.tracks.get(group)
-        if track is None or track.phase != ACTIVE or resource in self._list_suspended(track):
+        snapshot = self._groups.get(group)
+        if snapshot is None or snapshot.find_phase(resource) != ACTIVE or resource in self._list_suspended(snapshot):
             return False
-        return track.has_resource(resource) and not track.is_being_added(resource)
+        return resource in snapshot.names.values() and resource not in snapshot.adding
 
-    def _list_suspended(self, track: GroupStateMachine) -> set[str]:
+    def _list_suspended(self, snapshot: GroupSnapshot) -> set[str]:
         """Return the resources that are suspended, and those that stop with them."""
         records = self._daemon.node.ledger.maintenance
         if not records:
             return set()
-        if maintenance.find_suspension(records, track.group.name) is not None:
-            return set(track.names.values())
-        parts = maintenance.suspended_parts(records, track.group.name)
-        return parts.union(*(with_dependents(track.group, name) for name in parts))
+        if maintenance.find_suspension(records, snapshot.group.name) is not None:
+            return set(snapshot.names.values())
+        parts = maintenance.suspended_parts(records, snapshot.group.name)
+        return parts.union(*(with_dependents(snapshot.group, name) for name in parts))
 
     # ---- the evaluation
 
@@ -133,11 +144,11 @@ class ServiceVerdicts:
             assignment = self._find_assignment(group)
             if assignment is None:
                 return
-            track = self._execution.tracks[group]
+            snapshot = self._groups[group]
             units = assignment.units
             now = self._daemon.loop.time()
-            stopped = self._list_stoppages(track, assignment, failure)
-            before = self._recall_failures(track, assignment)
+            stopped = self._list_stoppages(snapshot, assignment, failure)
+            before = self._recall_failures(snapshot, assignment)
             inputs = self._checks.identify_evidence(group), self._daemon.node.ledger.version
             if inputs == assignment.quiet_inputs and not stopped and before is assignment.assessment:
                 return  # an idle node comes here twice a second for each group
@@ -148,8 +159,9 @@ class ServiceVerdicts:
             if units.has_run:
                 stopped_s = max([stopping_s, *(now - at for at in units.stopped_at.values())])
                 # Only its stop method tells when a resource has ended.
-                has_crashed_unseen = failure is not None and track.phase == ACTIVE and not units.stopped_at
-                is_unseen = has_crashed_unseen or units.is_adopted_in_part(track)
+                has_crashed = failure is not None and snapshot.find_phase(failure.resource) == ACTIVE
+                has_crashed_unseen = has_crashed and not units.stopped_at
+                is_unseen = has_crashed_unseen or units.is_adopted_in_part(snapshot)
                 with self._defects.suppress(HISTORY):
                     assignment.recorder.record(assessment, checks, stopped_s, is_unseen, units.unchecked_s)
 
@@ -157,7 +169,7 @@ class ServiceVerdicts:
         daemon = self._daemon
         entry = daemon.node.ledger.groups.get(group, NEW_ENTRY)
         is_here = entry.state != OFFLINE and entry.owner == daemon.name and entry.boot_id == daemon.boot.boot_id
-        if not is_here or group not in self._execution.tracks:
+        if not is_here or group not in self._groups:
             self._assignments.pop(group, None)
             return None
         if group not in self._assignments or self._assignments[group].epoch != entry.epoch:
@@ -175,7 +187,7 @@ class ServiceVerdicts:
             excused=frozenset(one.name for one in self._checks.list_evidence(group) if one.is_ignored),
         )
 
-    def _recall_failures(self, track: GroupStateMachine, assignment: _Assignment) -> ServiceAssessment:
+    def _recall_failures(self, snapshot: GroupSnapshot, assignment: _Assignment) -> ServiceAssessment:
         """Return the last assessment, with the checks for which an outage in the history still waits."""
         before = assignment.assessment
         outage = None
@@ -185,7 +197,7 @@ class ServiceVerdicts:
             return before
         if outage.is_planned:
             return before._replace(warming_up=before.warming_up | outage.failed_checks)
-        resources = {one.name: one.resource for one in track.group.monitors}
+        resources = {one.name: one.resource for one in snapshot.group.monitors}
         unproven = msg("it has not passed its health check since the outage began")
         recalled = {
             name: Cause(
@@ -199,17 +211,17 @@ class ServiceVerdicts:
         return before._replace(failures={**recalled, **before.failures})
 
     def _list_stoppages(
-        self, track: GroupStateMachine, assignment: _Assignment, failure: Optional[Cause]
+        self, snapshot: GroupSnapshot, assignment: _Assignment, failure: Optional[Cause]
     ) -> list[Stoppage]:
-        group = track.group.name
-        suspended = self._list_suspended(track)
-        has_begun = track.is_stopping and (
+        group = snapshot.group.name
+        suspended = self._list_suspended(snapshot)
+        has_begun = snapshot.is_stopping and (
             self._execution.requests.is_stop_accepted(group)
             or bool(assignment.assessment.awaited_checks or assignment.recorder.unconfirmed_failure_s())
         )
-        reason = self._execution.variables.return_cause(group) if track.is_stopping else ""
-        found = assignment.units.list_stoppages(self._daemon.loop.time(), track, suspended, reason, has_begun)
-        start = track.activation
+        reason = self._execution.variables.return_cause(group) if snapshot.is_stopping else ""
+        found = assignment.units.list_stoppages(self._daemon.loop.time(), snapshot, suspended, reason, has_begun)
+        start = snapshot.activation
         if start is not None and not start.ok and start.epoch == assignment.epoch and not assignment.units.has_run:
             failure = stoppages.describe_failure(start.resource, start.detail or start.reason)
         return found if failure is None else [Stoppage(failure, failure.resource in suspended), *found]

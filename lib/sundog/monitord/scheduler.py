@@ -238,7 +238,8 @@ class CheckScheduler:
         item = ScheduledCheck(group, resource, wanted, now)
         item.restart_run = again
         item.renewals = renewals
-        item.is_new_monitor = is_same_run and wanted.is_monitor and not was_restarted
+        was_paused = existing is None and again != 0  # it was left out during a restart of its resource
+        item.is_new_monitor = is_same_run and wanted.is_monitor and not (was_restarted or was_paused)
         # The command that added the monitor may be waiting for its first result.
         self._schedule(item, now if item.is_new_monitor and group and not first else item.next_at(now))
         if group and not first:

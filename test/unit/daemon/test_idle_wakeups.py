@@ -144,13 +144,12 @@ def test_health_checks_end_when_a_stop_begins_between_two_heartbeats(tmp_path):
         await cluster.until(lambda: run_check.called, 60)
         daemon = owner.run.daemon
         checked_during_stop = []
-        note_outcome = daemon.execution.on_outcome
 
-        def on_outcome(*outcome):
-            checked_during_stop.append("web" in daemon.health_tracker.check_list()["groups"])
-            note_outcome(*outcome)
+        def follow_step(step):
+            if step.report is not None:
+                checked_during_stop.append("web" in daemon.health_tracker.check_list()["groups"])
 
-        daemon.execution.on_outcome = on_outcome
+        daemon.execution.snapshots.listeners.insert(0, follow_step)
         assert (await owner.ask(op="request", request="offline", group="web"))["ok"]
         await asyncio.sleep(5)
         assert checked_during_stop and not any(checked_during_stop)

@@ -144,6 +144,10 @@ def test_added_resource_that_failed_to_start_is_not_retried_by_other_restarts(tm
     smf = site["n1"].smf
     site.until("the added resource has failed to start", lambda: smf.now[smf.find_unit("tcp", "late")].state is FAILED)
     tries = site.method_runs("n1", "late").count("start")
+    site.until(
+        "the health names the error",
+        lambda: "the command failed with status 1" in site.sh("n1", "sundog health", check=False),
+    )
     site.sh("n1", "sundog resource restart tcp.server")
     assert site.method_runs("n1", "late").count("start") == tries
     assert site.method_runs("n1", "server") == ["start", "stop", "start"]

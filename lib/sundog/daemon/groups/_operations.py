@@ -2,21 +2,30 @@
 
 An operation has one step at a time, which stops units (daemon/groups/_stop_step.py) or starts them
 (daemon/groups/_start_step.py). The operation decides what follows a step, and how the core learns the result.
+
+Applications that do not need each other are independent. An operation leaves the resources outside its scope alone,
+even failed ones. If an application's start is slow while another application runs, the operation is detached: it only
+awaits that start, and the group is active again, so that the others are checked and recovered meanwhile.
 """
 
 from typing import Collection, Optional, Union
 
 from sundog.core.messages import events
+from sundog.core.recovery._applications import can_start_without
+from sundog.core.recovery.retries import has_working_part
 from sundog.daemon.groups._partial_group import PartialGroup
 from sundog.daemon.groups._phases import ACTIVATING, ACTIVE, DEACTIVATING, HELD, IDLE, PAUSED, RESTARTING, RETURNING
 from sundog.daemon.groups._start_step import StartResult, StartStep
 from sundog.daemon.groups._stop_step import StopStep
-from sundog.daemon.groups.layered_stop import StopResult
-from sundog.daemon.groups.state_machine_types import GroupAction, ResourcesResumed, with_dependents
-from sundog.units import Unit
+from sundog.daemon.groups.layered_stop import STUCK_S, StopResult
+from sundog.daemon.groups.state_machine_types import GroupAction, ResourcesResumed
+from sundog.messages import msg
+from sundog.units import RUNNING, Unit
 
 #: A step gives its result, or else the next actions.
 Progress = Union[StartResult, StopResult, list[GroupAction]]
+#: An operation may be detached when its start has lasted this long.
+DETACH_AFTER_S = 5.0
 
 
 class Operation:
@@ -24,6 +33,7 @@ class Operation:
 
     stopping_phase = RESTARTING
     starting_phase = RETURNING
+    _resource = ""  # the subject of a restart
 
     def __init__(self, units: PartialGroup, epoch: int, scope: tuple[Unit, ...]) -> None:
         self._units = units
@@ -31,6 +41,7 @@ class Operation:
         self.scope = scope
         self.step: Union[StartStep, StopStep, None] = None
         self.final_phase: Optional[str] = None  # set when the operation has ended
+        self.is_detached = False
         self._stop_failure = ""  # why the stop before the start has failed
 
     @property
@@ -47,13 +58,42 @@ class Operation:
     def begin_return(self, stop_failure: str) -> list[GroupAction]:
         """Start the units here again. `stop_failure` says why the preceding stop has failed, if it has."""
         self._stop_failure = stop_failure
-        self.step = StartStep(self._units, self.epoch, self.scope, self._units.blocking_failures())
+        broken = [unit for unit in self._units.blocking_failures() if unit in self.scope]
+        self.step = StartStep(self._units, self.epoch, self.scope, broken, self._resource)
         return self.step.begin()
 
     def poll(self, now: float) -> Progress:
-        if isinstance(self.step, StartStep):
-            return self._poll_start(self.step, now)
-        return [] if self.step is None else self.step.poll(now)
+        step = self.step
+        if not isinstance(step, StartStep):
+            return [] if step is None else step.poll(now)
+        progress = self._poll_start(step, now)
+        if progress == [] and step.has_lasted(now, DETACH_AFTER_S) and self._is_held_up_by_application():
+            self.is_detached = True
+            return self._report_early()
+        return progress
+
+    def list_failed(self) -> list[Unit]:
+        return self.step.list_failed() if isinstance(self.step, StartStep) else []
+
+    def list_pending_resources(self) -> set[str]:
+        """Return the resources whose start is still awaited."""
+        pending = self.step.list_pending() if isinstance(self.step, StartStep) else ()
+        return {unit.resource for unit in pending if unit.resource}
+
+    def poll_detached(self, now: float, taken: Collection[Unit]) -> list[GroupAction]:
+        """Follow the remaining starts. A later operation has `taken` over its own scope."""
+        step = self.step
+        assert isinstance(step, StartStep)
+        before = step.list_pending()
+        step.scope = tuple(unit for unit in (*before, *step.list_failed()) if unit.resource and unit not in taken)
+        lost = sorted(unit.resource for unit in before if unit.resource and unit in taken)
+        if self.list_pending_resources():
+            return self.advance(self._poll_start(step, now) if self._units.is_stuck(now, STUCK_S) else [])
+        if lost:
+            reason = msg("{names} was stopped while the group was starting", names=lost[0])
+            return self.advance(StartResult(False, reason))
+        failed = step.list_failed()
+        return self.advance(step.describe_failure(failed[0]) if failed else StartResult(True))
 
     def finish_clearing(self) -> list[GroupAction]:
         """Request the start, now that the direct stops before it have ended."""
@@ -69,7 +109,22 @@ class Operation:
         return progress
 
     def _poll_start(self, step: StartStep, now: float) -> Progress:
-        return step.poll(now, "", False, ())
+        progress = step.poll(now)
+        failed = step.list_failed()
+        return step.describe_failure(failed[0]) if failed and isinstance(progress, StartResult) else progress
+
+    def _is_held_up_by_application(self) -> bool:
+        units = self._units
+        is_starting = any(units.states[unit].in_transition for unit in units.names)
+        down = {name for unit, name in units.names.items() if units.states[unit].state != RUNNING}
+        return is_starting and has_working_part(units.group, down) and self._may_detach()
+
+    def _may_detach(self) -> bool:
+        return True
+
+    def _report_early(self) -> list[GroupAction]:
+        """Return the result, if the core needs it before it recovers the resources that run."""
+        return []
 
     def _finish_stop(self, result: StopResult) -> list[GroupAction]:
         if not result.final:
@@ -89,6 +144,7 @@ class Start(Operation):
     def __init__(self, units: PartialGroup, epoch: int, dispensable: Collection[str]) -> None:
         super().__init__(units, epoch, units.all_units)
         self._dispensable = dispensable
+        self._was_adopted = False
         self.result: Optional[events.Activated] = None
 
     def begin(self, previous_phase: str) -> list[GroupAction]:
@@ -103,15 +159,35 @@ class Start(Operation):
         must_wait = is_down and (is_unknown or bool(units.list_pending_services()))
         if previous_phase == IDLE:
             units.outcomes.permitted = set()
+        self._was_adopted = not is_down
         units.outcomes.refusals = {}
         units.forget_absent()
         self.step = StartStep(units, self.epoch, self.scope, units.failed_units() if previous_phase == HELD else ())
         return [] if must_wait else self.step.begin()
 
     def _poll_start(self, step: StartStep, now: float) -> Progress:
-        return step.poll(now, "", False, self._dispensable)
+        failed = step.list_failed()
+        if failed and not self.is_detached and not self._can_do_without({unit.resource for unit in failed}):
+            return step.describe_failure(min(failed, key=lambda unit: unit.resource in self._dispensable))
+        return step.poll(now)
+
+    def _can_do_without(self, names: set[str]) -> bool:
+        return names.issubset(self._dispensable) and can_start_without(self._units.group, names)
+
+    def _may_detach(self) -> bool:
+        """Commands and other groups wait until the group is online, so a first start awaits each critical resource."""
+        group = self._units.group
+        pending = self.list_pending_resources()
+        is_awaited = any(one.critical and one.name in pending for one in group.resources)
+        return (not is_awaited or (self._was_adopted and not group.rules.before)) and self._can_do_without(pending)
+
+    def _report_early(self) -> list[GroupAction]:
+        self.result = events.Activated(self._units.group.name, self.epoch, True)
+        return [self.result]
 
     def _finish_start(self, result: StartResult) -> list[GroupAction]:
+        if self.is_detached:
+            return []
         self.final_phase = ACTIVE if result.ok else HELD
         self.result = events.Activated(self._units.group.name, self.epoch, *result)
         return [self.result]
@@ -132,33 +208,34 @@ class Stop(Operation):
         units = self._units
         self.final_phase = IDLE if result.ok else HELD
         units.forget_absent()
-        units.begin_order({} if result.ok else units.outcomes.leftovers())  # the stop may be retried
+        units.begin_order(self.scope, {} if result.ok else units.outcomes.leftovers())  # the stop may be retried
         return [events.Deactivated(units.group.name, self.epoch, result.ok, result.reason)]
+
+    def _report_early(self) -> list[GroupAction]:
+        return [events.Deactivated(self._units.group.name, self.epoch, False, self._stop_failure, aborted=True)]
 
     def _finish_start(self, result: StartResult) -> list[GroupAction]:
         # The next poll reports any resource that has not started again, as a failure of the active group.
-        return [events.Deactivated(self._units.group.name, self.epoch, False, self._stop_failure, aborted=True)]
+        return [] if self.is_detached else self._report_early()
 
 
 class Restart(Operation):
-    """The restart of a resource. `others` are the other resources in a restart of the whole group."""
+    """The restart of a resource, with everything else in `scope`."""
 
-    def __init__(
-        self, units: PartialGroup, epoch: int, scope: tuple[Unit, ...], resource: str, others: Collection[str] = ()
-    ) -> None:
+    def __init__(self, units: PartialGroup, epoch: int, scope: tuple[Unit, ...], resource: str) -> None:
         super().__init__(units, epoch, scope)
         self._resource = resource
-        self._others = set(others) - {resource}
 
     @classmethod
     def plan(cls, units: PartialGroup, epoch: int, resource: str, others: Collection[str]) -> "Restart":
-        """Return a restart of the resource, the `others`, all failed units, and the dependents of each."""
-        broken = units.blocking_failures()
-        roots = {resource, *filter(units.has_resource, others), *(unit.resource for unit in broken)}
-        names = set().union(*(with_dependents(units.group, name) for name in roots))
-        units.release(names, (resource,))
-        scope = tuple(unit for unit in units.all_units if units.names.get(unit) in names or unit in broken)
-        return cls(units, epoch, scope, resource, others)
+        """Return a restart of the resource, the `others`, the failed units that they need, and all their dependents."""
+        group_unit = units.group.unit
+        named = units.list_units([resource, *others])
+        failed = units.blocking_failures()
+        needed = [unit for unit in failed if not units.list_affected([unit]).isdisjoint(named)]
+        scope = units.list_affected([*named, *needed]) - ({group_unit} - set(failed))
+        units.release([unit.resource for unit in scope], (resource,))
+        return cls(units, epoch, tuple(unit for unit in units.all_units if unit in scope), resource)
 
     def finish_clearing(self) -> list[GroupAction]:
         direct_stop = None if self.step is None else self.step.direct_stop
@@ -167,15 +244,14 @@ class Restart(Operation):
             self._stop_failure = ""
         return super().finish_clearing()
 
-    def _poll_start(self, step: StartStep, now: float) -> Progress:
-        return step.poll(now, self._resource, not self._others, ())
-
     def _finish_start(self, result: StartResult) -> list[GroupAction]:
+        """The next poll reports a dependent that has failed. It is no reason to restart this resource again."""
         units = self._units
-        # This resource's checks may pass while another unit has failed, so the next poll reports that separately.
-        if not result.ok and result.resource not in self._others and units.has_failed(self._resource):
-            units.reported.add("failed")
-        ok = result.ok and not self._stop_failure
+        own = units.list_units([self._resource])
+        if not result.ok:
+            units.reported_failures.update(set(own).intersection(units.failed_units()))
+        has_started = units.has_failed(result.resource) and all(units.states[unit].state == RUNNING for unit in own)
+        ok = (result.ok or has_started) and not self._stop_failure
         return [events.Restarted(units.group.name, self.epoch, self._resource, ok, self._stop_failure or result.reason)]
 
 

@@ -4,6 +4,7 @@ from dataclasses import replace
 from typing import Collection, Mapping
 
 from sundog.config.model import Group
+from sundog.core.messages.events import OperatorDisabled
 from sundog.daemon.groups.method_outcomes import MethodOutcomes
 from sundog.daemon.groups.restart_tracking import StartHistory
 from sundog.daemon.groups.state_machine_types import (
@@ -27,7 +28,8 @@ class PartialGroup(GroupUnits):
         self.starts = StartHistory()
         self.forget_absent()
         self.unaccepted: set[Unit] = set()  # still disabled, because the request to start them has failed
-        self.reported: set[str] = set()  # the findings that the core has had since the last order
+        self.reported_failures: set[Unit] = set()  # the failed units that the core knows of
+        self.is_disable_reported = False  # the core knows that an operator has disabled the group's unit
 
     @property
     def all_units(self) -> tuple[Unit, ...]:
@@ -36,17 +38,24 @@ class PartialGroup(GroupUnits):
     def list_units(self, names: Collection[str]) -> tuple[Unit, ...]:
         return tuple(unit for unit, name in self.names.items() if name in names)
 
-    def begin_order(self, left: Mapping[Unit, str]) -> None:
-        """Forget the errors, reports and timers of the previous order, except for the leftovers in `left`."""
-        self.outcomes.reset_errors(left)
-        self.reported.clear()
+    def list_affected(self, units: Collection[Unit]) -> set[Unit]:
+        """Return these units and all their dependents, which include the group's unit."""
+        names = set().union(*(with_dependents(self.group, unit.resource) for unit in units))
+        return {*self.list_units(names), self.group.unit} if units else set()
+
+    def begin_order(self, scope: Collection[Unit], left: Mapping[Unit, str]) -> None:
+        """Forget the timers, and the errors and reports about `scope`, except for the leftovers in `left`."""
+        others = {unit: code for unit, code in self.outcomes.leftovers().items() if unit in self.names}
+        self.outcomes.reset_errors({**{unit: code for unit, code in others.items() if unit not in scope}, **left})
+        self.reported_failures.difference_update(scope)
+        self.is_disable_reported = False
         self._reset_timers()
 
-    def report_once(self, topic: str, finding: GroupAction) -> list[GroupAction]:
-        if topic in self.reported:
-            return []
-        self.reported.add(topic)
-        return [finding]
+    def report_disable(self) -> list[GroupAction]:
+        """Return the event for the group's disabled unit, unless it has been reported."""
+        was_reported = self.is_disable_reported
+        self.is_disable_reported = True
+        return [] if was_reported else [OperatorDisabled(self.group.name)]
 
     def forget_absent(self) -> None:
         """Forget which resources are left out, so that the next start includes the whole group."""

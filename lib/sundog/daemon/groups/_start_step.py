@@ -2,12 +2,10 @@
 
 from typing import Collection, NamedTuple, Optional, Union
 
-from sundog.core.messages import events
-from sundog.core.recovery.retries import has_working_part
 from sundog.daemon.groups._partial_group import PartialGroup
 from sundog.daemon.groups.layered_stop import STUCK_S
 from sundog.daemon.groups.leftover_resources import METHOD_FAILED, command_resources
-from sundog.daemon.groups.state_machine_types import DirectStop, Disable, GroupAction, ServiceAwaited, with_dependents
+from sundog.daemon.groups.state_machine_types import DirectStop, Disable, GroupAction, ServiceAwaited
 from sundog.messages import join, msg
 from sundog.system import host_speed
 from sundog.units import RUNNING, STOPPED, HostServiceProblem, Unit, UnitStatus
@@ -29,12 +27,18 @@ StartProgress = Union[StartResult, list[GroupAction]]
 
 
 class StartStep:
-    """Starts the units in `scope`, after it has cleared the failures of those in `broken`."""
+    """Starts the units in `scope`, after it has cleared the failures of those in `broken`.
 
-    def __init__(self, units: PartialGroup, epoch: int, scope: tuple[Unit, ...], broken: Collection[Unit]) -> None:
+    A unit that fails holds back only its dependents. `restarted` names the resource of a restart.
+    """
+
+    def __init__(
+        self, units: PartialGroup, epoch: int, scope: tuple[Unit, ...], broken: Collection[Unit], restarted: str = ""
+    ) -> None:
         self._units = units
         self._epoch = epoch
-        self._scope = scope
+        self.scope = scope
+        self._restarted = restarted
         self._broken = tuple(broken)
         self.direct_stop: Optional[DirectStop] = None  # the direct stops in progress
         self.has_requested = False
@@ -42,7 +46,8 @@ class StartStep:
         self._is_deferred = True  # `begin` has not been called
         self._is_request_seen = False
         self._awaiting_since: Optional[float] = None
-        units.begin_order({unit: METHOD_FAILED for unit in broken if unit in units.names})
+        self._first_polled_at: Optional[float] = None  # after the request
+        units.begin_order(scope, {unit: METHOD_FAILED for unit in broken if unit in units.names})
 
     def begin(self) -> list[GroupAction]:
         """Begin the start. Without this call, it begins when no service of the host is pending."""
@@ -54,38 +59,45 @@ class StartStep:
         units = self._units
         group_unit = units.group.unit
         # The group's unit is not part of a restart, so it stays disabled if an operator disabled it in the meantime.
-        scope = {*self._scope, *units.unaccepted}
+        scope = {*self.scope, *units.unaccepted}
         units.unaccepted = set()
         self.direct_stop = None
         self.has_requested = True
         self._is_request_seen = group_unit not in scope
-        left_out = units.kept_stopped() | ({group_unit} - scope)
+        left_out = units.kept_stopped() | ({group_unit, *units.failed_units()} - scope)
         return [units.enable(tuple(unit for unit in units.all_units if unit not in left_out))]
 
-    def poll(self, now: float, restarted: str, is_alone: bool, dispensable: Collection[str]) -> StartProgress:
-        """Return the result of the start, or else the next actions.
+    def list_failed(self) -> list[Unit]:
+        """Return the units whose start has failed."""
+        units = self._units
+        awaited = {*self.scope, units.group.unit} - units.not_awaited(self._restarted)
+        return [unit for unit in units.failed_units() if unit in awaited] if self._is_request_seen else []
 
-        `restarted` names the resource of a restart, which `is_alone` unless the whole group restarts.
-        """
+    def list_pending(self) -> set[Unit]:
+        """Return the units that do not run yet, and that no failure holds back."""
+        units = self._units
+        down = {unit for unit, status in units.states.items() if status.state != RUNNING}
+        failed = [unit for unit in units.failed_units() if self._is_request_seen or unit not in self.scope]
+        awaited = {*self.scope, units.group.unit}
+        if down - awaited:
+            awaited.remove(units.group.unit)  # it needs all resources
+        return (down & awaited) - units.not_awaited(self._restarted) - units.list_affected(failed)
+
+    def has_lasted(self, now: float, seconds: float) -> bool:
+        return self._first_polled_at is not None and now >= self._first_polled_at + host_speed.scale(seconds)
+
+    def poll(self, now: float) -> StartProgress:
+        """Return the next actions, or a result. That is a success if each unit runs, or `list_failed` explains it."""
         if not self.has_requested:
             return [] if self._is_deferred else self._poll_clearing(now)
         units = self._units
-        awaited = units.states.keys() - units.not_awaited(restarted)
-        failed = [unit for unit in units.failed_units() if unit in awaited] if self._is_request_seen else []
-        names = {units.names.get(unit, "") for unit in failed}
-        absent = set().union(*(with_dependents(units.group, name) for name in names))
-        own = with_dependents(units.group, restarted)
-        if failed and names.issubset(dispensable) and has_working_part(units.group, names):
-            awaited = {unit for unit, name in units.names.items() if name not in absent}
-        elif failed and is_alone and "" not in names and own.isdisjoint(absent):
-            awaited &= set(units.list_units(own))  # the next poll reports the other failure
-        elif failed:
-            return self._describe_failure(failed[0])
-        if all(units.states[unit].state == RUNNING for unit in awaited):
+        if self._first_polled_at is None:
+            self._first_polled_at = now
+        if not self.list_pending():
             return StartResult(True)
         group_status = units.states[units.group.unit]
         if group_status == UnitStatus(STOPPED) and self._is_request_seen:
-            return units.report_once("operator-disabled", events.OperatorDisabled(units.group.name))
+            return units.report_disable()
         self._is_request_seen = self._is_request_seen or group_status.is_requested
         if units.is_stuck(now, STUCK_S) and not units.is_reading_services:
             states = units.describe_not_in_state(RUNNING)
@@ -94,7 +106,7 @@ class StartStep:
             )
         return []
 
-    def _describe_failure(self, unit: Unit) -> StartResult:
+    def describe_failure(self, unit: Unit) -> StartResult:
         units = self._units
         errors = units.outcomes.start_failures()
         resource = units.names.get(unit, "")
@@ -131,7 +143,7 @@ class StartStep:
         pending = self._units.list_pending_services()
         if self._is_deferred or not pending:
             return pending
-        blocked = {unit.resource for unit in self._units.list_blocked_units()}
+        blocked = {unit.resource for unit in self._units.list_blocked_units() if unit in self.scope}
         return [one for one in pending if one.resource in blocked]
 
     def follow_services(self, now: float, may_give_up: bool) -> StartProgress:
@@ -142,7 +154,7 @@ class StartStep:
             self.has_waited_long = False
             if not self._is_deferred:
                 return []
-            self._units.begin_order({})
+            self._units.begin_order(self.scope, {})
             return self.begin()
         self._units.unchanged_since = None
         if self._awaiting_since is None:

@@ -19,7 +19,7 @@ class StopStep:
         self._epoch = epoch
         self.direct_stop: Optional[DirectStop] = None  # the direct stops in progress
         outcomes = units.outcomes
-        units.begin_order(outcomes.leftovers())
+        units.begin_order(scope, outcomes.leftovers())
         self.layers = LayeredStop(units, outcomes, scope)
         for unit in units.names:
             # A failed start may be unreported: starts are retried, and this daemon may have been restarted since.

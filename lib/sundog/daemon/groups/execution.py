@@ -16,6 +16,7 @@ from sundog.core.member.pending_operator_requests import GIVE_UP_AFTER_S
 from sundog.core.messages.effects import Activate, Deactivate, Restart
 from sundog.core.messages.events import Activated, Deactivated, Event, OperatorDisabled, OperatorEnabled, Restarted
 from sundog.daemon.groups import recovery_script
+from sundog.daemon.groups._snapshots import MethodReport, SnapshotFeed
 from sundog.daemon.groups.direct_stops import DirectStopper
 from sundog.daemon.groups.external_stops import active_dependents
 from sundog.daemon.groups.host_service_watch import HostServiceWatch
@@ -102,6 +103,8 @@ class GroupExecutor:
         self.log = log
         self.polled_states: Optional[UnitStates] = None
         self.tracks = {name: GroupStateMachine(group, self._wording) for name, group in cluster.groups.items()}
+        self.snapshots = SnapshotFeed(lambda name: self.tracks[name].take_snapshot() if name in self.tracks else None)
+        self.snapshots.refresh(*self.tracks)
         self.variables = ScriptVariables("", lambda: cluster, Ledger)  # the daemon replaces it with that of its node
         self.has_leader: Callable[[], bool] = lambda: True  # the daemon replaces this too
         self.shutting_down = asyncio.Event()  # set when the host shuts down or this daemon is disabled
@@ -110,6 +113,7 @@ class GroupExecutor:
         self.requests = RequestQueue(
             loop, pool, self.manager, self._tasks, self._handle_request_failure, self._follow_request
         )
+        self.requests.on_stop_accepted = lambda group, ago_s: self.snapshots.publish(group, stopping_s=ago_s)
         self.poller = StatePoller(
             loop, pool, self.manager, self._tasks, lambda: self.tracks.values(), self._apply_states, log
         )
@@ -133,14 +137,6 @@ class GroupExecutor:
         self._without_released: Callable[[Group], Group] = lambda group: group
         #: Returns whether a health check or a unit of the group is failing.
         self.is_failing: Callable[[str], bool] = lambda group: False
-        #: Called with a group's name after each order, poll and method.
-        self.on_progress: Callable[[str], None] = lambda group: None
-        #: Called with a group's name when its stop begins, which may be long after the order.
-        self.on_stop: Callable[[str], None] = lambda group: None
-        #: Called with the group and resource of each start method that begins.
-        self.on_permit: Callable[[str, str], None] = lambda group, resource: None
-        #: Called with the group, resource, method, success and error of each method.
-        self.on_outcome: Callable[[str, str, str, bool, str, bool], None] = lambda *outcome: None
         self._confirming: "dict[str, asyncio.Future[str]]" = {}
 
     def _describe_failed(self, subject: str, unit: Unit) -> str:
@@ -155,6 +151,7 @@ class GroupExecutor:
         """
         states = await self.loop.run_in_executor(self.pool, self.manager.states)
         adopted = {name: track.adopt(states, assigned.get(name)) for name, track in self.tracks.items()}
+        self.snapshots.refresh(*self.tracks)
         self.poller.begin()
         self.service_watch.read_soon()
         return {name: state for name, state in adopted.items() if state is not None}
@@ -164,6 +161,7 @@ class GroupExecutor:
         for name, track in self.tracks.items():
             if name in assigned and track.phase == IDLE:
                 track.adopt(track.states, assigned[name])
+                self.snapshots.refresh(name)
 
     def activate(self, order: Activate) -> None:
         if order.group not in self.tracks:
@@ -211,7 +209,7 @@ class GroupExecutor:
     ) -> None:
         self.variables.record_restart(track.group.name, cause)
         self.requests.stop(track.group.name, track.restart(epoch, resource, others))
-        self.on_progress(track.group.name)
+        self.snapshots.publish(track.group.name)
         preparation = self._preparations.get(track.group.name)
         if preparation is None or preparation.done():  # otherwise the pending stop of the group would be lost
             self._begin_stop_checks(track)
@@ -234,7 +232,7 @@ class GroupExecutor:
         self._handle_findings(track, track.finish_additions())
         self.variables.record_restart(group, RECONFIGURED)
         self.requests.stop(group, track.pause(resources, removed))
-        self.on_progress(group)
+        self.snapshots.publish(group)
         self._begin_stop_checks(track)
 
     def resume(self, group: str) -> None:
@@ -279,8 +277,7 @@ class GroupExecutor:
             self._confirming.pop(order.group).cancel()
         self.variables.record_stop(order.group, order.cause.code)
         self.requests.stop(order.group, track.deactivate(order.epoch, order.graceful))
-        self.on_progress(order.group)
-        self.on_stop(order.group)
+        self.snapshots.publish(order.group)
         self._begin_stop_checks(track)
 
     async def _prepare_stop(
@@ -353,7 +350,7 @@ class GroupExecutor:
         """Record that a start method has been granted its permit."""
         if group in self.tracks:
             self.tracks[group].record_permit(resource)
-            self.on_permit(group, resource)
+            self.snapshots.publish(group, MethodReport(resource, "start"))
 
     def command_variables(self, group: str, name: str, method: str) -> dict[str, str]:
         """Return the variables of a resource's start or stop command; nothing if its type runs no such command."""
@@ -361,12 +358,13 @@ class GroupExecutor:
         resource = track.group.find_resource(name) if track else None
         if track is None or resource is None or not trait(resource.type, "RUNS_COMMANDS"):
             return {}
+        phase = self.snapshots.latest[group].find_phase(name)
         if method == "stop":
             unordered = {ACTIVE: SMF_RESTART, ACTIVATING: codes.FAILED, IDLE: UNKNOWN}
-            cause = unordered.get(track.phase, self.variables.stop_cause(group))
+            cause = unordered.get(phase, self.variables.stop_cause(group))
             return self.variables.for_stop(track.group, resource, cause)
         local_causes = {ACTIVATING: "", RETURNING: self.variables.return_cause(group)}
-        cause = RECONFIGURED if track.is_being_added(name) else local_causes.get(track.phase, SMF_RESTART)
+        cause = RECONFIGURED if track.is_being_added(name) else local_causes.get(phase, SMF_RESTART)
         return self.variables.for_start(track.group, resource, cause)
 
     async def stop_variables(self, group: str, name: str) -> dict[str, str]:
@@ -422,12 +420,15 @@ class GroupExecutor:
         was_ordered = track.is_stopping
         if was_ordered and method == "stop":
             self.requests.record_accepted_stop(group)
-        self.on_outcome(group, unit.resource, method, ok, error, refused)
+        self.snapshots.publish(group, MethodReport(unit.resource, method, ok, error, refused))
         self._handle_findings(track, track.record_outcome(unit, method, ok, error, refused))
         if method == "start" and not ok and not refused:
             self.service_watch.read_soon()  # a service of the host may explain the failure
             self.poller.begin_fast_polls()  # the unit fails only when the method has exited
-        if not ok or (method == "stop" and was_ordered):
+        snapshot = self.snapshots.latest[group]
+        # The group's unit cannot start, so its outcome will not end the operation.
+        is_partial_start = track.is_starting and (snapshot.failures or snapshot.late_starts)
+        if not ok or (method == "stop" and was_ordered) or is_partial_start:
             self.poller.follow_outcome()
         elif self._is_group_unit_changing(track, unit, method):
             self.poller.begin_fast_polls()
@@ -464,8 +465,10 @@ class GroupExecutor:
         self.tracks = {}
         for name, group in cluster.groups.items():
             same = name in old and (old[name].phase != IDLE or old[name].group.resources == group.resources)
-            track = self.tracks[name] = old[name] if same else GroupStateMachine(group, self._wording)
-            self._handle_findings(track, track.reconfigure(group))
+            self.tracks[name] = old[name] if same else GroupStateMachine(group, self._wording)
+        self.snapshots.refresh(*old, *self.tracks)
+        for name, track in self.tracks.items():
+            self._handle_findings(track, track.reconfigure(cluster.groups[name]))
         self.service_watch.read_soon()
 
     def states(self, group: str) -> dict[str, str]:
@@ -525,7 +528,7 @@ class GroupExecutor:
         self.service_watch.follow_poll()
 
     def _handle_findings(self, track: GroupStateMachine, findings: list[GroupAction]) -> None:
-        self.on_progress(track.group.name)
+        self.snapshots.publish(track.group.name)
         for finding in findings:
             if isinstance(finding, Enable):
                 self.requests.start(track.group.name, finding.units)

@@ -51,7 +51,7 @@ class RequestedRestarts:
         elif event.resource != resource:
             return
         else:
-            ended.set_result("" if event.ok else event.reason or msg("the resource did not start"))
+            ended.set_result(event.reason or ("" if event.ok else msg("the resource did not start")))
             track = self._execution.tracks.get(event.group)
             if not event.ok and not (track is not None and track.is_being_added(resource)):
                 # The core knows nothing of this restart, and has to recover the group.

@@ -8,6 +8,7 @@ group normally passes from IDLE through ACTIVATING, ACTIVE and DEACTIVATING back
 active although the group is not online, for example after a failed start or stop.
 """
 
+from dataclasses import replace
 from typing import Collection, Mapping, Optional
 
 from sundog.config.model import Group
@@ -22,6 +23,7 @@ from sundog.daemon.groups._phases import IDLE as IDLE
 from sundog.daemon.groups._phases import PAUSED as PAUSED
 from sundog.daemon.groups._phases import RESTARTING as RESTARTING
 from sundog.daemon.groups._phases import RETURNING as RETURNING
+from sundog.daemon.groups._snapshots import GroupSnapshot
 from sundog.daemon.groups._start_step import StartResult, StartStep
 from sundog.daemon.groups._stop_step import StopStep
 from sundog.daemon.groups.adoption import adopt_units
@@ -48,6 +50,7 @@ class GroupStateMachine(PartialGroup):
         self.activation: Optional[events.Activated] = None
         self.pause_failure = ""
         self._was_graceful = False
+        self._detached: list[Operation] = []  # earlier operations that still await a slow start
         self._rest(IDLE)
 
     # ---- the current operation
@@ -58,19 +61,21 @@ class GroupStateMachine(PartialGroup):
         self._external_starts = ExternalStarts(self)
 
     def _follow(self, actions: list[GroupAction]) -> list[GroupAction]:
-        """Return the actions of the operation, and drop the operation if it has ended."""
+        """Return the actions of the operation, and drop the operation if it has ended or is detached."""
         operation = self._operation
         if operation is None:
             return actions
         if isinstance(operation, Change):
             self.pause_failure = operation.pause_failure
-        if operation.final_phase is None:
+        if operation.is_detached:
+            self._detached.append(operation)
+        elif operation.final_phase is None:
             return actions
-        self._rest(operation.final_phase)
+        self._rest(operation.final_phase or ACTIVE)
         if not isinstance(operation, Start):
             return actions
         self.activation = operation.result
-        return [*actions, *self.report_failed_unit()]
+        return [*actions, *(replace(one, at_start=True) for one in self.report_failed_unit())]
 
     @property
     def _start_step(self) -> Optional[StartStep]:
@@ -131,6 +136,32 @@ class GroupStateMachine(PartialGroup):
         scope = self._operation.scope if isinstance(self._operation, Restart) else ()
         return {self.names[unit] for unit in scope if unit in self.names}
 
+    def take_snapshot(self) -> GroupSnapshot:
+        starts = self.starts
+        failed = [unit for unit in self.failed_units() if unit.resource]
+        errors = self.outcomes.start_failures() if failed else {}
+        return GroupSnapshot(
+            group=self.group,
+            checked_group=self.checked_group,
+            names=self.names,
+            phase=self.phase,
+            states=dict(self.states),
+            restarting=self.restarting_resources,
+            late_starts={name: one.phase for one in self._detached for name in one.list_pending_resources()},
+            adding={unit.resource for unit in self.adding},
+            removed=self.removed,
+            disabled=set(self._stop_step.layers.ordered) if self._stop_step else set(),
+            failures={unit.resource: self._describe_error(unit, errors) for unit in failed},
+            withheld=dict(starts.withheld),
+            suspended=set(starts.suspended),
+            services_in_transition=set(starts.services_in_transition),
+            refreshing_services=set(starts.refreshing_services),
+            activation=self.activation,
+        )
+
+    def _describe_error(self, unit: Unit, errors: Mapping[Unit, str]) -> str:
+        return self.describe_failure(unit, {} if self.outcomes.leftover_codes.get(unit) == METHOD_FAILED else errors)
+
     def list_awaited_services(self) -> list[HostServiceProblem]:
         """Return the pending services of the host that delay the start in progress."""
         return [] if self._start_step is None else self._start_step.list_awaited_services()
@@ -179,8 +210,8 @@ class GroupStateMachine(PartialGroup):
     def activate(self, epoch: int, dispensable: Collection[str] = ()) -> list[GroupAction]:
         """Start the group. The start succeeds without the resources in `dispensable` if another application runs."""
         phase = self.phase
-        self.epoch = epoch
-        start = self._operation = Start(self, epoch, dispensable)
+        start = Start(self, epoch, dispensable)
+        self._replace_operation(start)
         return start.begin(phase)
 
     def deactivate(self, epoch: int, gentle: bool = False) -> tuple[Unit, ...]:
@@ -219,8 +250,12 @@ class GroupStateMachine(PartialGroup):
         Resources may have been removed or changed only if the group is PAUSED.
         """
         before = self.names
+        old_units = self._units
         self._set_group(group)
-        if self.phase == PAUSED:
+        if self._operation is not None and self.phase == PAUSED:
+            untouched = set(old_units).difference(self._operation.scope)
+            self._operation.scope = tuple(unit for unit in self._units if unit not in untouched)
+            self.reported_failures.clear()  # the core begins the group's recovery afresh
             self.states = self._own_states(self.states)
             self.set_adding(tuple(unit for unit in self.adding if unit in self.names))
             return self.resume()
@@ -235,7 +270,8 @@ class GroupStateMachine(PartialGroup):
 
     def abort_stop(self, epoch: int, reason: str) -> list[GroupAction]:
         """Abort a stop before it begins. Events reported in the meantime were ignored, so they are reported again."""
-        self.reported.clear()
+        self.reported_failures.clear()
+        self.is_disable_reported = False
         if self.states[self.group.unit].state == STOPPED:  # the operator requested the stop by disabling it
             return self._replace_operation(Stop(self, epoch, is_graceful=True)).begin_return(reason)
         return [events.Deactivated(self.group.name, epoch, False, reason, aborted=True)]
@@ -243,6 +279,7 @@ class GroupStateMachine(PartialGroup):
     def fail_stop_early(self, epoch: int, reason: str) -> list[GroupAction]:
         """Fail a stop before it begins, because the group can no longer stop on this host."""
         self._rest(HELD)
+        self._detached = []
         return [events.Deactivated(self.group.name, epoch, False, reason)]
 
     def fail_unconfirmed_stop(self, reason: str) -> list[GroupAction]:
@@ -262,6 +299,8 @@ class GroupStateMachine(PartialGroup):
     def _replace_operation(self, operation: Operation) -> Operation:
         self.epoch = operation.epoch
         self._operation = operation
+        if isinstance(operation, (Start, Stop)):
+            self._detached = []
         return operation
 
     def _pass_on(self, progress: Progress) -> list[GroupAction]:
@@ -336,42 +375,57 @@ class GroupStateMachine(PartialGroup):
         self._update_states(now, states)
         self._polled_at = now
         self.unaccepted &= self.enabling
+        self.reported_failures.intersection_update(self.failed_units())
+        actions = self._poll_detached(now)
         if self._operation is not None:
-            return self._pass_on(self._operation.poll(now))
+            return [*actions, *self.report_failed_unit(), *self._pass_on(self._operation.poll(now))]
         if self.phase == ACTIVE:
-            return self.poll_adding() + self.poll_withheld() + self._poll_active()
+            return actions + self.poll_adding() + self.poll_withheld() + self._poll_active()
         return self._external_starts.handle_poll() if self.phase == IDLE else []
 
-    # ---- an online group without an operation
+    def _poll_detached(self, now: float) -> list[GroupAction]:
+        taken = () if self._operation is None else self._operation.scope
+        actions: list[GroupAction] = []
+        for operation in self._detached:
+            actions += operation.poll_detached(now, taken)
+            if isinstance(operation, Start):
+                actions += [replace(one, at_start=True) for one in self._report_failures(operation.list_failed())]
+        self._detached = [one for one in self._detached if one.final_phase is None]
+        return actions
+
+    # ---- failures and requests in an online group
 
     def forget_operator_disable(self) -> None:
         """Forget that the disabled group was reported, because it was not taken as a request.
 
         The next poll reports it again.
         """
-        self.reported.discard("operator-disabled")
+        self.is_disable_reported = False
 
     def report_failed_unit(self) -> list[events.GroupFailed]:
-        """Return the event for a failed unit of the online group, unless it has been reported."""
-        failed = self.blocking_failures()
-        if not failed or "failed" in self.reported or self.phase != ACTIVE:
+        """Return an event for each failed unit of the online group that is neither reported nor being restarted."""
+        if self.phase != ACTIVE and not isinstance(self._operation, Restart):
             return []
-        self.reported.add("failed")
-        unit = failed[0]
+        restarted = self._operation.scope if self._operation else ()
+        return self._report_failures([unit for unit in self.blocking_failures() if unit not in restarted])
+
+    def _report_failures(self, units: list[Unit]) -> list[events.GroupFailed]:
+        failed = [unit for unit in units if unit not in self.reported_failures]
+        if not failed:
+            return []
+        self.reported_failures.update(failed)
         errors = {**self.outcomes.start_failures(), **self.outcomes.stop_errors}
-        reason = errors.get(unit) or self.describe_failure(unit, {})
-        return [events.GroupFailed(self.group.name, self.names.get(unit, ""), reason)]
+        return [
+            events.GroupFailed(self.group.name, unit.resource, errors.get(unit) or self.describe_failure(unit, {}))
+            for unit in failed
+        ]
 
     def _poll_active(self) -> list[GroupAction]:
-        name = self.group.name
-        if self.blocking_failures():
-            return list(self.report_failed_unit())
-        self.reported.discard("failed")
+        actions: list[GroupAction] = list(self.report_failed_unit())
         if self.unaccepted and self._polled_at >= self._request_failed_at + _REQUEST_RETRY_S:
             units = self.unaccepted - self.kept_stopped()
             self.unaccepted = set()
-            return [self.enable(tuple(unit for unit in self._units if unit in units))] if units else []
-        group_unit = self.states[self.group.unit]
-        if group_unit.state == STOPPED and not group_unit.in_transition and self.group.unit not in self.unaccepted:
-            return self.report_once("operator-disabled", events.OperatorDisabled(name))
-        return []
+            return [*actions, self.enable(tuple(unit for unit in self._units if unit in units))] if units else actions
+        if self.states[self.group.unit] == UnitStatus(STOPPED) and self.group.unit not in self.unaccepted:
+            actions += self.report_disable()
+        return actions

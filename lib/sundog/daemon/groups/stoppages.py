@@ -3,14 +3,16 @@
 A polled state may be old. A stop therefore counts as a failure only if the unit has failed, or a method confirms it.
 """
 
-from typing import AbstractSet, Optional
+from typing import AbstractSet, Optional, Union
 
 from sundog import platforms
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group.service_verdict import Stoppage
+from sundog.daemon.groups._phases import ACTIVATING, ACTIVE, DEACTIVATING, HELD, RETURNING
+from sundog.daemon.groups._snapshots import GroupSnapshot
 from sundog.daemon.groups.restart_tracking import HAS_STOPPED
-from sundog.daemon.groups.state_machine import ACTIVATING, ACTIVE, DEACTIVATING, HELD, GroupStateMachine
+from sundog.daemon.groups.state_machine import GroupStateMachine
 from sundog.daemon.groups.state_poller import POLL_INTERVAL_S
 from sundog.messages import msg
 from sundog.scripts.variables import GROUP_RESTART, RESOURCE_RESTART, SMF_RESTART
@@ -20,6 +22,8 @@ from sundog.units import FAILED, RUNNING, STOPPED, WAITING, Unit, UnitStatus
 #: For this long after a method has run, the polled state of its unit may be from before it.
 _STALE_S = 2 * POLL_INTERVAL_S
 _JUST_STARTED_S = 2.0
+#: Programs for earlier releases pass the state machine.
+_Track = Union[GroupSnapshot, GroupStateMachine]
 
 
 def describe_failure(resource: str, detail: str) -> Cause:
@@ -54,64 +58,70 @@ class StoppageFinder:
         return now < self._incomplete_at + _JUST_STARTED_S
 
     def list_stoppages(
-        self, now: float, track: GroupStateMachine, suspended: AbstractSet[str], restart_reason: str, has_begun: bool
+        self, now: float, track: _Track, suspended: AbstractSet[str], restart_reason: str, has_begun: bool
     ) -> list[Stoppage]:
         """Return the stoppages. `has_begun` is false while an ordered stop may not have reached any resource."""
+        track = track if isinstance(track, GroupSnapshot) else track.take_snapshot()
         self.has_run = self.has_run or track.phase == ACTIVE
         self._follow_completion(now, track)
         stopped = self._find_stopped(now, track)
         if track.phase == ACTIVE and not stopped:
             return []
-        self._incomplete_at = now
+        if track.phase != ACTIVE or any(one.critical and one.name in stopped for one in track.group.resources):
+            self._incomplete_at = now
         has_begun = has_begun or bool(stopped - suspended)
         found = []
         for unit, name in track.names.items():
             if track.phase == DEACTIVATING and has_begun:
                 found.append(Stoppage(Cause(codes.RESOURCES_CHANGING, resource=name)))
-            elif not track.is_being_added(name) and name not in track.removed:
-                is_restarted = track.phase != DEACTIVATING and track.has_disabled(unit)
+            elif name not in track.adding and name not in track.removed:
+                is_restarted = track.phase != DEACTIVATING and unit in track.disabled
                 cause = _explain_restart(name, restart_reason, has_begun) if is_restarted else None
                 if cause is not None or name in stopped:
                     found.append(Stoppage(cause or self._explain_stop(now, track, unit), name in suspended))
         return found if track.phase == ACTIVE else [*found, Stoppage(Cause(codes.RESOURCES_CHANGING))]
 
-    def _follow_completion(self, now: float, track: GroupStateMachine) -> None:
+    def _follow_completion(self, now: float, track: GroupSnapshot) -> None:
         since = now if self._complete_since is None else self._complete_since
         self.unchecked_s = now - since
-        is_waiting = track.phase == HELD or track.is_starting
+        is_waiting = track.phase in (HELD, ACTIVATING, RETURNING)
         is_complete = is_waiting and all(track.states.get(unit) == UnitStatus(RUNNING) for unit in track.names)
         self._complete_since = since if is_complete else None
 
-    def _find_stopped(self, now: float, track: GroupStateMachine) -> set[str]:
+    def _find_stopped(self, now: float, track: GroupSnapshot) -> set[str]:
         polled = {
             track.names[unit]
             for unit, status in track.states.items()
             if (status.in_transition or status.state in (STOPPED, WAITING, FAILED))
             and unit in track.names
-            and not track.is_being_added(track.names[unit])
-            and not (track.phase == ACTIVE and self._is_from_before_start(now, track.names[unit], status))
+            and unit.resource not in track.adding
+            and not (
+                track.find_phase(unit.resource) == ACTIVE and self._is_from_before_start(now, track.names[unit], status)
+            )
         }
         self.stopped_at = {name: at for name, at in self.stopped_at.items() if name in polled or _is_recent(now, at)}
-        services = track.starts.services_in_transition - track.starts.refreshing_services
-        return polled.union(self.stopped_at, track.starts.withheld, services)
+        services = track.services_in_transition - track.refreshing_services
+        return polled.union(self.stopped_at, track.withheld, services)
 
     def _is_from_before_start(self, now: float, resource: str, status: UnitStatus) -> bool:
         is_starting = status.in_transition or status.state is WAITING
         return is_starting and resource in self._started_at and _is_recent(now, self._started_at[resource])
 
-    def _explain_stop(self, now: float, track: GroupStateMachine, unit: Unit) -> Cause:
+    def _explain_stop(self, now: float, track: GroupSnapshot, unit: Unit) -> Cause:
         name = track.names[unit]
         status = track.states.get(unit)
-        if name in track.starts.withheld:
-            return describe_failure(name, track.starts.withheld[name])
-        if track.phase == ACTIVE and status == UnitStatus(FAILED):
-            return describe_failure(name, track.start_error() or track.describe_failure(unit, {}))
+        if name in track.withheld:
+            return describe_failure(name, track.withheld[name])
+        if track.late_starts.get(name) == RETURNING:
+            return Cause(codes.RESOURCES_CHANGING, resource=name)
+        if track.find_phase(name) == ACTIVE and name in track.failures:
+            return describe_failure(name, track.failures[name])
         stays_stopped = status == UnitStatus(STOPPED) and not _is_recent(now, self.stopped_at.get(name, now))
-        if (track.phase == ACTIVE and stays_stopped) or self.is_adopted_in_part(track):
+        if (track.find_phase(name) == ACTIVE and stays_stopped) or self.is_adopted_in_part(track):
             return describe_failure(name, HAS_STOPPED)
         return Cause(codes.RESOURCE_IN_TRANSITION, resource=name)
 
-    def is_adopted_in_part(self, track: GroupStateMachine) -> bool:
+    def is_adopted_in_part(self, track: _Track) -> bool:
         """Return whether a new coordinator has found the online group incomplete."""
         return self.has_run and track.phase in (HELD, ACTIVATING)
 

@@ -72,6 +72,7 @@ class HostServices:
         self._cluster = cluster
         for track in self._daemon.execution.tracks.values():
             track.starts.services_in_transition.clear()
+            self._daemon.execution.snapshots.refresh(track.group.name)
         manager = self._daemon.execution.manager
         self._services = [
             HostService(group.name, one.name, manager.name_of(one.unit(group.name)), name)
@@ -136,6 +137,7 @@ class HostServices:
             # While the resource's own methods run, they start and stop the service, and the gate counts.
             if unit is None or service is None or unit.status != UnitStatus(RUNNING):
                 track.starts.services_in_transition.discard(one.resource)
+                self._daemon.execution.snapshots.refresh(one.group)
                 continue
             before = self._readings.get(one)
             if before is not None and before.unit.run_id != unit.run_id:
@@ -163,6 +165,7 @@ class HostServices:
             if service.status.state in (RUNNING, DEGRADED):
                 self._daemon.health_tracker.reset_checks(one.group, one.resource)
             in_transition.discard(one.resource)
+        self._daemon.execution.snapshots.refresh(one.group)
 
     async def _apply_rules(
         self, one: HostService, track: GroupStateMachine, now: StartRecord, before: Optional[ServiceReading]
@@ -193,6 +196,7 @@ class HostServices:
         """Count a start of the service since the last reading."""
         if by_operator or one.resource in track.starts.withheld:
             track.starts.withheld.pop(one.resource, None)
+            self._daemon.execution.snapshots.refresh(one.group)
             self._daemon.health_tracker.reset_checks(one.group, one.resource)
             return
         reason = self._gate.count_restart(one.group, one.resource)

@@ -99,5 +99,6 @@ class RestartGate:
         # A leader of the first release does not fail a group over for an unhealthy resource.
         if not supports(self._daemon.node.ledger.format, Feature.UNHEALTHY_REPORTS) or not track.withhold(name, reason):
             return False
+        self._daemon.execution.snapshots.refresh(track.group.name)
         self._daemon.health_tracker.record_withheld(track.group.name, name)
         return True

@@ -46,6 +46,7 @@ class Suspensions:
         for track in daemon.execution.tracks.values():
             track.starts.suspended = self._suspended(ledger, track.group)
             held |= _process_owners(daemon.execution.manager, track.group, track.starts.suspended)
+        daemon.execution.snapshots.refresh(*daemon.execution.tracks)
         self._write_holds(held)
 
     def _suspended(self, ledger: Ledger, group: Group) -> set[str]:

@@ -64,7 +64,7 @@ class CheckLists:
     def _surroundings(self, group: Group, resource: Resource) -> Plain:
         if not trait(resource.type, "IS_SURVEYED"):
             return {}
-        groups = {name: track.group for name, track in self._execution.tracks.items()}
+        groups = {name: one.group for name, one in self._execution.snapshots.latest.items()}
         may_record = supports(self._ledger().format, Feature.SERVER_PATHS)
         self.unrecorded_format = None if may_record else self._ledger().format
         return {"surroundings": describe_surroundings(groups, group, resource, may_record)._asdict()}

@@ -6,7 +6,7 @@ The coordinator also works without monitord. Times are seconds on the loop's clo
 import asyncio
 import contextlib
 from functools import partial
-from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Optional
+from typing import AbstractSet, Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Optional
 
 from sundog.config import start_stop_timeouts
 from sundog.config.model import Cluster, Group, Monitor
@@ -14,7 +14,7 @@ from sundog.core.cause.codes import CLIENTS_BLOCKED, RESOURCE_FAILED, Cause
 from sundog.core.group.service_verdict import CheckEvidence
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import GroupEntry, Ledger
-from sundog.core.messages.check_result import BAD, GOOD, CheckResult, failed_check
+from sundog.core.messages.check_result import BAD, GOOD, UNKNOWN, CheckResult, failed_check
 from sundog.core.messages.events import (
     Activated,
     Configured,
@@ -28,8 +28,9 @@ from sundog.core.messages.events import (
 )
 from sundog.core.placement.group_placement import expected_standbys
 from sundog.core.recovery.actionable_monitors import HOST, actionable_monitors, unchanged_monitors
+from sundog.daemon.groups._phases import DEACTIVATING
+from sundog.daemon.groups._snapshots import GroupSnapshot, Step
 from sundog.daemon.groups.execution import GroupExecutor
-from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.monitors import peer_comparison, specs_and_status_rows
 from sundog.daemon.monitors.check_evidence import list_check_evidence
@@ -39,7 +40,7 @@ from sundog.daemon.monitors.first_good_result_records import VerifiedMonitors
 from sundog.daemon.monitors.first_result_times import FirstResultTimer
 from sundog.daemon.monitors.host_monitors import HostMonitors
 from sundog.daemon.monitors.monitord_connection import MonitordConnection
-from sundog.daemon.monitors.online_run import NO_RUN, OnlineRun, RetriedRun, check_names, decisive_checks
+from sundog.daemon.monitors.online_run import NO_RUN, OnlineRun, check_names, decisive_checks
 from sundog.daemon.monitors.smf_restarts import SmfRestartLog, affected_checks
 from sundog.daemon.monitors.specs_and_status_rows import OFF, WAITING, status_row
 from sundog.daemon.tasks import TaskSet
@@ -101,15 +102,14 @@ class HealthTracker:
         self._submit = submit
         self._log = log
         self._online: dict[str, OnlineRun] = {}
-        self._retried: dict[str, RetriedRun] = {}
+        self._groups = execution.snapshots.latest
+        execution.snapshots.listeners.append(self._follow_step)
         self._runs = 0
         self._lists = CheckLists(execution, ledger)
         #: Called with a group's name when one of its checks has a new result.
         self.on_result: Callable[[str], None] = lambda group: None
         #: Called with a group and a resource that the service manager starts again.
         self.on_restart: Callable[[str, str], None] = lambda group, resource: None
-        #: Called with a group and a check at its first bad result, if it has not passed since its start.
-        self.on_bad_start: Callable[[str, str], None] = lambda group, check: None
         self._results = CheckResults(loop.time, log)
         self.bad_results = self._results.bad_results
         self.good_at = self._results.good_at
@@ -162,9 +162,11 @@ class HealthTracker:
         """Update the checks after an event, and notify monitord at once if a group has come online or gone offline."""
         if isinstance(event, Deactivated) and event.aborted and event.group in self._online:
             self._repeat_failures(self._online[event.group])  # nothing has stopped, so the checks go on
-        elif isinstance(event, Deactivated) or (isinstance(event, Restarted) and event.group not in self._retried):
+        elif isinstance(event, Deactivated):
             self.end_checks(event.group)  # if the group is still online, a new run begins
         self._update_online_groups()
+        if isinstance(event, Restarted) and event.group in self._online:
+            self._finish_restart(event.group, event.resource)
         if isinstance(event, GroupFailed) and event.group in self._online:
             self._record_unit_failure(self._online[event.group], event)
         if isinstance(event, Activated) and event.ok and event.group in self._online:
@@ -180,6 +182,60 @@ class HealthTracker:
         if isinstance(event, Configured) or self._ledger().maintenance != self._maintenance:
             self._evaluate_all()
 
+    def _follow_step(self, step: Step) -> None:
+        """End the checks when a stop begins, and pause those of the resources that the coordinator restarts."""
+        snapshot = step.snapshot
+        group = snapshot.group.name
+        if snapshot.phase == DEACTIVATING:
+            self.end_checks(group)
+        elif group in self._online and snapshot.is_checked:
+            self._update_pauses(snapshot)
+
+    def _update_pauses(self, snapshot: GroupSnapshot) -> None:
+        online = self._online[snapshot.group.name]
+        starting = (*snapshot.restarting, *snapshot.late_starts)
+        paused = frozenset(name for resource in starting for name in affected_checks(online.group, resource))
+        if snapshot.restarting:
+            paused |= online.paused  # with the disturbed checks
+        if paused != online.paused:
+            self._online[online.group.name] = online._replace(paused=paused)
+            self._begin_anew(online.group.name, paused ^ online.paused)
+
+    def _pause_if_disturbed(self, online: OnlineRun, check: str) -> bool:
+        """Return whether a check's bad result is ignored.
+
+        A restart may disturb a resource that does not declare its dependency, so that check pauses too. Retries do not
+        excuse a check, because they may follow each other faster than it confirms a failure.
+        """
+        group = online.group.name
+        entry = self._ledger().groups.get(group)
+        if check not in online.paused and self._groups[group].restarting and not (entry and entry.is_unhealthy):
+            self._online[group] = online._replace(paused=online.paused | {check})
+            self._begin_anew(group, {check})
+        return check in self._online[group].paused
+
+    def _finish_restart(self, group: str, resource: str) -> None:
+        """Have a failure reported again if it outlasts the restart. The core then counts the restart as in vain."""
+        names = affected_checks(self._online[group].group, resource)
+        self._begin_anew(group, names)
+        for key, failure in self._failures.items():
+            if key[0] == group and key[1] in names:
+                self._failures[key] = failure._replace(run=NO_RUN)
+        self._forget_removed_checks(self._online[group])
+        for withheld in self._groups[group].withheld:
+            self.record_withheld(group, withheld)
+
+    def _begin_anew(self, group: str, names: AbstractSet[str]) -> None:
+        """Drop the results of these checks, and have monitord treat them as after a start."""
+        self._runs += 1
+        online = self._online[group].with_reset_checks(names, self._loop.time())
+        self._online[group] = online._replace(restart_runs={**online.restart_runs, **dict.fromkeys(names, self._runs)})
+        for name in names:
+            self._results.forget(group, name)
+            if (group, name) in self._comparisons:
+                self._comparisons.pop((group, name)).cancel()
+        self._connection.notify()
+
     def _repeat_failures(self, online: OnlineRun) -> None:
         """Report the group's failures again, because the core does not act on them while it awaits a stop."""
         for resource in online.group.resources:
@@ -190,7 +246,7 @@ class HealthTracker:
 
     def end_checks(self, group: str) -> None:
         """End the current run of a group's checks."""
-        if self._online.pop(group, None) or self._retried.pop(group, None):
+        if self._online.pop(group, None):
             self.notify_monitord()
             self._connection.update_missing_timer()
 
@@ -200,8 +256,8 @@ class HealthTracker:
         reported = self._failures.get(key)
         if reported is not None and reported.epoch == online.epoch:
             return
-        track = self._execution.tracks[event.group]
-        if track.has_failed(event.resource) and event.resource in check_names(online.group):
+        snapshot = self._groups[event.group]
+        if event.resource in snapshot.failures and event.resource in check_names(online.group):
             self._failures[key] = ReportedFailure(online.epoch, online.run, event.resource, failed_check(event.reason))
 
     def notify_monitord(self) -> None:
@@ -220,24 +276,12 @@ class HealthTracker:
     def reset_checks(self, group: str, resource: str) -> bool:
         """Reset the affected checks when a start method begins or ends, because the resources may need time to come up.
 
-        Return False if the resource is not part of an online group.
+        Return False if the resource is not part of an online group, or if the coordinator has ordered the start.
         """
-        retried = self._retried.get(group)
-        if retried is not None:
-            checks = retried.checks - affected_checks(retried.ended.group, resource)
-            self._retried[group] = retried._replace(checks=checks)
         online = self._online.get(group)
-        if online is None or all(one.name != resource for one in online.group.resources):
+        if online is None or resource in online.paused or all(one.name != resource for one in online.group.resources):
             return False
-        self._runs += 1
-        names = affected_checks(online.group, resource)
-        online = online.with_reset_checks(names, self._loop.time())
-        self._online[group] = online._replace(restart_runs={**online.restart_runs, **dict.fromkeys(names, self._runs)})
-        for name in names:
-            self._results.forget(group, name)
-            if (group, name) in self._comparisons:
-                self._comparisons.pop((group, name)).cancel()
-        self._connection.notify()
+        self._begin_anew(group, affected_checks(online.group, resource))
         self._forget_removed_checks(self._online[group])
         self._end_suspended_failures(online.group, resource)
         return True
@@ -248,11 +292,11 @@ class HealthTracker:
         Otherwise the end of the suspension would start a recovery before the first health check. Dependents come first,
         because the core recovers them as soon as their dependency has no failure.
         """
-        track = self._execution.tracks[group.name]
-        if resource not in track.starts.suspended or resource in track.starts.withheld:
+        snapshot = self._groups[group.name]
+        if resource not in snapshot.suspended or resource in snapshot.withheld:
             return
-        started = with_dependents(group, resource) - track.starts.withheld.keys()
-        outdated = {name for name in started if name == resource or not track.has_failed(name)}
+        started = with_dependents(group, resource) - snapshot.withheld.keys()
+        outdated = {name for name in started if name == resource or name not in snapshot.failures}
         for name in sorted(outdated, key=lambda name: (len(with_dependents(group, name)), name)):
             self.record_started_again(group.name, name)
 
@@ -270,53 +314,36 @@ class HealthTracker:
             self._submit(ResourceHealthy(group, resource))
 
     def _update_online_groups(self) -> None:
-        active = [track.checked_group for track in self._execution.tracks.values() if track.phase == ACTIVE]
-        finished = {name: self._retried.pop(name) for name in list(self._retried) if not self._list_restarting(name)}
-        if not finished and len(active) == len(self._online) and all(map(self._is_known, active)):
+        active = [one.checked_group for one in self._groups.values() if one.is_checked]
+        if len(active) == len(self._online) and all(map(self._is_known, active)):
             return
         before = self._online
         self._online = {}
-        for online in before.values():
-            self._keep_checks_during_retry(online)
         for group in active:
             old = before.get(group.name)
             epoch = self._epoch(group.name)
             if old is None or old.epoch != epoch:
                 self._runs += 1
                 old = OnlineRun(group, epoch, self._runs, self._loop.time())
-                if group.name in finished:
-                    old = finished[group.name].continue_in(old)
             unchanged = unchanged_monitors(old.group.monitors, group.monitors)
             changed_monitors = {monitor.name for monitor in group.monitors} - unchanged
             for name in changed_monitors:
                 self._results.forget(group.name, name)
             reset = changed_monitors | (check_names(group) - check_names(old.group))
-            self._online[group.name] = old._replace(group=group).with_reset_checks(reset, self._loop.time())
+            runs = {name: run for name, run in old.restart_runs.items() if name in check_names(group)}
+            current = old._replace(group=group, restart_runs=runs)
+            self._online[group.name] = current.with_reset_checks(reset, self._loop.time())
+            self._update_pauses(self._groups[group.name])
             self._forget_removed_checks(self._online[group.name])
-            for resource in list(self._execution.tracks[group.name].starts.withheld):
+            for resource in self._groups[group.name].withheld:
                 self.record_withheld(group.name, resource)
         self._connection.notify()
         self._connection.update_missing_timer()
 
-    def _list_restarting(self, group: str) -> set[str]:
-        track = self._execution.tracks.get(group)
-        return set() if track is None else track.restarting_resources
-
-    def _keep_checks_during_retry(self, online: OnlineRun) -> None:
-        """Keep the other resources' checks running if the group, which stays although unhealthy, has begun a restart.
-
-        Any other restart ends all checks, because it may disturb resources that do not declare their dependency.
-        """
-        group = online.group
-        entry = self._ledger().groups.get(group.name)
-        if entry is not None and entry.is_unhealthy and (restarting := self._list_restarting(group.name)):
-            checks = check_names(group).difference(*(affected_checks(group, name) for name in restarting))
-            self._retried[group.name] = RetriedRun(online, frozenset(checks))
-
     def _forget_removed_checks(self, online: OnlineRun) -> None:
         """Drop the results of checks that are no longer configured, so that they keep no resource unhealthy."""
         group = online.group
-        track = self._execution.tracks[online.group.name]
+        snapshot = self._groups[online.group.name]
         self._results.forget_removed(group)
         counted = check_names(group) - {name for one in group.monitors for name in one.members}
         # A resource that SMF has given up on is unhealthy without a check, and the core keeps one failure for both
@@ -324,7 +351,7 @@ class HealthTracker:
         for resource in group.resources:
             failure = self._failures.get((group.name, resource.name))
             checks = {resource.name, *(one.name for one in group.monitors if one.resource == resource.name)}
-            if failure is not None and failure.by not in checks & counted and not track.has_failed(resource.name):
+            if failure is not None and failure.by not in checks & counted and resource.name not in snapshot.failures:
                 self._evaluate(online, resource.name, failure.by)
 
     def _epoch(self, group: str) -> int:
@@ -339,10 +366,10 @@ class HealthTracker:
     def check_list(self) -> Plain:
         """Return the checks to run, as the control operation `watched` reports them (docs/reference/control.md)."""
         now = self._loop.time()
-        groups = {name: self._lists.list_checks(one, check_names(one.group), now) for name, one in self._online.items()}
-        groups.update(
-            {name: self._lists.list_checks(one.ended, one.checks, now) for name, one in self._retried.items()}
-        )
+        groups = {
+            name: self._lists.list_checks(one, check_names(one.group) - one.paused, now)
+            for name, one in self._online.items()
+        }
         if self._host_monitors is not None and self._host_monitors.monitors:
             groups[HOST] = {
                 "epoch": 0,
@@ -412,9 +439,11 @@ class HealthTracker:
         if not is_bad:
             self.bad_results.end(group, check)
         elif online is not None and online.epoch == epoch and check in decisive_checks(online.group):
+            if self._pause_if_disturbed(online, check):
+                return
             is_first = self.bad_results.add(group, check, now, now - failing_s, has_passed, message)
             if is_first and not has_passed:
-                self.on_bad_start(group, check)
+                self.on_result(group)
 
     def set_network_faults(self, faults: Mapping[tuple[str, str], NetworkFault]) -> None:
         """Replace the faults that daemon/reachability has found, by group and resource."""
@@ -430,14 +459,12 @@ class HealthTracker:
         restarted.
         """
         online = self._online.get(group)
-        track = self._execution.tracks.get(group)
-        if (
-            online is None
-            or online.run != run
-            or track is None
-            or track.phase != ACTIVE
-            or name not in check_names(online.group)
-        ):
+        snapshot = self._groups.get(group)
+        if online is None or online.run != run or snapshot is None or not snapshot.is_checked:
+            return False
+        if name not in check_names(online.group) - online.paused:
+            return False
+        if result.state == BAD and self._pause_if_disturbed(online, name):
             return False
         self._store_result(online, name, result)
         self._update_combinations(online)
@@ -477,6 +504,8 @@ class HealthTracker:
 
         `good_check` names the check that has just had a good result, if any.
         """
+        if resource in online.paused:
+            return
         key = online.group.name, resource
         monitors = [
             one.name
@@ -492,8 +521,8 @@ class HealthTracker:
             ),
             None,
         )
-        track = self._execution.tracks.get(online.group.name)
-        withheld = track.starts.withheld.get(resource) if track is not None else None
+        snapshot = self._groups.get(online.group.name)
+        withheld = snapshot.withheld.get(resource) if snapshot is not None else None
         if withheld:
             failure = ReportedFailure(online.epoch, online.run, resource, failed_check(withheld))
         reported = self._failures.get(key)
@@ -512,12 +541,12 @@ class HealthTracker:
             has_passed = self._results.has_passed_in_epoch(online, failure.by)
             self._submit(ResourceUnhealthy(*key, failure.result, monitor, has_passed))
         elif failure is None and reported is not None and reported.by == good_check:
-            if track is not None and track.has_failed(resource):
+            if snapshot is not None and resource in snapshot.failures:
                 return  # The leftovers of a failed start may pass a check, but only another start repairs the unit.
             del self._failures[key]
             if reported.epoch == online.epoch:
                 # Without this, a group with another failed unit would count as healthy until the next poll.
-                for event in track.report_failed_unit() if track is not None else ():
+                for event in self._execution.tracks[key[0]].report_failed_unit() if snapshot is not None else ():
                     self._submit(event)
                 self._submit(ResourceHealthy(*key))
 
@@ -530,10 +559,12 @@ class HealthTracker:
 
     def list_evidence(self, group: str) -> list[CheckEvidence]:
         """Return the state of each check on which the group's verdict depends."""
-        track = self._execution.tracks[group]
+        snapshot = self._groups[group]
         online = self._online.get(group)
         if online is None:
-            online = OnlineRun(track.checked_group, self._epoch(group), NO_RUN, self._loop.time())
+            online = OnlineRun(snapshot.checked_group, self._epoch(group), NO_RUN, self._loop.time())
+        elif online.paused:
+            online = online.with_reset_checks(online.paused, self._loop.time())
         failed = {cause.monitor or cause.resource for cause in self.failed_checks(group)}
         return list_check_evidence(self._loop.time(), online, self._results, failed, self._connection, self._ledger())
 
@@ -544,8 +575,8 @@ class HealthTracker:
 
     def is_failing(self, group: str) -> bool:
         """Return whether a health check or a unit of the group has failed."""
-        track = self._execution.tracks.get(group)
-        return any(self.failed_checks(group)) or bool(track and track.failed_units())
+        snapshot = self._groups.get(group)
+        return any(self.failed_checks(group)) or bool(snapshot and snapshot.has_failed_unit)
 
     def failed_checks(self, group: str) -> Iterator[Cause]:
         """Yield the checks that make a resource of the group unhealthy now, even if its recovery is deferred."""
@@ -572,7 +603,7 @@ class HealthTracker:
 
     def passed_at(self, group: str, name: str) -> Optional[float]:
         """Return since when a check has been good, or None if it is not. One that no longer counts passes now."""
-        definition = self._execution.tracks[group].checked_group
+        definition = self._groups[group].checked_group
         if name not in check_names(definition) or any(name in one.members for one in definition.monitors):
             return self._loop.time()
         return self._results.passed_at(self._online[group], name) if group in self._online else None
@@ -615,15 +646,15 @@ class HealthTracker:
         this.
         """
         group = online.group
-        track = self._execution.tracks.get(online.group.name)
-        if track is None:
+        snapshot = self._groups.get(online.group.name)
+        if snapshot is None:
             return False
         failed_at = self._results.find(online, check)[1]
         failed_for_s = self._loop.time() - failed_at
         if failed_for_s < host_speed.scale(SVCS_GRACE_S) and self._poll_if_older(failed_at, self._evaluate_deferred):
             return True
-        moving = {track.names.get(unit) for unit, seen in track.states.items() if seen.in_transition}
-        moving |= track.starts.services_in_transition
+        moving = {snapshot.names.get(unit) for unit, seen in snapshot.states.items() if seen.in_transition}
+        moving |= snapshot.services_in_transition
         return any(
             resource in with_dependents(group, one.name)
             and failed_for_s < METHOD_GRACE_S + start_stop_timeouts.stop_s(one) + start_stop_timeouts.start_s(one)
@@ -641,13 +672,20 @@ class HealthTracker:
 
     def resource_rows(self, group: Group) -> Plain:
         """Return the status rows by resource. For a group that is not online here, only disabled checks are listed."""
-        return {
+        rows = {
             one.name: self._row(group, one.name)
             if one.watch.on
             else {"state": OFF, "said": msg("its health check is off"), "for_s": 0.0}
             for one in group.resources
             if not one.watch.on or group.name in self._online
         }
+        snapshot = self._groups.get(group.name)
+        if snapshot is not None:
+            # No check runs for such a resource, and no recovery reports it.
+            for name in snapshot.adding & snapshot.failures.keys():
+                reason = msg("the new resource has not started: {error}", error=snapshot.failures[name])
+                rows[name] = status_row(CheckResult(UNKNOWN, reason), 0.0)
+        return rows
 
     def monitor_rows(self, group: Group) -> Plain:
         """Return the status rows by monitor. `acts` is present, and false, if a bad result causes no recovery."""
@@ -669,6 +707,8 @@ class HealthTracker:
         if result is None:
             result = CheckResult(WAITING, self._connection.describe_absence(self._node))
             since = max(self._connection.changed_at, online.waiting_since(name))
+            if name not in check_names(online.group) - online.paused:
+                since = self._loop.time()  # its resource has yet to start, so no result is due
         return self.liveness.add_age(group.name, name, status_row(result, self._loop.time() - since))
 
     @property

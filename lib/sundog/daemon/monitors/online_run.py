@@ -18,8 +18,9 @@ class OnlineRun(NamedTuple):
     since: float
     restart_runs: Mapping[str, int] = {}  # by resource or monitor: the run number of its last restart by SMF
     reset_at: Mapping[str, float] = {}  # by resource or monitor: when its check was last added, changed or restarted
-    previous_run: int = 0
-    continued: frozenset[str] = frozenset()  # the checks that keep their state from `previous_run`
+    previous_run: int = 0  # unused; a released field
+    continued: frozenset[str] = frozenset()  # unused; a released field
+    paused: frozenset[str] = frozenset()  # the resources and monitors that are not checked until a restart has ended
 
     def with_reset_checks(self, names: Iterable[str], now: float) -> "OnlineRun":
         return self._replace(reset_at={**self.reset_at, **dict.fromkeys(names, now)})
@@ -30,20 +31,13 @@ class OnlineRun(NamedTuple):
 
 
 class RetriedRun(NamedTuple):
-    """A run that has ended with a retry, and the checks that go on because the retry does not concern them.
-
-    To confirm a hang may take longer than the pause between two retries.
-    """
+    """A released name. A restart no longer ends a run; see `OnlineRun.paused`."""
 
     ended: OnlineRun
     checks: frozenset[str]
 
     def continue_in(self, online: OnlineRun) -> OnlineRun:
-        restart_runs = {name: run for name, run in self.ended.restart_runs.items() if name in self.checks}
-        reset_at = {name: self.ended.waiting_since(name) for name in self.checks}
-        return online._replace(
-            previous_run=self.ended.run, continued=self.checks, restart_runs=restart_runs, reset_at=reset_at
-        )
+        return online._replace(previous_run=self.ended.run, continued=self.checks)
 
 
 def check_names(group: Group) -> set[str]:
@@ -65,6 +59,4 @@ def run_fields(online: OnlineRun) -> Plain:
     fields: dict[str, object] = {"run": max([online.run, *online.restart_runs.values()])}
     if online.restart_runs:
         fields.update(first_run=online.run, again=dict(online.restart_runs))
-    if online.continued:
-        fields.update(previous_run=online.previous_run, continued=sorted(online.continued))
     return fields

@@ -150,7 +150,7 @@ async def switch_resource(
     is_stop = request == "stop"
     if is_stop:
         await _await_suspension(daemon, _affected_part(_require_group(daemon, group), resource))
-    _require_settled_here(daemon, group, _owner_of_online_group(daemon, group, resource))
+    _require_settled_here(daemon, group, _owner_of_online_group(daemon, group, resource), resource)
     track = daemon.execution.tracks[group]
     affected = _affected_part(track.group, resource)
     if is_stop:
@@ -278,15 +278,16 @@ def _owner_for_restart(daemon: Daemon, group: str, resource: str) -> str:
 
 def _require_idle_here(daemon: Daemon, group: str, resource: str) -> None:
     """Raise SundogError unless the group is online on this node, with no start or stop in progress."""
-    _require_settled_here(daemon, group, _owner_for_restart(daemon, group, resource))
+    _require_settled_here(daemon, group, _owner_for_restart(daemon, group, resource), resource)
 
 
-def _require_settled_here(daemon: Daemon, group: str, owner: str) -> None:
+def _require_settled_here(daemon: Daemon, group: str, owner: str, resource: str) -> None:
     remedy = msg("see 'sundog status {group}', then repeat the command", group=group)
     if owner != daemon.name or daemon.is_shutting_down:
         raise NotPermitted(msg("group {group} is leaving {node}", group=group, node=daemon.name), remedy)
-    track = daemon.execution.tracks.get(group)
-    if track is None or track.phase != ACTIVE or daemon.requested_restarts.is_restarting(group):
+    snapshot = daemon.execution.snapshots.latest.get(group)
+    is_settled = snapshot is not None and snapshot.phase == ACTIVE and resource not in snapshot.late_starts
+    if not is_settled or daemon.requested_restarts.is_restarting(group):
         raise NotPermitted(msg("a resource of group {group} is starting or stopping", group=group), remedy)
 
 

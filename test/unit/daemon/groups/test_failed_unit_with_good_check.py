@@ -18,8 +18,8 @@ async def fail_restarts_then_pass_check(cluster, check):
     await asyncio.sleep(15)
     owner.resource("web", "app").start_error = "injected"
     owner.check_results[check] = ProbeResult(BAD, "injected")
-    await cluster.until(lambda: cluster.entry("n1").is_unhealthy)
-    assert "RESTART-FAILED" in owner.codes()
+    await cluster.until(lambda: cluster.entry("n1").is_unhealthy, 60)
+    assert "METHOD-FAILED" in owner.codes()
     del owner.check_results[check]
     await asyncio.sleep(30)
 

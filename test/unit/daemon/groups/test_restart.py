@@ -91,11 +91,11 @@ def test_restart_succeeds_although_an_unrelated_resource_fails_again() -> None:
     track.adopt(UP)
     track.restart(3, "data")
     track.handle_poll(1, states("disabled", "online", "offline"))
-    assert track.handle_poll(2, states("offline*", "maintenance", "offline")) == []
+    (failure,) = track.handle_poll(2, states("offline*", "maintenance", "offline"))
+    assert isinstance(failure, GroupFailed) and failure.resource == "ip"
     broken = states("online", "maintenance", "offline")
     assert track.handle_poll(3, broken) == [Restarted("web", 3, "data", True)]
-    (failure,) = track.handle_poll(4, broken)
-    assert isinstance(failure, GroupFailed) and failure.resource == "ip"
+    assert track.handle_poll(4, broken) == []
 
 
 def test_failed_stop_fails_the_restart_after_all_resources_run_again(track: GroupStateMachine) -> None:

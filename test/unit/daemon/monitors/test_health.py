@@ -1,6 +1,7 @@
 """The coordinator's side of health checks: the list of checks for monitord, and the handling of the results."""
 
 import asyncio
+from collections import UserDict
 from dataclasses import replace
 from typing import Any
 
@@ -21,6 +22,7 @@ from sundog.core.messages.events import (
     Restarted,
     Tick,
 )
+from sundog.daemon.groups._snapshots import SnapshotFeed
 from sundog.daemon.groups.state_machine import ACTIVATING, ACTIVE, IDLE, GroupStateMachine
 from sundog.daemon.monitors.monitord_bridge import METHOD_GRACE_S, HealthTracker
 from sundog.resource import parameters
@@ -61,9 +63,21 @@ class Loop:
         self.call = None
 
 
+class FreshSnapshots(UserDict):
+    """Lets the tests change a state machine without publishing it."""
+
+    def __init__(self, tracks) -> None:
+        self.data = tracks
+
+    def __getitem__(self, name: str) -> Any:
+        return self.data[name].take_snapshot()
+
+
 class Execution:
     def __init__(self, cluster: Cluster) -> None:
         self.tracks = {name: GroupStateMachine(group) for name, group in cluster.groups.items()}
+        self.snapshots = SnapshotFeed(lambda name: self.tracks[name].take_snapshot())
+        self.snapshots.latest = FreshSnapshots(self.tracks)
         self.manager = FakeManager()
         self.variables = ScriptVariables("n1", lambda: cluster, Ledger)
 
@@ -293,7 +307,8 @@ def test_smf_restart_resets_only_the_affected_checks(world: World) -> None:
     assert world.states() == {"data": "good", "db": "waiting", "log": "off"}
     assert world.watched.monitor_rows(world.track.group)["page"]["state"] == "waiting"
     world.phase(ACTIVE, Restarted("web", 4, "db", True))
-    assert "again" not in world.watched.check_list()["groups"]["web"]
+    assert world.watched.check_list()["groups"]["web"]["again"]["db"] > web["run"]
+    assert world.states() == {"data": "good", "db": "waiting", "log": "off"}
 
 
 def test_dependents_of_an_smf_restart_are_reset_and_not_blamed(world: World) -> None:
@@ -489,7 +504,7 @@ def test_a_check_waits_for_its_first_result_from_when_it_was_reset(world: World,
     row = world.watched.monitor_rows(world.track.group)["page"]
     assert (row["state"], row["for_s"]) == ("waiting", 2.0)
     never_checked = world.watched.resource_rows(world.track.group)["data"]
-    assert never_checked["for_s"] == (2.0 if cause == "restart" else 3602.0)
+    assert never_checked["for_s"] == 3602.0
 
 
 def test_a_host_monitor_without_a_result_shows_how_long_it_has_waited(world: World) -> None:

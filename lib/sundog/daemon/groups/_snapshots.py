@@ -1,0 +1,90 @@
+"""The immutable state of each group on this node, as it is published after each step of its state machine."""
+
+from typing import AbstractSet, Callable, Collection, Mapping, NamedTuple, Optional
+
+from sundog.config.model import Group
+from sundog.core.messages.events import Activated
+from sundog.daemon.groups._phases import ACTIVE, DEACTIVATING, RESTARTING
+from sundog.units import FAILED, Unit, UnitStates, UnitStatus
+
+
+class GroupSnapshot(NamedTuple):
+    """One group at one moment. Resources are identified by name."""
+
+    group: Group
+    checked_group: Group  # without the resources that are being added
+    names: Mapping[Unit, str]
+    phase: str
+    states: UnitStates
+    restarting: AbstractSet[str]  # the scope of the restart in progress
+    late_starts: Mapping[str, str]  # awaited by a detached operation, with the phase of that operation
+    adding: AbstractSet[str]  # added to the running group, and never started
+    removed: Collection[str]  # these stop for good, which is no downtime
+    disabled: AbstractSet[Unit]  # the stop in progress has reached these units
+    failures: Mapping[str, str]  # the error of each resource that the service manager has given up
+    withheld: Mapping[str, str]  # kept stopped, with the reason
+    suspended: AbstractSet[str]
+    services_in_transition: AbstractSet[str]  # as in StartHistory
+    refreshing_services: AbstractSet[str]
+    activation: Optional[Activated]  # the result of the last start of the whole group
+
+    @property
+    def is_stopping(self) -> bool:
+        return self.phase in (DEACTIVATING, RESTARTING)
+
+    @property
+    def is_checked(self) -> bool:
+        """Whether health checks run. A restart suspends only those of its own resources."""
+        return self.phase == ACTIVE or bool(self.restarting)
+
+    @property
+    def has_failed_unit(self) -> bool:
+        return UnitStatus(FAILED) in self.states.values()
+
+    def find_phase(self, resource: str) -> str:
+        """Return the phase of the operation that concerns the resource, or ACTIVE if the resource should just run."""
+        if resource in self.restarting:
+            return self.phase
+        return self.late_starts.get(resource, ACTIVE) if self.is_checked else self.phase
+
+
+class MethodReport(NamedTuple):
+    """The outcome of a method, or the permit of a start method if `ok` is None."""
+
+    resource: str
+    method: str
+    ok: Optional[bool] = None
+    error: str = ""
+    refused: bool = False
+
+
+class Step(NamedTuple):
+    """The group after an order, a poll, an accepted request or a permit. An outcome comes ahead of its effects."""
+
+    snapshot: GroupSnapshot
+    report: Optional[MethodReport] = None
+    stopping_s: float = 0.0  # the age of a request to stop that has just proved to be accepted
+
+
+class SnapshotFeed:
+    """The latest snapshot of each group. `take` returns a new one, or None for a group that is not configured."""
+
+    def __init__(self, take: Callable[[str], Optional[GroupSnapshot]]) -> None:
+        self._take = take
+        self.latest: dict[str, GroupSnapshot] = {}
+        self.listeners: list[Callable[[Step], None]] = []
+
+    def refresh(self, *groups: str) -> None:
+        """Replace the snapshots without calling the listeners. Code that changes a `StartHistory` must call this."""
+        for group in groups:
+            snapshot = self._take(group)
+            if snapshot is None:
+                self.latest.pop(group, None)
+            else:
+                self.latest[group] = snapshot
+
+    def publish(self, group: str, report: Optional[MethodReport] = None, stopping_s: float = 0.0) -> None:
+        self.refresh(group)
+        for listener in self.listeners:
+            if group in self.latest:  # a listener may cause another step
+                listener(Step(self.latest[group], report, stopping_s))
