@@ -250,6 +250,18 @@ def test_change_around_a_running_zone(owner, change, code):
     assert list_codes(owner.check(www)) == [("www", code or "starts-outside-cluster")]
 
 
+def test_source_of_a_lofs_mount_that_no_start_would_mount(owner):
+    owner.create(LIVE, "shop")
+    owner.create(f"{LIVE}/media", "shop/media")
+    owner.create("tank/restore", "restore", canmount="noauto")
+    www = owner.add_zone("www", f"add fs; set special={owner.folder}/shop/media; set type=lofs; end\n")
+    assert owner.check(www) == []
+    owner.datasets[LIVE]["canmount"] = "noauto"
+    assert [(one.resource, one.remedy) for one in owner.check(www)] == [("www", f"zfs set canmount=on {LIVE}")]
+    shop = Resource("shop", "dataset", (), dataset.Params(dataset.DatasetName(LIVE)))
+    assert owner.check(www, others=[Group("other", ("n1",), (shop,))]) == []
+
+
 def test_zones_of_no_group_are_named_with_the_command_that_adds_them(owner):
     www = owner.add_zone("www")
     shop = Resource("shop", "dataset", (), dataset.Params(dataset.DatasetName(LIVE)))
