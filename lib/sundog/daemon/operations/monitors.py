@@ -18,6 +18,7 @@ from sundog.control.operation_table import BadRequest
 from sundog.core.ledger import maintenance
 from sundog.core.messages.check_result import UNKNOWN
 from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
+from sundog.core.recovery._applications import is_critical
 from sundog.core.recovery.restart_limit import extend_window
 from sundog.daemon.monitors.specs_and_status_rows import OFF, retry_fields
 from sundog.daemon.offload.monitor_history_and_tests import EXTRA_TIME_S
@@ -201,7 +202,8 @@ async def replay_results(
     if here:
         return {"ok": True, **await local}
     acting, alone = result_replay.acting_monitor(configured, _configured_monitors(call, group))
-    steps = acting.steps if group and len(hosts) > 1 else replace(acting.steps, moves=0)
+    may_move = group and len(hosts) > 1 and is_critical(call.daemon.rollout.cluster.groups[group], acting.resource)
+    steps = acting.steps if may_move else replace(acting.steps, moves=0)
     if group:
         steps = extend_window(steps, acting.watch, acting.tries)
     elif not steps.script:

@@ -60,3 +60,19 @@ def test_any_node_answers_for_the_cluster_and_a_suspension_expires(tmp_path, mon
         )
 
     three_nodes.run_on_three_nodes(tmp_path, scene)
+
+
+@pytest.mark.parametrize("critical, action", [("true", "move"), ("false", "nothing")])
+def test_replay_predicts_a_move_only_for_a_critical_resource(tmp_path, critical, action):
+    keys = f'"{{start}}", critical: {critical}, recovery: {{{{restarts: 0}}}}'
+    source = three_nodes.SOURCE.replace('"{start}"', keys) + MONITORS
+    kept = HistoryWriter(print, str(tmp_path / "n1/var/answers"))
+    kept.add("web.sql", Sample(EPOCH - 100, "bad", 0.25))
+    kept.write()
+
+    async def scene(cluster):
+        node = await three_nodes.wait_until_online(cluster, "n1")
+        failures = (await node.ask(op="monitor-replay", **SQL, tries=1))["proposed"]["failures"]
+        assert [one["action"] for one in failures] == [action]
+
+    three_nodes.run_on_three_nodes(tmp_path, scene, source)
