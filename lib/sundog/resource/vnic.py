@@ -261,7 +261,30 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
                 f"dladm delete-vnic {params.vnic}",
             )
         ]
-    return prerequisites(host, params, known, {})
+    return prerequisites(host, params, known, {}) or _compare_lower_link(host, params, known)
+
+
+def known(host: Host, params: Params) -> dict[str, str]:
+    """Return the properties of the underlying link, for the standbys."""
+    from sundog.resource.parts import _link_comparison
+    from sundog.solaris.net._link_layout import LinkLayout
+
+    return {_hint_key(params): word for word in _link_comparison.describe_links(LinkLayout(host.run), [params.over])}
+
+
+def _compare_lower_link(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
+    from sundog.resource.parts import _link_comparison
+    from sundog.solaris.net._link_layout import LinkLayout
+
+    record = _link_comparison.parse_records(known.get(_hint_key(params), "")).get(params.over)
+    user = msg("VNIC {vnic}", vnic=params.vnic)
+    return list(_link_comparison.compare_link(LinkLayout(host.run), record, user)) if record else []
+
+
+def _hint_key(params: Params) -> str:
+    from sundog.core.group.readiness import hint_key  # imported late: a stop does not need it
+
+    return hint_key(f"link {params.over}")
 
 
 def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:

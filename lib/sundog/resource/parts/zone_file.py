@@ -6,11 +6,13 @@ import shlex
 import unicodedata
 from typing import Iterator, Optional, Sequence
 
+from sundog.config import _zone_file_meaning
 from sundog.config.zone_config_field import ZoneDescription
 from sundog.kinds import Problem
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import zonepath_parent
+from sundog.resource.parts._guest_files import list_guest_files
 from sundog.solaris.zone.brands import BRANDS, get_brand
 from sundog.solaris.zone.zones import Zone
 from sundog.text import shorten
@@ -43,7 +45,6 @@ SUBCOMMANDS = (
     "set",
     "verify",
 )
-_UNQUOTED_BOOTARGS = re.compile(r'(?m)^set bootargs=([^\s";=]+[ =]+[^\s";][^\n";]*)$')
 EXPORT_REMEDY = msg("generate it where the zone is configured: zonecfg -z NAME export")
 ROOT_PARENT_PROBLEM = msg(
     "the zone cannot be attached: the parent of its zonepath is /, and must be a dataset of its own"
@@ -151,7 +152,7 @@ class ZoneFile(ZoneDescription):
     @classmethod
     def paths(cls, text: str) -> Sequence[str]:
         zonepath = global_properties(text).get("zonepath", "")
-        return [*([zonepath] if zonepath.startswith("/") else []), *host_paths(text)]
+        return [*([zonepath] if zonepath.startswith("/") else []), *_list_given_paths(text)]
 
     @classmethod
     def datasets(cls, text: str) -> Sequence[str]:
@@ -215,9 +216,7 @@ def normalize(text: str) -> str:
     last line that has no newline. On illumos it also refuses its own export of boot arguments such as "-m verbose",
     which lacks the quotes (zonecfg.c, export_func).
     """
-    text = text.replace("\ufeff", "").rstrip("\x1a").replace("\r\n", "\n").replace("\r", "\n")
-    text = _UNQUOTED_BOOTARGS.sub(r'set bootargs="\1"', text)
-    return text if text.endswith("\n") or not text else text + "\n"
+    return _zone_file_meaning.normalize(text)
 
 
 def invisible_characters(text: str) -> Iterator[tuple[int, str]]:
@@ -303,7 +302,13 @@ def zone_resources(text: str) -> Iterator[tuple[str, dict[str, str]]]:
 
 
 def host_paths(text: str) -> list[str]:
-    """Return the host paths that the zone uses: mounted directories and disks, and devices without wildcards."""
+    """Return the host paths that the zone uses: its mounts and devices, and the files that a guest's brand reads."""
+    is_guest = global_properties(text).get("brand") == "bhyve"
+    return [*_list_given_paths(text), *(one.path for one in list_guest_files(zone_resources(text)) if is_guest)]
+
+
+def _list_given_paths(text: str) -> list[str]:
+    """Return the mounted directories and disks, and the devices without wildcards."""
     candidates = [
         properties.get("match", "") if kind == "device" else properties.get("special", "")
         for kind, properties in zone_resources(text)

@@ -1,4 +1,4 @@
-"""Records on the owner which OS release and host paths a zone needs, and checks these requirements on standbys."""
+"""Records on the owner which OS release, host paths and datalinks a zone needs, and checks them on standbys."""
 
 import os
 from typing import Iterator, Mapping, Optional, Sequence
@@ -6,12 +6,13 @@ from typing import Iterator, Mapping, Optional, Sequence
 from sundog.kinds import Problem, accept
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
-from sundog.resource.parts import zone_file, zonepath_parent
+from sundog.resource.parts import _guest_files, _link_comparison, zone_file, zonepath_parent
 from sundog.resource.parts.local_storage import local_paths as local_paths
 from sundog.resource.parts.zone_attach import has_files
 from sundog.solaris import os_release
 from sundog.solaris.host import Host
 from sundog.solaris.net import dladm, ipadm
+from sundog.solaris.net._link_layout import LinkLayout
 from sundog.solaris.storage import mnttab, zfs
 from sundog.solaris.zone.brands import get_brand
 from sundog.solaris.zone.zones import Zone
@@ -21,15 +22,33 @@ MAX_PATHS = 8  # limited because the paths are stored in the ledger
 
 
 def describe_requirements(host: Host, zone: Zone, text: str) -> str:
-    """Return the zone's requirements as one line: the release, then paths and datasets. Raises CommandFailed."""
+    """Return the zone's requirements as one line. Raises CommandFailed.
+
+    The line has the release, paths and datasets, and then the records of links and files, which earlier releases skip.
+    """
     rules = get_brand(zone.brand)
     version = os_release.read_release(host.run) if rules.packaged else ANY_RELEASE
     # The zonepath itself is local only by mistake, or if each host has its own copy.
-    paths = [*([zone.path] if rules.files else []), *zone_file.host_paths(text)]
+    paths = [*([zone.path] if rules.files else []), *_list_given_paths(text)]
     has_own_parent = zonepath_parent.is_checked_by(zone.brand) and zonepath_parent.is_parent_local(host, zone.path)
     parent = [zonepath_parent.parent_directory(zone.path)] if has_own_parent else []
     needs = dict.fromkeys([*parent, *local_paths(host, paths), *local_datasets(host, zone_file.datasets(text))])
-    return " ".join([version, *[name for name in needs if " " not in name][:MAX_PATHS]])
+    links = _link_comparison.describe_links(LinkLayout(host.run), zone_file.links(text))
+    guest_files = _list_guest_files(text)
+    local_files = local_paths(host, [one.path for one in guest_files])
+    files = _guest_files.describe_files(one for one in guest_files if one.path in local_files)
+    return " ".join([version, *[name for name in needs if " " not in name][:MAX_PATHS], *links, *files])
+
+
+def _list_guest_files(text: str) -> list[_guest_files.GuestFile]:
+    is_guest = zone_file.global_properties(text).get("brand") == "bhyve"
+    return _guest_files.list_guest_files(zone_file.zone_resources(text)) if is_guest else []
+
+
+def _list_given_paths(text: str) -> list[str]:
+    guest_files = [one.path for one in _list_guest_files(text)]
+    paths = zone_file.host_paths(text)
+    return [path for path in paths if paths.count(path) > guest_files.count(path)]
 
 
 def local_datasets(host: Host, names: Sequence[str]) -> list[str]:
@@ -83,12 +102,26 @@ def requirement_problems(host: Host, name: str, known: Mapping[str, str], text: 
                 msg("zone {name} uses {path}, which does not exist on this host", name=name, path=path),
                 msg("create it here as well, or keep it on the group's pool"),
             )
-    yield from missing_link_problems(
-        host, name, [link_name for link_name in zone_file.links(text) if link_key(link_name) not in known]
-    )
+    yield from _guest_files.compare_files(name, _list_guest_files(text), rest)
+    links = [link_name for link_name in dict.fromkeys(zone_file.links(text)) if link_key(link_name) not in known]
+    yield from missing_link_problems(host, name, links, known)
+    layout = LinkLayout(host.run)
+    for record in (one for one in _link_comparison.parse_records(rest).values() if one.name in links):
+        addresses = _list_addresses(text, record.name)
+        yield from _link_comparison.compare_link(layout, record, msg("zone {name}", name=name), addresses)
     yield from used_link_problems(
         host, name, [link_name for link_name in zone_file.exclusive_links(text) if link_key(link_name) not in known]
     )
+
+
+def _list_addresses(text: str, link_name: str) -> list[str]:
+    """Return the addresses that the zone's file gives it directly on a link of the host."""
+    nets = [entry for kind, entry in zone_file.zone_resources(text) if kind == "net" and not entry.get("vlan-id")]
+    return [
+        entry.get("allowed-address") or entry.get("address", "")
+        for entry in nets
+        if link_name == (entry.get("global-nic") or entry.get("physical"))
+    ]
 
 
 def parent_problem(host: Host, name: str, known: Mapping[str, str], text: str) -> Optional[Problem]:
@@ -112,14 +145,17 @@ def parent_problem(host: Host, name: str, known: Mapping[str, str], text: str) -
     )
 
 
-def missing_link_problems(host: Host, name: str, wanted: Sequence[str]) -> Iterator[Problem]:
+def missing_link_problems(host: Host, name: str, wanted: Sequence[str], _known: Mapping[str, str] = {}) -> Iterator[Problem]:
     """Yield a problem for each of these datalinks that is missing. Raises CommandFailed.
 
     Interfaces count too, because an IPMP group has no datalink.
     """
     existing = {*dladm.list_datalinks(host.run), *ipadm.list_interfaces(host.run)} if wanted else set()
+    records = _link_comparison.parse_records(_known.get(identity_key(name), ""))
     for link_name in wanted:
         if link_name not in existing:
+            record = records.get(link_name)
+            command = _link_comparison.advise_creation(LinkLayout(host.run), record) if record else ""
             yield CodedProblem(
                 "link-missing",
                 msg(
@@ -127,7 +163,7 @@ def missing_link_problems(host: Host, name: str, wanted: Sequence[str]) -> Itera
                     name=name,
                     link_name=link_name,
                 ),
-                msg(
+                command or msg(
                     "list the links with 'dladm show-link'; if it is a VNIC: dladm create-vnic -l LINK {link_name}",
                     link_name=link_name,
                 ),
