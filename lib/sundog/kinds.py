@@ -122,6 +122,8 @@ class State(NamedTuple):
 
 #: A key among the identities that a preflight gets: the group is active on a node, which has yet to report its pools.
 FIRST_IMPORT = "first import"
+#: In the check of a configuration change, such a key names a zone or VNIC that the change stops on this host.
+STOPPING_PREFIX = "stopping "
 
 
 class Activity(NamedTuple):

@@ -12,6 +12,7 @@ import click
 
 from sundog import platforms, polling
 from sundog.cli.parts import completion, config_change, dialogue, export_version_comment
+from sundog.cli.parts._next_boot_option import next_boot_option, require_support
 from sundog.cli.parts.cause_codes import is_unknown_operation
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
@@ -53,6 +54,7 @@ COORDINATOR_START_S = 30.0
     default=None,
     help="Undo the change if it makes a healthy group unhealthy. Default: on at a terminal, otherwise off.",
 )
+@next_boot_option
 @config_change.yes_option
 @config_change.check_option
 @comment_option
@@ -67,6 +69,7 @@ def command(
     yes: bool,
     check: bool,
     comment: str,
+    next_boot: bool = False,
 ) -> None:
     """Apply the configuration in FILE to the whole cluster.
 
@@ -90,14 +93,16 @@ def command(
     Examples:
       sundog apply cluster.yaml
       sundog apply new/cluster.yaml --yes --rollback
+      sundog apply new/cluster.yaml --next-boot
     """
     cluster, exported = config_change.load_file(session, file)
     if os.path.abspath(into) == DIRECTORY:  # another directory may be that of another host's image
         require_supported(cluster)
+    options = {"next_boot": True} if next_boot else {}
     try:
-        change = _preview_once_started(session, cluster, base or exported, check)
+        change = _preview_once_started(session, cluster, base or exported, check, options)
     except NoDaemon as error:
-        if not error.absent:
+        if not error.absent or next_boot:
             raise
         if os.path.abspath(into) == DIRECTORY and os.path.exists(PACEMAKER_FILE):
             raise SundogError(
@@ -134,6 +139,8 @@ def command(
         if needs_other_nodes:
             _warn_of_remaining_steps(path)
         return
+    if next_boot:
+        require_support(change)
     stop = config_change.confirm_change(session, change, file, yes)
     should_verify = config_change.is_interactive(session) if rollback is None else rollback
     answer = config_change.submit_change(
@@ -144,6 +151,7 @@ def command(
         stop=stop,
         comment=comment,
         **({"rollback": True} if should_verify else {}),
+        **options,
     )
     if should_verify and "rolled_back" not in answer:
         dialogue.echo(
@@ -206,26 +214,30 @@ def is_installed(cluster: Cluster, directory: str) -> bool:
         return False
 
 
-def _preview_once_started(session: Session, cluster: Cluster, base: Optional[int], check: bool) -> ConfigurationDiff:
+def _preview_once_started(
+    session: Session, cluster: Cluster, base: Optional[int], check: bool, options: Plain
+) -> ConfigurationDiff:
     """Like `preview_change`, but wait for a coordinator that does not listen yet: it has already read its files."""
     lock = os.path.join(os.path.dirname(session.path), PRIVATE, "lock")
     for _ in polling.attempts(COORDINATOR_START_S, 0.2):
         try:
-            return preview_change(session, cluster, base, check)
+            return preview_change(session, cluster, base, check, options)
         except NoDaemon as error:
             if not error.absent or not has_instance(lock):
                 raise
     raise NoDaemon(msg("the coordinator on this host is starting or stopping"), msg("repeat the command in a moment"))
 
 
-def preview_change(session: Session, cluster: Cluster, base: Optional[int], check: bool) -> ConfigurationDiff:
+def preview_change(
+    session: Session, cluster: Cluster, base: Optional[int], check: bool, _options: Optional[Plain] = None
+) -> ConfigurationDiff:
     """Return the effects of applying `cluster`.
 
     During an upgrade the coordinator may be too old to compute them. They are then estimated from its status.
     """
     try:
         return config_change.request_preview(
-            session, **config_change.source_texts(cluster), base_version=base, check=check
+            session, **config_change.source_texts(cluster), base_version=base, check=check, **(_options or {})
         )
     except Refused as refused:
         if not is_unknown_operation(refused):

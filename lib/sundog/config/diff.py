@@ -1,9 +1,12 @@
 """Compares two configurations, and classifies each difference by whether it can be applied while the cluster runs."""
 
 from dataclasses import field, replace
-from typing import Mapping, Optional, Union
+from typing import Callable, Mapping, Optional, Union
 
+from sundog.config._next_boot import may_keep_running, pair_zone_files
+from sundog.config._zone_file_meaning import has_same_meaning
 from sundog.config.model import Cluster, DiskLink, Group, LanLink, Monitor, Resource, Rules, SerialLink, Steps, Watch
+from sundog.config.zone_config_field import ZoneDescription
 from sundog.messages import join, msg
 from sundog.records import dataclass
 
@@ -63,8 +66,8 @@ class ConfigDiff:
 def diff(old: Cluster, new: Cluster) -> ConfigDiff:
     """Return the differences from `old` to `new`. Comments, key order and the notation of values are ignored.
 
-    Each node computes for itself what has to stop, so daemon/config/version_compatibility.py refuses a change that an
-    earlier release would judge differently.
+    That also holds for a zone's file. Each node computes for itself what has to stop, so
+    daemon/config/version_compatibility.py refuses a change that an earlier release would judge differently.
     """
     common = [name for name in new.groups if name in old.groups]
     same_work = {name for name in common if _has_same_workload(old, new, name)}
@@ -137,10 +140,9 @@ def _depends_on_site(old: Cluster, new: Cluster, name: str) -> bool:
 
 def _has_same_workload(old: Cluster, new: Cluster, name: str) -> bool:
     if not _depends_on_site(old, new, name):
-        return _canonical_workload(old, old.groups[name]) == _canonical_workload(new, new.groups[name])
+        return _has_same_resources(old, new, old.groups[name], new.groups[name])
     return old.groups[name].holds == new.groups[name].holds and all(
-        _canonical_workload(old, old.group_at_node(name, node))
-        == _canonical_workload(new, new.group_at_node(name, node))
+        _has_same_resources(old, new, old.group_at_node(name, node), new.group_at_node(name, node))
         for node in old.nodes.keys() & new.nodes.keys()
     )
 
@@ -158,15 +160,36 @@ def resources_to_stop(old: Cluster, new: Cluster, name: str, node: Optional[str]
     stopping = {
         resource.name
         for resource in before
-        if resource.name not in after
-        or not resource.can_change_live(after[resource.name])
-        or any(old.files[file] != new.files.get(file) for file in _files_read_at_start(old, resource))
+        if resource.name not in after or not _can_keep_running(old, new, resource, after[resource.name])
     }
     while True:
         dependents = {resource.name for resource in before if stopping.intersection(resource.needs)} - stopping
         if not dependents:
             return [resource.name for resource in before if resource.name in stopping]
         stopping |= dependents
+
+
+def _can_keep_running(old: Cluster, new: Cluster, before: Resource, after: Resource) -> bool:
+    """A zone depends on the contents of its file, and not on the file's name."""
+    if not _have_same_files(old, new, before, after, may_keep_running):
+        return False
+    old_names = {new_file: old_file for old_file, new_file in pair_zone_files(before, after) if old_file != new_file}
+    if old_names and hasattr(after.params, "_make"):
+        values = (old_names.get(one, one) if isinstance(one, ZoneDescription) else one for one in after.params)
+        after = replace(after, params=after.params._make(values))
+    return before.can_change_live(after)
+
+
+def _have_same_files(
+    old: Cluster, new: Cluster, before: Resource, after: Resource, is_same_zone: Callable[[str, str], bool]
+) -> bool:
+    zone_files = dict(pair_zone_files(before, after))
+    return all(
+        is_same_zone(old.files[file], new.files[zone_files[file]])
+        if file in zone_files
+        else old.files[file] == new.files.get(file)
+        for file in _files_read_at_start(old, before)
+    )
 
 
 def _check_and_recovery_settings(group: Group) -> Mapping[str, tuple[Watch, Steps, bool]]:
@@ -208,9 +231,12 @@ def group_workload(cluster: Cluster, group: Group) -> tuple[Group, Mapping[str, 
     return replace(group, nodes=(), failback="", resources=resources), files
 
 
-def _canonical_workload(cluster: Cluster, group: Group) -> tuple[list[Resource], Mapping[str, str]]:
-    workload, files = group_workload(cluster, group)
-    return [resource.canonical for resource in workload.resources], files
+def _has_same_resources(old: Cluster, new: Cluster, old_group: Group, new_group: Group) -> bool:
+    before = group_workload(old, old_group)[0].resources
+    after = group_workload(new, new_group)[0].resources
+    return [one.canonical for one in before] == [one.canonical for one in after] and all(
+        _have_same_files(old, new, *pair, has_same_meaning) for pair in zip(before, after)
+    )
 
 
 def _has_placement_changed(old: Group, new: Group) -> bool:

@@ -614,11 +614,13 @@ OPERATIONS: dict[str, Operation] = {
             **_APPLY_OPTIONS,
             "rollback": RequestField("flag", False),
             "keep_running": RequestField("list", []),
+            "next_boot": RequestField("flag", False),
         },
         "Applies a configuration; refused unless `base_version` is active. `stop`: restart the groups that "
         "need it; `check`: check on every node first; `rollback`: [undo a failed "
         "change](../configuration-changes.md#automatic-rollback); `keep_running`: resources, as GROUP.RESOURCE, "
-        "that [keep running](../leave.md). An earlier version ignores that field; its `diff` has no `kept_running`",
+        "that [keep running](../leave.md); `next_boot`: [leave the changes of zones' files](changes.md#a-zones-file) "
+        "for their next boots. An earlier version ignores these two fields; its `diff` has no `kept_running`",
     ),
     "adoptable": Operation(
         COMMAND,
@@ -684,6 +686,7 @@ OPERATIONS: dict[str, Operation] = {
             "base_version": RequestField("number", None),
             "check": RequestField("flag", True),
             "keep_running": RequestField("list", []),
+            "next_boot": RequestField("flag", False),
         },
         "Shows the effects of the given configuration, or of a stored `version`",
     ),

@@ -8,13 +8,15 @@ import os
 import time
 from typing import Annotated, ContextManager, Mapping, NamedTuple, Optional, Sequence
 
-from sundog import polling
+from sundog import fmris, polling
+from sundog.config._zone_file_meaning import has_same_meaning
 from sundog.config.fields import ZoneName
 from sundog.errors import ConfigProblem, SundogError
-from sundog.kinds import CARRIED, Activity, Condition, Permit, Problem, State
+from sundog.kinds import CARRIED, STOPPING_PREFIX, Activity, Condition, Permit, Problem, State
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import host_dependencies, manual_zonecfg_edits, zone_file, zone_vnic_cleanup
+from sundog.resource.parts._guest_files import list_guest_files
 from sundog.resource.parts.zone_attach import (
     ATTACH_TIMEOUT_S,
     MARK_TIMEOUT_S,
@@ -35,6 +37,7 @@ from sundog.system._zone_selector import select_zones
 from sundog.system.log import log
 from sundog.system.prefetch import Query
 from sundog.system.run import CommandFailed, CommandNotRun, CommandResult
+from sundog.text import clean
 
 TITLE = "zone"
 DRILL_ROLE = "zone"
@@ -49,6 +52,7 @@ LATE_IMPORTS = ("sundog.resource.parts.zone_address", "sundog.resource.parts.zon
 CONFIG_COPIES_DIR = "/var/sundog/zones"  # copies of the files from which this host's zones were configured
 LOCK_DIR = "/var/run/sundog"
 BRANDS_DIR = "/usr/lib/brand"
+DLADM_DIR = "/etc/dladm"  # illumos replaces a file there at each persistent change of a link
 PKILL = "/usr/bin/pkill"
 BOOT_TIMEOUT_S = 300.0
 HALT_TIMEOUT_S = 120.0
@@ -66,6 +70,8 @@ INACTIVE_STATES = ("configured", "installed", "unavailable")
 #: A zone passes through these states when it reboots or is halted.
 TRANSIENT_STATES = ("ready", "shutting_down", "down")
 MULTI_USER = "svc:/milestone/multi-user:default"
+#: For each zone, its file and the modification times at the last call of `has_changed`.
+_last_inputs: dict[str, tuple[str, list[float]]] = {}
 
 
 class Params(NamedTuple):
@@ -121,7 +127,7 @@ def bring_up(host: Host, params: Params, permit: Permit) -> None:
         _adopt_config(host, params)
         _adopt_root(host, params, existing)
         return
-    if existing is not None and state == "installed" and (_is_reverted(params) or needs_reattach(host, existing)):
+    if existing is not None and state == "installed" and (has_config_changed(params) or needs_reattach(host, existing)):
         state = release_zone(host, params.zone, get_brand(existing.brand))
     if state == "unavailable" and has_config_changed(params):
         # Its configuration can only be deleted when it is detached (zonecfg(8)).
@@ -140,18 +146,14 @@ def bring_up(host: Host, params: Params, permit: Permit) -> None:
 
 
 def _adopt_config(host: Host, params: Params) -> None:
-    """Treat a manual configuration as the cluster's if the zone's file is its export.
+    """Treat a manual configuration as the cluster's if the zone's file means the same as its export.
 
     Otherwise later changes of the file would reach every host but this one. An error must not stop the running zone.
     """
     copy = os.path.join(CONFIG_COPIES_DIR, params.zone)
     with contextlib.suppress(SundogError, OSError):
         text = read_config(params)
-        if (
-            text
-            and not os.path.exists(copy)
-            and zone_file.normalize(zones.export_config(host.run, params.zone)) == text
-        ):
+        if text and not os.path.exists(copy) and has_same_meaning(zones.export_config(host.run, params.zone), text):
             _save_copy(copy, text)
             manual_zonecfg_edits.save_baseline(host, params.zone, copy)
 
@@ -217,19 +219,23 @@ def config_versions(params: Params) -> list[str]:
 def mismatch_problem(params: Params, existing: Optional[zones.Zone]) -> Optional[Problem]:
     """Return a problem if this host's zone of that name is not the group's, unless it is about to be reconfigured."""
     text = read_config(params)
-    if (
-        existing is None
-        or text is None
-        or zone_file.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone)) not in (None, text)
-    ):
+    if existing is None or text is None or _has_file_changed(params):
         return None
     return zone_file.mismatch_problem(params.zone, text, existing)
 
 
 def has_config_changed(params: Params) -> bool:
     """Return whether the zone's file differs from the one from which this host's zone was configured."""
+    is_ours = os.path.exists(os.path.join(CONFIG_COPIES_DIR, params.zone))
+    return is_ours and (_has_file_changed(params) or _is_reverted(params))
+
+
+def _has_file_changed(params: Params) -> bool:
     previous = zone_file.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone))
-    return previous is not None and (previous != read_config(params) or _is_reverted(params))
+    if previous is None:
+        return False
+    # An earlier release gave zonecfg the file as it was, and zonecfg drops a last line without a newline.
+    return not has_same_meaning(previous[: previous.rfind("\n") + 1], read_config(params) or "")
 
 
 def _is_reverted(params: Params) -> bool:
@@ -344,9 +350,8 @@ def shut_down(host: Host, zone: str, rules: Brand) -> bool:
         # svc:/system/zones shuts all zones down with the host. If its timeout is 0, zoneadmd does not wait at all.
         if failed.is_shutting_down or not service_timeout_s:
             polling.wait_until(lambda: not is_up(host, zone), polling.time_left(deadline), POLL_INTERVAL_S)
-    if rules.vm_process and is_up(host, zone):
-        if selector := select_zones(host.run, [zone]):
-            host.run([PKILL, "-KILL", "-z", selector, rules.vm_process], timeout_s=MARK_TIMEOUT_S)
+    if rules.vm_process and is_up(host, zone) and (selector := select_zones(host.run, [zone])):
+        host.run([PKILL, "-KILL", "-z", selector, rules.vm_process], timeout_s=MARK_TIMEOUT_S)
     return False
 
 
@@ -493,7 +498,20 @@ def probe(host: Host, params: Params) -> State:
                 multi_user=MULTI_USER,
             ),
         )
-    return State(Condition.ONLINE, existing.state)
+    return State(Condition.ONLINE, existing.state, warning=_describe_waiting_change(host, params))
+
+
+def _describe_waiting_change(host: Host, params: Params) -> str:
+    """Return a warning if the zone runs with an earlier version of its file, or else ""."""
+    if not _has_file_changed(params):
+        return ""
+    _, group, resource = fmris.split_fmri(host.fmri)
+    return msg(
+        "a change of {config} waits for the next boot of zone {zone} by the cluster: sundog resource restart {name}",
+        config=params.config.removeprefix(f"{CARRIED}/"),
+        zone=params.zone,
+        name=f"{group}.{resource}",
+    )
 
 
 def manual_edit_warning(host: Host, params: Params) -> str:
@@ -576,6 +594,16 @@ def known(host: Host, params: Params) -> dict[str, str]:
     }
 
 
+def has_changed(host: Host, params: Params) -> bool:
+    """Return whether a file has changed from which `known` is derived. This runs no command."""
+    text = zone_file.read_text(config_path(params)) or ""
+    files = [one.path for one in list_guest_files(zone_file.zone_resources(text))]
+    times = [os.path.getmtime(path) for path in (DLADM_DIR, *files) if os.path.exists(path)]
+    previous = _last_inputs.get(params.zone)
+    _last_inputs[params.zone] = (text, times)
+    return previous not in (None, (text, times))
+
+
 def brings(host: Host, params: Params) -> dict[str, str]:
     """Return the ip-type that the zone would have here, which decides what its address needs of the host."""
     from sundog.resource.parts import zone_address
@@ -616,6 +644,7 @@ def lacks(params: Params, files: Mapping[str, str]) -> list[Problem]:
 
 def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
     """Check the zone's new file, the datalinks that it names, and any manually created zone of the same name."""
+    from sundog.config._next_boot import has_comment
     from sundog.resource.parts import zone_requirements
 
     text = zone_file.normalize(files[params.config])
@@ -625,7 +654,9 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
         CodedProblem("settings-invalid", msg("zone {zone}: {what}", zone=params.zone, what=what), remedy)
         for what, remedy in zone_file.find_errors(text)
     ]
-    problems += zone_requirements.missing_link_problems(host, params.zone, links)
+    problems += zone_requirements.missing_link_problems(host, params.zone, links, known)
+    if not problems and existing is not None and existing.state == "running" and has_comment(text):
+        problems += _try_file(host, params.zone, text)
     if existing is not None and zone_file.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone)) is None:
         problems += filter(None, [zone_file.mismatch_problem(params.zone, text, existing)])
     if (
@@ -641,6 +672,28 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
             )
         )
     return problems
+
+
+def _try_file(host: Host, zone: str, text: str) -> list[Problem]:
+    """Let zonecfg judge a file that waits for the next boot, which may be a failover. Raises CommandFailed.
+
+    zonecfg has no dry run: even `exit -F` commits (zonecfg.c, cleanup). It therefore gets a zone that nothing uses.
+    """
+    name = f"sundog-check-{os.urandom(4).hex()}"
+    path = os.path.join(CONFIG_COPIES_DIR, f"{name}~")
+    try:
+        zones.configure(host.run, name, ensure_file_with_text(text, os.devnull, path))
+    except CommandFailed as failed:
+        if failed.done.timed_out:
+            raise
+        what = msg("zone {zone}: zonecfg refuses its file: {error}", zone=zone, error=clean(failed.done.said))
+        return [CodedProblem("settings-invalid", what, msg("correct the file, and apply it again"))]
+    finally:
+        with contextlib.suppress(CommandFailed):  # after an error, there may be no such zone
+            zones.delete_config(host.run, name)
+        with contextlib.suppress(OSError):
+            os.unlink(path)
+    return []
 
 
 def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
@@ -684,6 +737,20 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
     )
 
 
+def _list_freed_vnics(host: Host, known: Mapping[str, str]) -> list[str]:
+    """Return the VNICs that a configuration change deletes before it starts anything, as when it renames a zone."""
+    stopping = [key.removeprefix(STOPPING_PREFIX).partition(" ") for key in known if key.startswith(STOPPING_PREFIX)]
+    return [
+        *(name for kind, _, name in stopping if kind == "vnic"),
+        *(
+            vnic
+            for kind, _, name in stopping
+            if kind == "zone"
+            for vnic in zone_vnic_cleanup.find_vnics(host, name, ())
+        ),
+    ]
+
+
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that the zone could be configured and attached here, and that the host will not boot it by itself."""
     from sundog.resource.parts import zone_requirements
@@ -712,7 +779,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
         problems += [parent] if parent is not None else []
     problems += zone_requirements.requirement_problems(host, params.zone, known, text)
     if is_inactive(params.zone, existing):
-        problems += zone_vnic_cleanup.leftover_problems(host, params.zone, config_versions(params))
+        versions = config_versions(params)
+        problems += zone_vnic_cleanup.leftover_problems(host, params.zone, versions, _list_freed_vnics(host, known))
     if existing is not None and existing.state not in INACTIVE_STATES:
         problems.append(
             CodedProblem(

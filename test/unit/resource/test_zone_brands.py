@@ -166,6 +166,17 @@ def test_kernel_zone_is_forced_only_if_its_previous_host_is_fenced(path: Path, p
             zone.start(here, ZONE, permit)
 
 
+@pytest.mark.parametrize(("previous", "commands"), [("# old\ncreate  -b\n", []), ("create\n", ["delete", "-f"])])
+def test_installed_zone_is_reconfigured_only_if_its_file_means_something_else(
+    path: Path, previous: str, commands: list[str]
+) -> None:
+    Path(zone.CONFIG_COPIES_DIR).mkdir()
+    Path(zone.CONFIG_COPIES_DIR, "web1").write_text(previous)
+    here, script = host_with_zone("installed", path, "lx")
+    zone.start(here, ZONE, FORCED)
+    assert [line.split()[3] for line in script.asked if line.startswith("zonecfg")] == commands
+
+
 def test_zone_left_by_a_crash_is_reconfigured_if_its_file_has_changed(path: Path) -> None:
     Path(zone.CONFIG_COPIES_DIR).mkdir()
     Path(zone.CONFIG_COPIES_DIR, "web1").write_text("create -b; older\n")
@@ -331,7 +342,7 @@ def test_standby_is_missing_objects_that_only_the_owner_has(path: Path, given: s
     """The requirements come from the owner's report and from the zone's file."""
     (path.parent / "web1.cfg").write_text(f"create -b; set zonepath={where}\n{given}\n")
     mounts = (0, "rpool/ROOT/be - / zfs - no rw\ntank - /tank zfs - no rw\n", "")
-    here, _ = host_with_zone("running", Path(where), "illumos", mount=mounts)
+    here, _ = host_with_zone("running", Path(where), "illumos", mount=mounts, dladm=NOTHING)
     other, _ = host_with_zone(
         "configured",
         Path(where),

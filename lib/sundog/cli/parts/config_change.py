@@ -106,6 +106,9 @@ def format_change(change: ConfigurationDiff) -> str:
     ]
     lines = [formatting.table(("GROUP", "ACTION", "NODE", "TAKES", "WHY"), rows)] if rows else []
     lines += [f"{impact['group']}: " + _partial_restart(impact) for impact in change["groups"] if impact.get("keeps")]
+    if change.get("next_boot"):  # an earlier coordinator lacks the field
+        offer = msg("with --next-boot, these zones keep running and change at their next boot: {zones}")
+        lines.append(offer.format(zones=", ".join(change["next_boot"])))
     lists = (
         (msg("settings: {names}"), change["settings"]),
         (msg("nodes added: {names}"), change["nodes_added"]),

@@ -118,6 +118,7 @@ class ConfigurationDiff(TypedDict):
     nodes_added: Annotated[list[str], "The nodes that are added."]
     nodes_removed: Annotated[list[str], "The nodes that are removed."]
     interrupts: Annotated[bool, "True if a running group would be interrupted."]
+    next_boot: Annotated[list[str], "The zones, as GROUP.RESOURCE, whose restart `--next-boot` would avoid."]
     refusal: Annotated[Optional[str], "The reason why `apply` would refuse the change; null otherwise."]
     hosts: Annotated[dict[str, ConfigurationCheck], "The check of each node; empty if none was made."]
     kept_running: NotRequired[Annotated[list[str], "The removed resources that would keep running."]]

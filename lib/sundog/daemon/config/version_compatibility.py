@@ -5,6 +5,7 @@ The schema declares the format of each setting, and the parser collects them in 
 
 from typing import Any, Iterator, Optional
 
+from sundog.config._next_boot import pair_zone_files
 from sundog.config.diff import resources_to_stop
 from sundog.config.model import Cluster
 from sundog.core.lead.maintenance import VERSION_REFUSAL
@@ -38,20 +39,25 @@ def check_readable_by_all_nodes(new: Cluster, ledger: Ledger, active: Optional[C
 
 def check_notation_is_kept(new: Cluster, ledger: Ledger, active: Cluster) -> None:
     """Raise ConfigProblem if an earlier version would restart a resource only because it is written differently."""
-    if supports(ledger.format, Feature.EQUIVALENT_NOTATION):
+    if supports(ledger.format, Feature.ZONE_FILE_MEANING):
         return
     for name, entry in ledger.groups.items():
         if entry.state == OFFLINE or name not in active.groups or name not in new.groups:
             continue
         node = entry.owner or ""
         after = new.group_at_node(name, node).resources
-        for resource in active.group_at_node(name, node).resources:
-            if resource not in after and resource.name not in resources_to_stop(active, new, name, node):
+        stopping = resources_to_stop(active, new, name, node)
+        for resource in (one for one in active.group_at_node(name, node).resources if one.name not in stopping):
+            key = f"groups.{name}.resources.{resource.name}"
+            pairs = pair_zone_files(resource, next(one for one in after if one.name == resource.name))
+            if any(file != other or active.files[file] != new.files[file] for file, other in pairs):
                 raise ConfigProblem(
-                    msg(
-                        "{key}: only its notation changes, but a node with an earlier version would restart it",
-                        key=f"groups.{name}.resources.{resource.name}",
-                    ),
+                    msg("{key}: a node with an earlier version would restart the zone for any edit of its file", key=key),
+                    msg("keep the file until every node has joined with the new version, or take the group offline"),
+                )
+            if resource not in after and not supports(ledger.format, Feature.EQUIVALENT_NOTATION):
+                raise ConfigProblem(
+                    msg("{key}: only its notation changes, but a node with an earlier version would restart it", key=key),
                     msg("keep the present notation until every node has joined with the new version"),
                 )
 

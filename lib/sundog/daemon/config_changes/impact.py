@@ -3,6 +3,9 @@
 from dataclasses import replace
 from typing import Collection, Iterator, Mapping, NamedTuple, Optional
 
+from sundog.config._next_boot import pair_zone_files
+from sundog.config._zone_file_meaning import has_same_meaning
+from sundog.config.zone_config_field import ZoneDescription
 from sundog.config.diff import ConfigDiff, resources_to_stop
 from sundog.config.model import Cluster, Group, Resource
 from sundog.core.lead import cluster_stop, failback, maintenance
@@ -206,11 +209,23 @@ def changed_resources(old: Cluster, new: Cluster, group: Group) -> list[str]:
     """
     before = [one.canonical for one in old.groups[group.name].resources] if group.name in old.groups else []
     files = [name for name, text in new.files.items() if old.files.get(name) != text]
+
+    def has_changed(file: str) -> bool:
+        is_zone_file = isinstance(file, ZoneDescription) and file in old.files
+        return file in files and not (is_zone_file and has_same_meaning(old.files[file], new.files[file]))
+
     return [
         resource.name
         for resource in group.resources
-        if resource.canonical not in before or any(argument in files for argument in resource.param_values)
+        if resource.canonical not in before or any(map(has_changed, resource.param_values))
     ]
+
+
+def _waits_for_boot(old: Cluster, new: Cluster, before: Resource, after: Resource, group: str) -> bool:
+    return any(
+        not has_same_meaning(old.files[old_file], new.files[new_file])
+        for old_file, new_file in pair_zone_files(before, after)
+    ) and before.name not in resources_to_stop(old, new, group)
 
 
 def _canonical_by_site(resource: Resource) -> dict[str, Resource]:
@@ -227,10 +242,13 @@ def _describe_differences(old: Cluster, new: Cluster, before: Group, after: Grou
         for name, resource in new_resources.items()
         if name not in changed and _canonical_by_site(resource) != _canonical_by_site(old_resources[name])
     ]
-    yield from (
-        msg("{name} changes", name=name) if name in old_resources else msg("{name} is added", name=name)
-        for name in changed
-    )
+    for name in changed:
+        if name not in old_resources:
+            yield msg("{name} is added", name=name)
+        elif _waits_for_boot(old, new, old_resources[name], new_resources[name], before.name):
+            yield msg("{name} changes at its next boot", name=name)
+        else:
+            yield msg("{name} changes", name=name)
     yield from (
         msg_in("forecast", "{name} is removed", name=name) for name in old_resources if name not in new_resources
     )

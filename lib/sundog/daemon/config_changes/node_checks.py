@@ -10,6 +10,7 @@ from functools import partial
 from typing import Any, Awaitable, Mapping, Optional, Protocol, Sequence, TypeVar
 
 from sundog import alert
+from sundog.config.diff import resources_to_stop
 from sundog.config.fault_tolerance import missed_removal_warnings, no_redundancy_warnings
 from sundog.config.model import Cluster, Group, Resource, ZooKeeperHolder
 from sundog.core.cause import legacy
@@ -29,6 +30,7 @@ from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError
 from sundog.fence.parts.required_files import check_fence_files
+from sundog.kinds import STOPPING_PREFIX
 from sundog.messages import join, msg
 from sundog.peer_requests import PeerClient
 from sundog.resource import RESOURCES
@@ -164,7 +166,11 @@ def _read_findings(result: NodeCheckResult, group: Group) -> list[Finding]:
 async def _run_checks(
     daemon: NodeCheckContext, cluster: Cluster, checks: Sequence[GroupCheck]
 ) -> dict[str, list[Finding]]:
-    checks = [one._replace(known=daemon.node.resource_identities(one.group.name)) for one in checks]
+    def add_identities(check: GroupCheck) -> GroupCheck:
+        identities = daemon.node.resource_identities(check.group.name)
+        return check._replace(known={**identities, **check.known} if check.known else identities)
+
+    checks = list(map(add_identities, checks))
     run = partial(daemon.execution.host.check_readiness, cluster, daemon.name, checks)
     return dict(await limit_check_time(daemon.name, in_thread(daemon.loop, run)))
 
@@ -247,7 +253,15 @@ def _plan_checks(daemon: NodeCheckContext, new: Cluster, groups: list[Group]) ->
                 stopped.append(resource)
         if stopped or reduced.monitors:
             checks.append(GroupCheck(replace(group, monitors=reduced.monitors), only=stopped))
-    return checks
+    stopping = {STOPPING_PREFIX + held: "" for name in active for held in _list_stopping(old, new, name, daemon.name)}
+    return [check._replace(known=stopping) for check in checks]
+
+
+def _list_stopping(old: Cluster, new: Cluster, group: str, node: str) -> list[str]:
+    """Return the zones and VNICs of a running group that the change itself stops. That frees their links."""
+    names = resources_to_stop(old, new, group, node) if group in new.groups else None
+    stopping = [one for one in old.groups[group].resources if names is None or one.name in names]
+    return [held for one in stopping for held in one.local_holds if held.startswith(("zone ", "vnic "))]
 
 
 def _has_prerequisites_online(group: Group, resource: Resource, online: set[str]) -> bool:

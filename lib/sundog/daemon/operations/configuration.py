@@ -9,6 +9,7 @@ from sundog.control._change_effects import describe_effects
 from sundog.core.messages.requests import QueryQuorum
 from sundog.daemon.components import Daemon
 from sundog.daemon.config_changes import impact, node_checks, past_versions_and_durations, version_list_sync
+from sundog.daemon.config_changes._zone_changes import list_deferrable_zones, prepare_files
 from sundog.daemon.config_changes.apply import ConfigChange
 from sundog.daemon.config_changes.auto_rollback import roll_back_change
 from sundog.daemon.config_changes.node_removal import NodeRemoval, RemovalDeadline
@@ -51,6 +52,7 @@ async def diff_config(
     base_version: Optional[int],
     check: bool,
     keep_running: Sequence[str] = (),
+    next_boot: bool = False,
 ) -> Answer:
     daemon = call.daemon
     rollout = call.daemon.rollout
@@ -59,6 +61,8 @@ async def diff_config(
         stored = await past_versions_and_durations.get_configuration(daemon, version)
         source = stored["source"]
         files = stored["files"]
+    else:
+        files = await prepare_files(rollout, source, files, next_boot)
     if base_version is None:
         base_version = daemon.node.ledger.config_version
     new = await rollout.parse_config(source, files)
@@ -91,6 +95,7 @@ async def diff_config(
             "interrupts": any(group_impact.action in impact.INTERRUPTING for group_impact in groups),
             "refusal": refusal or node_checks.format_errors(hosts) or None,
             "hosts": hosts,
+            "next_boot": [] if version else await in_thread(daemon.loop, partial(list_deferrable_zones, plan)),
             "kept_running": list(plan._resources.kept),
         },
     }
@@ -108,6 +113,7 @@ async def apply_config(
     rollback: bool,
     what: str = msg("apply a configuration"),
     keep_running: Sequence[str] = (),
+    next_boot: bool = False,
     _adopted: Optional[Sequence[str]] = None,
 ) -> Answer:
     """`_adopted` marks a rollback, and has the resources that the undone changes have adopted."""
@@ -115,6 +121,8 @@ async def apply_config(
     if source != call.control.unfinished_source:
         call.log_request(by, what)
     call.control.unfinished_source = ""
+    if _adopted is None:
+        files = await prepare_files(call.daemon.rollout, source, files, next_boot)
     reply = await _apply(
         call.daemon, source, files, base_version, stop, check, origin, rollback, keep_running, _adopted
     )

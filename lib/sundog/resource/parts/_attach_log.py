@@ -26,20 +26,21 @@ def quote_log_on_failure(run: Run, zone: str) -> Run:
     def run_attach(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
         began_at = time.time()
         result = run(argv, timeout_s=timeout_s)
-        return result if result.ok else result._replace(out=_read_reason(zone, began_at) or result.out)
+        return result if result.ok else result._replace(out=read_reason(zone, began_at) or result.out)
 
     return run_attach
 
 
-def _read_reason(zone: str, since: float) -> str:
+def read_reason(zone: str, since: float = 0.0) -> Optional[str]:
+    """Return the reason in the zone's newest log, or None if no log was written since that time."""
     try:
         newest = max(zones.list_attach_logs(zone), key=os.path.getmtime, default="")
         if not newest or os.path.getmtime(newest) < since - _CLOCK_TOLERANCE_S:
-            return ""
+            return None
         end = _untrusted.read_end(newest, _untrusted.Reply.MAX_BYTES)  # the log quotes the files of the zone
     except OSError:
-        return ""
-    return find_reason([clean(line).strip() for line in end.splitlines() if line.strip()])
+        return None
+    return find_reason([clean(line).strip() for line in end.splitlines() if line.strip()]) or None
 
 
 def find_reason(lines: Sequence[str]) -> str:

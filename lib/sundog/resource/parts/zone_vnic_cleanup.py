@@ -41,9 +41,12 @@ def delete_vnics(host: Host, zone: str, texts: Sequence[str]) -> None:
             log(f"sundog: cannot delete VNIC {name} of zone {zone}: {error}")
 
 
-def leftover_problems(host: Host, zone: str, texts: Sequence[str]) -> Iterator[Problem]:
-    """Yield a problem for each VNIC that is left of a zone that is not up here. Raises CommandFailed."""
-    for name in find_vnics(host, zone, texts):
+def leftover_problems(host: Host, zone: str, texts: Sequence[str], _freed: Sequence[str] = ()) -> Iterator[Problem]:
+    """Yield a problem for each VNIC that is left of a zone that is not up here. Raises CommandFailed.
+
+    `_freed` has the VNICs that will be gone before the zone starts.
+    """
+    for name in (one for one in find_vnics(host, zone, texts) if one not in _freed):
         yield CodedProblem(
             "network-unusable",
             msg(

@@ -10,7 +10,7 @@ from sundog.messages import msg
 from sundog.solaris.parsable_output import split_fields
 from sundog.system import _untrusted
 from sundog.system.run import CommandFailed, Run
-from sundog.text import clean, printable
+from sundog.text import printable
 
 ZONEADM = "/usr/sbin/zoneadm"
 ZONECFG = "/usr/sbin/zonecfg"
@@ -110,21 +110,6 @@ def list_attach_logs(zone: str) -> list[str]:
     import glob  # imported late: a successful start does not need it
 
     return [path for path in glob.glob(f"{ATTACH_LOGS}/{zone}.attach_log.*") if is_own_file(path)]
-
-
-def read_attach_log(zone: str) -> Optional[str]:
-    """Return the relevant lines of the newest attach log.
-
-    The illumos scripts report errors only there (shared/log.ksh).
-    """
-    logs = list_attach_logs(zone)
-    if not logs:
-        return None
-    # The log quotes the files of the zone.
-    end = _untrusted.read_end(max(logs, key=os.path.getmtime), _untrusted.Reply.MAX_BYTES)
-    lines = [clean(line) for line in end.splitlines() if line.strip()]
-    relevant = [line for line in lines if any(phrase in line for phrase in ("ERROR", "Evaluation", "space", "pkg"))]
-    return " ".join((relevant or lines)[-2:]) or None
 
 
 def configure(run: Run, zone: str, file: str) -> None:
