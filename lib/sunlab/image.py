@@ -101,6 +101,7 @@ COMMANDS.update(
     }
 )
 COMMANDS["usr/sbin/zonename"] = "zonename"
+COMMANDS["usr/bin/pargs"] = "_pargs"
 COMMANDS.update(
     {
         f"usr/sbin/{name}": name

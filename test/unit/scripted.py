@@ -14,6 +14,7 @@ Answer = tuple[int, str, str]
 
 #: Default error output, from a host that has no IPMP, network profiles or ZFS encryption.
 ORDINARY = {
+    "pgrep -z global -x zfs": "",
     "svcprop -f -p sundog/config": "svcprop: Pattern 'svc:/system/sundog/resource/zone:*' doesn't match any entities\n",
     "ipmpstat -g -P -o group,interfaces": "ipmpstat: cannot contact in.mpathd(8) -- is IPMP in use?\n",
     "svcs -H -o state,nstate,fmri svc:/network/physical:nwam": "svcs: Pattern 'svc:/network/physical:nwam' doesn't "

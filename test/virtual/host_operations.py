@@ -1,7 +1,9 @@
 """What the coordinator asks of a virtual host. A test sets the attributes, or replaces a method."""
 
 from sundog.core.group.readiness import ERROR, Finding
+from sundog.daemon.groups._stop_ladder import find_zone
 from sundog.daemon.groups.host_operations import HostOperations
+from sundog.resource import by_hook
 from virtual import threads
 from virtual.service_manager import VirtualServiceManager
 
@@ -33,7 +35,31 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
         self.pools_answer.set()
 
     def stop_directly(self, group, name):
-        self.machine.resource(group.name, name).stop({})
+        self.stop_resource(group.name, name, {})
+
+    def stop_resource(self, group, name, variables):
+        """Stop a resource. A zone ends the applications in it."""
+        self.machine.resource(group, name).stop(variables)
+        resources = self.defined.groups[group].resources if self.defined and group in self.defined.groups else ()
+        zones = [one.params.zone for one in resources if (one.name, one.type) == (name, "zone")]
+        for one in resources:
+            if zones and find_zone(one) in zones:
+                self.machine.resource(group, one.name).is_active = False
+
+    def kill_unit(self, group, resource):
+        self.machine.resource(group.name, resource.name).kill()
+
+    def is_proven_stopped(self, group, resource):
+        is_oneshot = by_hook(resource.type, "is_oneshot", resource.params)
+        return not is_oneshot and not self.machine.resource(group.name, resource.name).is_active
+
+    def holders(self, group, name):
+        return list(self.machine.resource(group.name, name).holders)
+
+    def end_holders(self, group, resource, report):
+        holders = self.machine.resource(group.name, resource.name).holders
+        while holders:
+            report(holders.pop(0))
 
     def shut_down(self, is_reboot):
         self.machine.shut_down(is_reboot)

@@ -22,12 +22,16 @@ class VirtualResource:
     stop_s: float = 0.01
     start_error: str = ""
     stop_error: str = ""
+    stop_hangs: bool = False  # until the stop method is killed
+    survives_kill: bool = True  # with a `stop_error`, only the stop of its zone or a reset ends it
+    holders: list = field(default_factory=list)  # descriptions of what fails its stop, until Sundog ends it
     during_start: Callable[[], None] = lambda: None  # may block
     during_stop: Callable[[], None] = lambda: None
     is_active: bool = False  # also while it starts, and after a failed start or stop
     has_started: bool = False  # from the end of a good start until the next stop or start begins
     permit: object = None  # of the last start
     runs: list = field(default_factory=list)  # "start" or "stop", each with the variables of its command
+    _killed: object = None  # the event for which a hung stop waits
 
     def start(self, variables):
         self.runs.append(("start", variables))
@@ -44,9 +48,18 @@ class VirtualResource:
         self.has_started = False
         self.during_stop()
         threads.sleep(self.stop_s)
-        if self.stop_error:
-            raise SundogError(self.stop_error)
+        if self.stop_hangs:
+            self._killed = threads.Event()
+            self._killed.wait()
+            raise SundogError("the stop method was killed")
+        if self.stop_error or self.holders:
+            raise SundogError(self.stop_error or f"it is busy ({', '.join(self.holders)})")
         self.is_active = False
+
+    def kill(self):
+        if self._killed is not None:
+            self._killed.set()
+        self.is_active = self.is_active and self.survives_kill
 
 
 class VirtualType:
@@ -68,4 +81,4 @@ class VirtualType:
         self._resource.start(dict(host.variables))
 
     def stop(self, host, params):
-        self._resource.stop(dict(host.variables))
+        self._machine.smf.stop_resource(self._unit.group, self._unit.resource, dict(host.variables))

@@ -248,6 +248,14 @@ GROUPS: dict[str, JournalCode] = {
             group="GROUP",
         ),
     ),
+    "STOP-FORCED": JournalCode(
+        940,
+        WARNING,
+        "owner",
+        "a resource did not stop, so the node killed its processes, left it to the halt of its zone, or ended what "
+        "held its storage",
+        msg("correct the stop command, or repeat the job that was ended"),
+    ),
     "STOP-FAILED": JournalCode(
         45,
         ERROR,

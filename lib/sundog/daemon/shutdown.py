@@ -20,6 +20,8 @@ from sundog.system import host_speed
 
 _POLL_S = 1.0
 _FAILFAST_TIMEOUT_S = 1.0
+#: The part of the shutdown's time that a resource in a zone must leave to the zone's shutdown and the export.
+_ZONE_AND_POOL_STOP_S = 180.0
 
 
 class ShutdownContext(HandoverContext, Protocol):
@@ -55,9 +57,10 @@ class Shutdown:
     def _set_deadline(self) -> None:
         """Have failfast reset the host if the shutdown hangs. A handover that is under way keeps its deadline."""
         if not self.handover_lock.locked():
-            self.daemon.failfast_settings.set_shutdown_deadline(
-                self.loop.time() + start_stop_timeouts.shutdown_s(self.daemon.rollout.cluster)
-            )
+            limit_s = start_stop_timeouts.shutdown_s(self.daemon.rollout.cluster)
+            self.daemon.failfast_settings.set_shutdown_deadline(self.loop.time() + limit_s)
+            for track in self.daemon.execution.tracks.values():
+                track.zone_stop_limit_s = max(limit_s - _ZONE_AND_POOL_STOP_S, limit_s / 3)
 
     async def clear_deadline(self) -> None:
         """Clear the shutdown deadline before the daemon exits, for whatever reason: there may be no successor.

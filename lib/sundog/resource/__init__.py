@@ -59,6 +59,11 @@ The other optional hooks take part in starting, stopping and cleaning up:
   runs the resource. The start must not rely on it.
 * `end(host, params, fmri)`: stops an instance that SMF has given up. Without this hook, its processes are killed and
   then `stop` is called.
+* `kill_processes(host, params)`: after a failed stop, kills the processes that are not in the resource's own unit.
+* `is_stopped(host, params) -> bool`: after a failed stop and the kill of its processes, whether the resource is proven
+  to be stopped. Without this hook, `stop` is called again and must succeed.
+* `end_holders(host, params) -> Iterator[str]`: after a failed stop, ends what `holders` lists, and yields a sentence
+  for each. `stop` is then called again.
 * `has_ended(host, params) -> bool`: whether the resource has stopped by itself; called in the stop method.
 * `stopped_within_s(params)`: the longest time that a successful stop takes.
 * `started_within_s(params)`: the longest time that the start method may take.

@@ -5,7 +5,7 @@ dataset is not created, because an empty file system in place of a database woul
 """
 
 import time
-from typing import Annotated, Mapping, NamedTuple, Optional
+from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import Field, Size, strangers
 from sundog.errors import ConfigProblem
@@ -205,6 +205,13 @@ def holders(host: Host, params: Params) -> list[str]:
         if mount.source == params.dataset
         for text in mount_operations.list_blockers(host, mount.place, params.dataset.pool)
     ]
+
+
+def end_holders(host: Host, params: Params) -> Iterator[str]:
+    from sundog.resource.parts import _storage_holders
+
+    mountpoints = [mount.place for mount in list_mounts(host, params)]
+    return _storage_holders.end_mount_holders(host, mountpoints, params.dataset)
 
 
 def leaves(params: Params) -> Problem:

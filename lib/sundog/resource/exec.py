@@ -455,6 +455,15 @@ def end(host: Host, params: Params, fmri: str) -> None:
         kill_all(host.run, fmri)
 
 
+def is_stopped(host: Host, params: Params) -> bool:
+    """The effect of a one-shot outlasts its processes. So does that of a server whose probe command still succeeds."""
+    if params.stop is None:  # its stop does nothing but end the processes
+        return True
+    if is_oneshot(params):
+        return False
+    return params.probe is None or _run_probe(host, params, params.probe).rc != 0
+
+
 def has_ended(host: Host, params: Params) -> bool:
     """Return whether all processes of the instance have exited. Raises CommandFailed."""
     return can_die(params) and not signal_members(host.run, own_unit())

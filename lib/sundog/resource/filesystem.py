@@ -5,7 +5,7 @@ exit statuses of fsck are in usr/src/cmd/fs.d/ufs/fsck/main.c.
 """
 
 import os
-from typing import Annotated, Mapping, NamedTuple, Optional
+from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import AbsPath, Field, Word, strangers
 from sundog.errors import SundogError
@@ -222,6 +222,12 @@ def unreadable_state(params: Params) -> State:
 
 def holders(host: Host, params: Params) -> list[str]:
     return mount_operations.list_blockers(host, params.mountpoint)
+
+
+def end_holders(host: Host, params: Params) -> Iterator[str]:
+    from sundog.resource.parts import _storage_holders
+
+    return _storage_holders.end_mount_holders(host, list_mountpoints(host, params))
 
 
 def came_up(host: Host, params: Params) -> bool:

@@ -6,7 +6,7 @@ which protects their data but would hang a health check. Checks and unmounts the
 
 import re
 import sys
-from typing import Annotated, Mapping, NamedTuple, Optional
+from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.kinds import MOVE, Condition, Permit, Problem, State
@@ -123,6 +123,13 @@ def server_port(params: Params) -> str:
 
 def holders(host: Host, params: Params) -> list[str]:
     return mount_operations.list_blockers(host, params.mountpoint)
+
+
+def end_holders(host: Host, params: Params) -> Iterator[str]:
+    from sundog.resource.parts import _storage_holders
+
+    mount = mount_operations.find_mount(host, params.mountpoint)
+    return _storage_holders.end_mount_holders(host, [mount.place] if mount and mount.source == params.source else [])
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:

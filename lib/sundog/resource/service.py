@@ -4,6 +4,7 @@ This file handles SMF's services, and linux/host_unit.py handles systemd's units
 """
 
 import contextlib
+import signal
 import time
 from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
 
@@ -15,7 +16,7 @@ from sundog.kinds import MOVE, RESTART, Activity, Condition, Permit, Problem, St
 from sundog.linux import host_unit
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
-from sundog.platforms.processes import StoppedProcesses, as_all_stopped
+from sundog.platforms.processes import StoppedProcesses, as_all_stopped, send_signal
 from sundog.solaris import process_contracts, smf, suspension_hold_files
 from sundog.solaris.host import Host
 from sundog.solaris.smf_dependencies import DependencyGraph
@@ -35,7 +36,6 @@ METHODS_S = (service_control.BOOT_TIMEOUT_S + 600, 600)
 TRANSITION_TIMEOUT_S = 570.0
 #: How often a start looks for a reason why its service stays offline.
 DEPENDENCY_CHECK_S = 10.0
-ZONE_HALT_TIMEOUT_S = 120.0
 POLL_INTERVALS_S = (0.02, 0.05, 0.1, 0.2)
 RUNNING_STATES = (smf.ONLINE, smf.DEGRADED)
 SERVICE_INSTANCES = "svc:/system/sundog/resource/service:*"
@@ -174,21 +174,18 @@ def stop(host: Host, params: Params) -> None:
 def _stop_in_zone(host: Host, params: Params, zone: str) -> None:
     """Disable the service, unless it has ended with its zone. A zone that boots or halts does not respond.
 
-    A zone that stays silent for longer than a boot is halted. That ends the service too, while a failed stop would
-    reset the host with all its other groups.
+    Raises CommandFailed if the zone stays silent for longer than a boot.
     """
     deadline: Optional[float] = None
     while _read_zone_id(host, params) is not None:
         try:
             _disable(host, params)
             return
-        except CommandFailed as error:
+        except CommandFailed:
             if deadline is None:
                 deadline = time.monotonic() + service_control.BOOT_TIMEOUT_S * host.stretch
             if time.monotonic() >= deadline:
-                log(f"sundog: halting zone {zone}, whose SMF does not respond: {error}")
-                zones.run_zoneadm(host.run, zone, "halt", timeout_s=ZONE_HALT_TIMEOUT_S)
-                return
+                raise
         time.sleep(POLL_INTERVALS_S[-1])
 
 
@@ -200,6 +197,15 @@ def _disable(host: Host, params: Params) -> None:
             _continue_processes(host, params)
         smf.disable(run, [params.service])
         wait_for_state(host, params, smf.DISABLED)
+
+
+def kill_processes(host: Host, params: Params) -> None:
+    """Kill the processes of the service, including a stop method that hangs."""
+    if not params.zone:
+        platforms.current().processes.kill_all(host.run, params.service)
+    elif zone_id := _read_zone_id(host, params):
+        for pid in process_contracts.list_members(host.run, params.service, zone_id):
+            send_signal(pid, signal.SIGKILL)
 
 
 def _continue_processes(host: Host, params: Params) -> None:

@@ -6,7 +6,7 @@ alone, unless the permit names it as the original.
 """
 
 import time
-from typing import Annotated, Any, Mapping, NamedTuple, Optional
+from typing import Annotated, Any, Iterator, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import PoolName
 from sundog.config.replica_fields import MaxLoss, ReplicatedDataset, ReplicationLink, RoundInterval, TransferLimit
@@ -197,6 +197,14 @@ def holders(host: Host, params: Params) -> list[str]:
         *stop_blockers.blocking_mounts(host, mountpoints, params.dataset),
         *stop_blockers.blocking_volumes(host, params.dataset),
     ]
+
+
+def end_holders(host: Host, params: Params) -> Iterator[str]:
+    from sundog.resource.parts import _storage_holders
+
+    mountpoints = [mount.place for mount in list_mounts(host, params.dataset)]
+    yield from _storage_holders.end_mount_holders(host, mountpoints, params.dataset)
+    yield from _storage_holders.end_logical_units(host, params.dataset)
 
 
 def known(host: Host, params: Params) -> dict[str, str]:

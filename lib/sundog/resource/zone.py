@@ -6,7 +6,7 @@ The zone's zonecfg file is distributed with the cluster's configuration.
 import contextlib
 import os
 import time
-from typing import Annotated, ContextManager, Mapping, NamedTuple, Optional, Sequence
+from typing import Annotated, ContextManager, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog import fmris, polling
 from sundog.config._zone_file_meaning import has_same_meaning
@@ -578,6 +578,14 @@ def holders(host: Host, params: Params) -> list[str]:
         if existing is None
         else stop_blockers.blocking_processes(host, stop_blockers.zfs_mountpoints_below(host, existing.path))
     )
+
+
+def end_holders(host: Host, params: Params) -> Iterator[str]:
+    from sundog.resource.parts import _storage_holders, stop_blockers
+
+    existing = zones.list_zones(host.run).get(params.zone)
+    mountpoints = stop_blockers.zfs_mountpoints_below(host, existing.path) if existing else []
+    return _storage_holders.end_file_users(host, mountpoints)
 
 
 def known(host: Host, params: Params) -> dict[str, str]:

@@ -9,7 +9,7 @@ A replicated dataset on the pool may be a stale copy. Only its own resource moun
 
 import contextlib
 import time
-from typing import TYPE_CHECKING, Annotated, Mapping, NamedTuple, Optional, Sequence
+from typing import TYPE_CHECKING, Annotated, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.fields import PoolName
 from sundog.errors import ConfigProblem, SundogError
@@ -497,15 +497,22 @@ def is_other(host: Host, params: Params, known: Mapping[str, str]) -> bool:
 
 
 def holders(host: Host, params: Params, everybody: bool = False) -> list[str]:
-    """Describe the processes, mounts and logical units that block an export; with `everybody`, the cluster's too."""
-    from sundog.resource.parts import stop_blockers
+    """Describe everything that blocks an export; with `everybody`, also what belongs to the cluster's resources."""
+    from sundog.resource.parts import _storage_holders, stop_blockers
 
     mountpoints = stop_blockers.pool_mountpoints(host, params.pool)
     return [
+        *_storage_holders.describe_pool_holders(host, params.pool, mountpoints, everybody),
         *stop_blockers.blocking_processes(host, mountpoints, everybody),
         *stop_blockers.blocking_mounts(host, mountpoints, params.pool, everybody),
         *stop_blockers.blocking_volumes(host, params.pool, everybody),
     ]
+
+
+def end_holders(host: Host, params: Params) -> Iterator[str]:
+    from sundog.resource.parts import _storage_holders, stop_blockers
+
+    return _storage_holders.end_pool_holders(host, params.pool, stop_blockers.pool_mountpoints(host, params.pool))
 
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:

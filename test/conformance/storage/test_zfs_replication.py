@@ -158,3 +158,16 @@ def test_a_temporary_mount_point_hides_the_stored_one(host: Target, data: str) -
     assert host.do(query).split() == [f"/{POOL}/other", "temporary"]
     host.do(f"zfs unmount {COPY}")
     assert host.do(query).split() == [f"/{POOL}/stored", "local"]
+
+
+@illumos
+@row("ZFS-SEND-06", "spa.c, spa_export_common; zfs_main.c, zfs_do_send; dmu_send.c, do_dump; pargs(1)")
+def test_a_running_send_shows_its_dataset_and_holds_the_pool_until_it_is_killed(host: Target, data: str) -> None:
+    host.do(f"dd if=/dev/urandom of=/{data}/large bs=1024 count=2048 && zfs snapshot {data}@2")
+    host.do(f"(zfs send {data}@2 | sleep 30) > /dev/null 2>&1 &")
+    host.do("until pgrep -z global -x zfs; do sleep 1; done; sleep 2")
+    pid = host.do("pgrep -z global -x zfs").strip()
+    arguments = host.do(f"pargs -a {pid}").splitlines()
+    assert arguments[0].endswith(f"zfs send {data}@2") and arguments[2:] == ["argv[1]: send", f"argv[2]: {data}"]
+    assert "pool is busy" in host.do(f"! zpool export {POOL} 2>&1")
+    host.do(f"kill {pid}; sleep 2; zpool export {POOL}")

@@ -66,6 +66,7 @@ def test_volume_of_the_groups_own_target_does_not_block_a_switchover(monkeypatch
                 "",
             ),
             "svcprop -f -p sundog/pool": (0, f"{OURS}zpool:web,data/:properties/sundog/pool astring tank\n", ""),
+            "zoneadm list": (0, "", ""),
             "svcprop -f -p sundog/volumes_below": (1, "", "svcprop: Couldn't find property\n"),
             "svcprop -f -p sundog/volumes": (
                 0,

@@ -51,7 +51,7 @@ def test_only_blockers_that_do_not_stop_with_the_group_are_listed() -> None:
         "svc:/system/sundog/resource/zpool:a,more/:properties/sundog/pool astring more\n",
         "",
     )
-    script.answers["svcprop -f -p sundog/zone"] = NOTHING
+    script.answers["svcprop -f -p sundog/zone"] = script.answers["zoneadm list"] = NOTHING
     assert zpool.holders(here, POOL) == [
         "process 312 (ksh) of root has a file open in /tank",
         "process 700 (vi) of bob has a file open in /tank/home",

@@ -19,7 +19,6 @@ from sundog.resource.parts.exec_in_zone import ZoneCommands
 from sundog.solaris import process_contracts
 from sundog.solaris.host import Host
 from sundog.solaris.zone import service_control
-from sundog.solaris.zone.zones import ZoneFailed
 from sundog.system.run import CommandFailed
 from unit.scripted import contract, host
 
@@ -145,14 +144,12 @@ def test_service_counts_as_stopped_if_its_zone_halts_during_the_stop():
     assert service.probe(here, IN_ZONE).condition is Condition.UNKNOWN
 
 
-def test_zone_whose_smf_stays_silent_is_halted_so_that_its_host_is_not_reset(monkeypatch):
+def test_service_whose_zone_stays_silent_fails_its_stop_and_leaves_the_zone_running(monkeypatch):
     monkeypatch.setattr(service_control, "BOOT_TIMEOUT_S", 0)
     here, script = host(zoneadm_list=RUNNING, zoneadm=NOTHING, svcs=(1, "", "svcs: Could not bind to repository"))
-    service.stop(here, IN_ZONE)
-    assert script.asked[-1] == "zoneadm -z web1 halt"
-    script.answers["zoneadm -z web1 halt"] = (1, "", "unable to destroy zone")
-    with pytest.raises(ZoneFailed):
+    with pytest.raises(CommandFailed):
         service.stop(here, IN_ZONE)
+    assert "zoneadm -z web1 halt" not in script.asked
 
 
 def test_zone_whose_smf_responds_again_is_not_halted():

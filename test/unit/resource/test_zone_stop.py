@@ -51,6 +51,7 @@ def test_only_what_is_outside_the_clusters_zones_blocks_their_storage(type_name,
     script.answers["pgrep -f zoneadmd -z (web1)$"] = (0, "90\n", "")
     module = resource.module(type_name)
     assert module.holders(here, build_params(module.Params, values)) == [
+        *(["zone other runs on this storage, and is not a resource"] if type_name == "zpool" else []),
         "process 312 (sh) of ann sits in /tank/z",
         "/tank/z/www is mounted on /zones/other/root/www (lofs)",
     ]
@@ -123,6 +124,7 @@ def test_process_that_exits_before_its_owner_is_known_blocks_no_stop():
         ctstat=(0, contract(1, "svc:/network/ssh:default", 312), ""),
         ps=(0, " 312 sh\n", ""),
         svcprop=NOTHING,
+        zoneadm=NOTHING,
     )
     module = resource.module("zpool")
     blockers = module.holders(here, build_params(module.Params, {"pool": "tank"}))

@@ -34,6 +34,7 @@ class Operation:
     stopping_phase = RESTARTING
     starting_phase = RETURNING
     _resource = ""  # the subject of a restart
+    must_finish = False  # whether a failed stop cannot be aborted
 
     def __init__(self, units: PartialGroup, epoch: int, scope: tuple[Unit, ...]) -> None:
         self._units = units
@@ -52,7 +53,7 @@ class Operation:
 
     def begin_stop(self) -> tuple[Unit, ...]:
         """Begin the stop, and return the units to stop first."""
-        self.step = StopStep(self._units, self.epoch, self.scope)
+        self.step = StopStep(self._units, self.epoch, self.scope, self.must_finish)
         return self.step.layers.first_layer()
 
     def begin_return(self, stop_failure: str) -> list[GroupAction]:
@@ -201,6 +202,7 @@ class Stop(Operation):
     def __init__(self, units: PartialGroup, epoch: int, is_graceful: bool) -> None:
         super().__init__(units, epoch, units.all_units)
         self._is_graceful = is_graceful
+        self.must_finish = not is_graceful
 
     def _finish_stop(self, result: StopResult) -> list[GroupAction]:
         if self._is_graceful and not result.ok and not result.final:

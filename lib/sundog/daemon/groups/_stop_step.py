@@ -1,8 +1,9 @@
-"""The step of an operation that stops units: in layers, and directly where the service manager cannot. Pure."""
+"""The step of an operation that stops units: in layers, and where that fails directly or by force. Pure."""
 
 from typing import Optional, Union
 
 from sundog.daemon.groups._partial_group import PartialGroup
+from sundog.daemon.groups._stop_ladder import ForcedStop, StopLadder
 from sundog.daemon.groups.layered_stop import LayeredStop, Leftovers, StopResult
 from sundog.daemon.groups.leftover_resources import infer_leftover_reason, plan_direct_stop
 from sundog.daemon.groups.state_machine_types import DirectStop, GroupAction
@@ -12,15 +13,16 @@ StopProgress = Union[StopResult, list[GroupAction]]
 
 
 class StopStep:
-    """Stops the units in `scope`, which includes all their dependents."""
+    """Stops the units in `scope`, which includes all their dependents. `must_finish` is as in `StopLadder`."""
 
-    def __init__(self, units: PartialGroup, epoch: int, scope: tuple[Unit, ...]) -> None:
+    def __init__(self, units: PartialGroup, epoch: int, scope: tuple[Unit, ...], must_finish: bool) -> None:
         self._units = units
         self._epoch = epoch
         self.direct_stop: Optional[DirectStop] = None  # the direct stops in progress
         outcomes = units.outcomes
         units.begin_order(scope, outcomes.leftovers())
-        self.layers = LayeredStop(units, outcomes, scope)
+        self.ladder = StopLadder(units, epoch, scope, must_finish)
+        self.layers = LayeredStop(units, outcomes, scope, self.ladder)
         for unit in units.names:
             # A failed start may be unreported: starts are retried, and this daemon may have been restarted since.
             status = units.states.get(unit, UnitStatus(STOPPED))
@@ -41,12 +43,25 @@ class StopStep:
                 units.group, self._epoch, {units.names[unit]: left[unit] for unit in step.units}
             )
             return [self.direct_stop]
+        if isinstance(step, DirectStop):
+            self.direct_stop = step
         return [] if step is None else [step]
 
-    def finish_direct_stop(self, now: float, result: StopResult) -> StopProgress:
-        if not result.ok or self.direct_stop is None:
+    def finish_direct_stop(self, now: float, result: StopResult, culprit: str) -> StopProgress:
+        """Take the result of the direct stops. `culprit` is the first resource that has failed, if one has."""
+        order = self.direct_stop
+        if order is None:
             return result
-        for unit in self._units.list_units(self.direct_stop.resources):
-            self._units.outcomes.record_stop(unit, True, "")
         self.direct_stop = None
+        for name in order.resources:
+            unit = self._units.list_units([name])[0]
+            has_failed = not result.ok and culprit in (name, "")
+            if isinstance(order, ForcedStop):
+                self.ladder.finish_forced_stop(now, unit, result)
+                self.layers.ordered.discard(unit)  # another request clears the unit's failure
+            elif has_failed:
+                self.ladder.record_failure(unit, result)
+            if has_failed:
+                break
+            self._units.outcomes.record_stop(unit, True, "")
         return self.poll(now)

@@ -16,8 +16,9 @@ from sundog.core.member.pending_operator_requests import GIVE_UP_AFTER_S
 from sundog.core.messages.effects import Activate, Deactivate, Restart
 from sundog.core.messages.events import Activated, Deactivated, Event, OperatorDisabled, OperatorEnabled, Restarted
 from sundog.daemon.groups import recovery_script
+from sundog.daemon.groups._forced_stops import ForcedStopper
 from sundog.daemon.groups._snapshots import MethodReport, SnapshotFeed
-from sundog.daemon.groups.direct_stops import DirectStopper
+from sundog.daemon.groups._stop_forces import StopForces
 from sundog.daemon.groups.external_stops import active_dependents
 from sundog.daemon.groups.host_service_watch import HostServiceWatch
 from sundog.daemon.groups.layered_stop import RETRY_PERIOD_S
@@ -72,7 +73,7 @@ _FAILURE_POLL_S = 1.0
 _SHUTDOWN_QUERY_TIMEOUT_S = 10.0  # a method waits 15 s for a reply
 
 
-class GroupHost(StopQueries, ReadinessQueries):
+class GroupHost(StopQueries, StopForces, ReadinessQueries):
     """What the executor and the checks of a change need from the host. Each call blocks and may raise SundogError."""
 
     manager: ServiceManager
@@ -120,7 +121,7 @@ class GroupExecutor:
         self.service_watch = HostServiceWatch(
             loop, pool, self.manager, self._tasks, lambda: self.tracks, self._handle_findings, log
         )
-        self.direct_stopper = DirectStopper(loop, sweep)
+        self.direct_stopper = ForcedStopper(loop, sweep, host, log, lambda group: self._without_released(group))
         self._stop_checker = StopChecker(loop, host)
         self._stop_check_tasks: "dict[str, asyncio.Task[None]]" = {}  # by group: the checks of its stop
         self._preparations: "dict[str, asyncio.Task[None]]" = {}  # those checks that precede a stop
@@ -412,7 +413,7 @@ class GroupExecutor:
     def record_outcome(self, unit: Unit, group: str, method: str, ok: bool, error: str, refused: bool = False) -> bool:
         """Record the outcome of a method. `refused` means that a start had no permit.
 
-        Return False if a failed method must not be retried, because its failure aborts a graceful stop.
+        Return False if a failed method must not be retried, because the coordinator takes the next step.
         """
         track = self.tracks.get(group)
         if track is None:
@@ -432,7 +433,7 @@ class GroupExecutor:
             self.poller.follow_outcome()
         elif self._is_group_unit_changing(track, unit, method):
             self.poller.begin_fast_polls()
-        return not (track.is_stopping_gracefully and method == "stop")
+        return method != "stop" or track.may_retry_stop(unit)
 
     def _is_group_unit_changing(self, track: GroupStateMachine, unit: Unit, method: str) -> bool:
         """Return whether the group's unit may change its state after this method, without an outcome that says so."""

@@ -12,12 +12,13 @@ from sundog.config.model import Cluster, Group, Resource
 from sundog.config.sections import scsi_fencing
 from sundog.core.group.readiness import ERROR, Finding
 from sundog.daemon.groups import stop_blockers
+from sundog.daemon.groups._stop_forces import LocalStopForces, raising_sundog_errors
 from sundog.daemon.groups.execution import GroupHost
 from sundog.daemon.groups.readiness_queries import Identities
 from sundog.drill import leftovers
 from sundog.errors import SundogError
-from sundog.kinds import Activity, defect
-from sundog.messages import msg, strerror
+from sundog.kinds import Activity
+from sundog.messages import msg
 from sundog.platforms.addresses import NextHop
 from sundog.resource.parts import activity_checks
 from sundog.resource.parts.preflight import (
@@ -97,7 +98,7 @@ class HostOperations(GroupHost):
         raise NotImplementedError
 
 
-class LocalHostOperations(HostOperations):
+class LocalHostOperations(LocalStopForces, HostOperations):
     """The operations on the real host."""
 
     def __init__(self) -> None:
@@ -151,19 +152,10 @@ class LocalHostOperations(HostOperations):
 
     def stop_directly(self, group: Group, name: str) -> None:
         target = next(one for one in group.resources if one.name == name)
-        try:
+        with raising_sundog_errors(target):
             host = copy.copy(self.host)
             host.variables = self._command_variables(group.name, name, "stop")
             _stop_resource(host, target, self.manager.name_of(target.unit(group.name)))
-        except OSError as error:
-            raise SundogError(
-                msg("{name} cannot be stopped: {error}", name=name, error=strerror(error)),
-                msg("check the host's health with 'sundog status', and stop {name} by hand", name=name),
-            ) from error
-        except SundogError:
-            raise
-        except Exception as error:
-            raise defect(target.type, error) from error
 
     def holders(self, group: Group, name: str) -> list[str]:
         return stop_blockers.find_blocking_processes(self._shared, group, name)

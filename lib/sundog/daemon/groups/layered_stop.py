@@ -3,8 +3,8 @@
 The stop proceeds in layers. A unit is stopped only when each of its dependents is seen stopped, is not in transition,
 and has no leftovers of a failed start. A service manager cannot be trusted with that order. SMF waits only for
 dependents that already run, so it would export a pool under a start method that is still running, and a request to
-start does not cancel a stop that is waiting. With layers, the dependencies of a resource that fails to stop are
-untouched.
+start does not cancel a stop that is waiting. With layers, the storage, zones and addresses below a resource that
+cannot be stopped are untouched. daemon/groups/_stop_ladder.py decides what follows such a failure.
 
 A dependent that is only waiting does not count as down, because it may start between a poll and the next order. The
 group's own unit holds no resource, and is part of the first layer.
@@ -12,9 +12,11 @@ group's own unit holds no resource, and is part of the first layer.
 
 from typing import NamedTuple, Optional, Union
 
-from sundog.daemon.groups.leftover_resources import KILLED, NO_KNOWN_START, START_UNREPORTED, command_resources
+from sundog.daemon.groups._stop_ladder import StopLadder
+from sundog.daemon.groups._stop_ladder import StopResult as StopResult
+from sundog.daemon.groups.leftover_resources import NO_KNOWN_START, START_UNREPORTED
 from sundog.daemon.groups.method_outcomes import MethodOutcomes
-from sundog.daemon.groups.state_machine_types import Disable, stop_order
+from sundog.daemon.groups.state_machine_types import DirectStop, Disable, stop_order
 from sundog.daemon.groups.unit_states import GroupUnits
 from sundog.messages import msg
 from sundog.units import FAILED, STOPPED, WAITING, Unit, UnitStatus
@@ -30,14 +32,6 @@ SETTLE_S = 1.0
 RETRY_PERIOD_S = 30.0
 
 
-class StopResult(NamedTuple):
-    """The result of a stop. `final` means that the group cannot be started here again."""
-
-    ok: bool
-    reason: str = ""
-    final: bool = False
-
-
 class Leftovers(NamedTuple):
     """These units count as stopped, but must be stopped directly before the stop continues."""
 
@@ -47,8 +41,15 @@ class Leftovers(NamedTuple):
 class LayeredStop:
     """The state of one stop order. `scope` lists the units to stop, including all their dependents."""
 
-    def __init__(self, units: GroupUnits, outcomes: MethodOutcomes, scope: tuple[Unit, ...]) -> None:
+    def __init__(
+        self,
+        units: GroupUnits,
+        outcomes: MethodOutcomes,
+        scope: tuple[Unit, ...],
+        _ladder: Optional[StopLadder] = None,
+    ) -> None:
         self._units = units
+        self._ladder = _ladder or StopLadder(units, 0, (), must_finish=False)
         self._outcomes = outcomes
         self._scope = scope
         group = units.group
@@ -82,16 +83,23 @@ class LayeredStop:
         self._order_again = True
         return now >= self._requests_failed_since + RETRY_PERIOD_S
 
-    def advance(self, now: float) -> Union[StopResult, Disable, Leftovers, None]:
+    def advance(self, now: float) -> Union[StopResult, Disable, Leftovers, DirectStop, None]:
         """Return the next step or the result of the stop, or None if there is nothing to do but wait."""
         units = self._units
+        errors = self._outcomes.stop_errors
         self._note_starts()
-        failed = [unit for unit in units.failed_units() if unit in self._scope]
-        failing = [unit for unit in failed if unit in self._outcomes.stop_errors]
-        if failing:
-            return StopResult(False, units.describe_failure(failing[0], self._outcomes.stop_errors))
+        for unit in errors:
+            # The request after a forced stop may clear the failure of the killed method before a poll shows it.
+            is_cleared = self._ladder.was_forced(unit) and self._is_down(unit)
+            if unit in self._scope and (is_cleared or units.states[unit] == UnitStatus(FAILED)):
+                self._ladder.record_failure(unit, StopResult(False, units.describe_failure(unit, errors)))
+        self._ladder.record_hung_stops(now)
         left = self._outcomes.leftovers()
         stoppable = self._stoppable(set(left))
+        is_rest_down = all(self._is_down(unit) and not (unit in left and unit in units.names) for unit in stoppable)
+        escalation = self._ladder.choose_step(now, is_rest_down)
+        if escalation is not None:
+            return escalation
         due = [unit for unit in stoppable if unit not in self.ordered and not self._is_down(unit)]
         if due:
             return self._order(due)
@@ -125,14 +133,23 @@ class LayeredStop:
         return self._units.states[unit] == UnitStatus(STOPPED) and unit not in self._units.enabling
 
     def _stoppable(self, left: set[Unit]) -> list[Unit]:
-        """Return the units whose dependents are all down and not in `left`."""
+        """Return the units whose dependents are all down and not in `left`, except those whose stop has failed.
+
+        An application does not wait for a dependent that has been given up.
+        """
         gone: set[Unit] = set()
+        passed: set[Unit] = set()  # given up, or stopped below such a unit
         stoppable = []
         for unit in self._top_down:
-            if gone.issuperset(self._dependents[unit]):
+            waits_for = set(self._dependents[unit]) - gone
+            if waits_for and not (waits_for <= passed and self._ladder.is_application(unit)):
+                continue
+            if not self._ladder.has_failed(unit):
                 stoppable.append(unit)
                 if self._is_down(unit) and unit not in left:
-                    gone.add(unit)
+                    (passed if waits_for else gone).add(unit)
+            elif self._ladder.is_given_up(unit) and not self._units.states[unit].in_transition:
+                passed.add(unit)
         return stoppable[::-1]
 
     def _order(self, units: list[Unit]) -> Disable:
@@ -141,7 +158,9 @@ class LayeredStop:
         self._units.unchanged_since = self._failed_since = None
         return Disable(tuple(units), "")
 
-    def _handle_failed(self, now: float, stoppable: list[Unit]) -> Union[StopResult, Disable, None]:
+    def _handle_failed(
+        self, now: float, stoppable: list[Unit]
+    ) -> Union[StopResult, Disable, Leftovers, DirectStop, None]:
         """Handle the units that stay failed after their stop, although no stop method reported a failure."""
         units = self._units
         failed = [unit for unit in units.failed_units() if unit in stoppable]
@@ -160,9 +179,11 @@ class LayeredStop:
         clearable = {*self._outcomes.start_failures(), units.group.unit}
         older = [unit for unit in failed if unit in clearable and unit not in self._cleared]
         self._cleared.update(failed)
-        return self._clean_up_killed(failed) or (
-            self._order(older) if older else StopResult(False, units.describe_failure(failed[0], {}))
-        )
+        if older:
+            return self._order(older)
+        for unit in failed:  # the service manager has killed its stop method, or processes that ignored SIGTERM
+            self._ladder.record_failure(unit, StopResult(False, units.describe_failure(unit, {})))
+        return self.advance(now)
 
     def _repeat_order(self, now: float, stoppable: list[Unit]) -> Union[StopResult, Disable, None]:
         units = self._units
@@ -178,9 +199,6 @@ class LayeredStop:
                 ),
                 final=True,
             )
-        overdue = units.describe_overdue_stop(now)
-        if overdue:
-            return StopResult(False, overdue, final=True)
         stuck = units.is_stuck(now, STUCK_S)
         if not stuck and not self._order_again:
             return None
@@ -191,14 +209,3 @@ class LayeredStop:
             tuple(unit for unit in stoppable if not self._is_down(unit)),
             msg("still enabled while the group is stopping"),
         )
-
-    def _clean_up_killed(self, failed: list[Unit]) -> Optional[Disable]:
-        """Handle commands that ignored SIGTERM. They have been killed, and a direct stop cleans up the rest."""
-        group = self._units.group
-        leftover_codes = self._outcomes.leftover_codes
-        commands = {resource.unit(group.name) for resource in command_resources(group)}
-        if not commands.issuperset(failed) or any(leftover_codes.get(unit) == KILLED for unit in failed):
-            return None
-        leftover_codes.update(dict.fromkeys(failed, KILLED))
-        self._failed_since = None
-        return Disable(tuple(failed), "")

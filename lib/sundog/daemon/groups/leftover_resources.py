@@ -13,14 +13,12 @@ NO_KNOWN_START = "no-known-start"
 START_UNREPORTED = "start-unreported"
 START_FAILED = "start-failed"  # the start method has reported an error
 METHOD_FAILED = "method-failed"  # the method that failed may be the stop
-KILLED = "killed"
 
 #: The text of each reason that comes without a method's error.
 DESCRIPTIONS = {
     NO_KNOWN_START: msg("no start of it is known"),
     START_UNREPORTED: msg("its start has begun, but has reported no outcome"),
     METHOD_FAILED: msg("its start or stop has failed"),
-    KILLED: msg("it did not exit on SIGTERM"),
 }
 
 
@@ -47,7 +45,7 @@ def plan_direct_stop(group: Group, epoch: int, left: Mapping[str, str]) -> Direc
     }
     # The stop command of a one-shot may fail because its failed start did nothing.
     oneshots = {one.name for one in command_resources(group) if by_hook(one.type, "is_oneshot", one.params)}
-    tried = (NO_KNOWN_START, METHOD_FAILED, KILLED)
+    tried = (NO_KNOWN_START, METHOD_FAILED)
     return DirectStop(
         group.name,
         epoch,

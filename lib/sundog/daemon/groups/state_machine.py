@@ -352,12 +352,18 @@ class GroupStateMachine(PartialGroup):
             return self._pass_on(StartResult(True))
         return []
 
+    def may_retry_stop(self, unit: Unit) -> bool:
+        """Return whether the service manager should repeat a stop method that has failed."""
+        step = self._stop_step
+        return step is None or not (self.is_stopping_gracefully or step.ladder.takes_over_retries(unit))
+
     def finish_direct_stop(
         self, ok: bool, reason: str, final: bool = False, resource: str = "", detail: str = ""
     ) -> list[GroupAction]:
         """Handle the end of a `DirectStop`. `final` means that the leftovers prevent any further start here."""
         if self._stop_step is not None:
-            return self._pass_on(self._stop_step.finish_direct_stop(self._polled_at, StopResult(ok, reason, final)))
+            result = StopResult(ok, reason, final)
+            return self._pass_on(self._stop_step.finish_direct_stop(self._polled_at, result, resource))
         if final:
             return self._pass_on(StartResult(False, reason, resource, detail))
         return [] if self._operation is None else self._operation.finish_clearing()

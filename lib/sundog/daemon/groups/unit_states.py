@@ -1,5 +1,6 @@
 """The last polled states of one group's units, and the facts that follow from those states alone. Pure."""
 
+import math
 from typing import Mapping, Optional
 
 from sundog.config.model import Group
@@ -16,6 +17,8 @@ class GroupUnits:
     def __init__(self, group: Group, wording: Wording) -> None:
         self.wording = wording
         self.timeout_multiplier = 1.0  # the current timeout multiplier
+        #: The time in which the resources in zones must stop, once the node has a deadline for its shutdown.
+        self.zone_stop_limit_s = math.inf
         self.states: dict[Unit, UnitStatus] = {}
         self.enabling: set[Unit] = set()  # the coordinator has requested their start, which no poll shows yet
         #: The problems of the host's services, or None before their first reading.

@@ -341,6 +341,12 @@ def export_pool(run: Run, pool: str, *, timeout_s: float) -> None:
             msg("zpool status {pool} names it; zpool detach {pool} DISK, or remove it from the other pool", pool=pool),
             result.last_line,
         )
+    if "pool is busy" in result.said and "unmount" not in result.said:
+        raise PoolBusy(
+            msg("pool {pool} cannot be exported: it is in use, although its file systems are unmounted", pool=pool),
+            msg("look for a 'zfs send' or 'zfs receive', and for open volumes"),
+            result.last_line,
+        )
     if "busy" in result.said:
         raise PoolBusy(
             msg("pool {pool} cannot be exported: one of its file systems is in use", pool=pool),

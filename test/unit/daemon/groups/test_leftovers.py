@@ -88,6 +88,7 @@ def test_direct_stop_is_repeated_after_a_daemon_crash_and_the_group_waits(cell: 
 
 def test_failed_direct_stop_still_blocks_the_group_after_a_daemon_restart(cell: InstantCluster) -> None:
     track = cannot_mount(cell, "n1", 1)
+    track.finish_direct_stop(False, "data: pool is busy")  # a forced stop follows, and fails too
     for event in track.finish_direct_stop(False, "data: pool is busy"):
         cell.submit("n1", event)
     cell.run(2.0)

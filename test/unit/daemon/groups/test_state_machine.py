@@ -6,6 +6,7 @@ import pytest
 
 from sundog.config.model import Group, Resource
 from sundog.core.messages.events import Activated, Deactivated, GroupFailed, OperatorDisabled, OperatorEnabled
+from sundog.daemon.groups._stop_ladder import ForcedStop
 from sundog.daemon.groups.layered_stop import SETTLE_S, STUCK_S
 from sundog.daemon.groups.state_machine import GroupStateMachine
 from sundog.daemon.groups.state_machine_types import DirectStop, Disable, Enable, Wording
@@ -163,9 +164,10 @@ def test_failed_stop_is_reported_with_its_reason(track):
     active(track)
     track.deactivate(3)
     track.record_outcome(DATA, "stop", False, "pool shopweb is busy")
-    assert track.handle_poll(1, states("maintenance", "disabled", "disabled")) == [
-        Deactivated("web", 3, False, "data: pool shopweb is busy")
-    ]
+    reason = "data: pool shopweb is busy"
+    forced = ForcedStop("web", 3, ("data",), reason=reason)
+    assert track.handle_poll(1, states("maintenance", "disabled", "disabled")) == [forced]
+    assert track.finish_direct_stop(False, reason) == [Deactivated("web", 3, False, reason)]
 
 
 def test_a_kill_that_did_not_empty_its_contract_is_a_failed_stop_too(track):
@@ -173,7 +175,7 @@ def test_a_kill_that_did_not_empty_its_contract_is_a_failed_stop_too(track):
     down_to_the_pool(track)
     assert track.handle_poll(1, states("maintenance", "disabled", "disabled")) == []
     found = track.handle_poll(1 + SETTLE_S, states("maintenance", "disabled", "disabled"))
-    assert found == [Deactivated("web", 3, False, f"data is in maintenance (svcs -x {fmri_of(DATA)})")]
+    assert found == [ForcedStop("web", 3, ("data",), reason=f"data is in maintenance (svcs -x {fmri_of(DATA)})")]
 
 
 @pytest.mark.parametrize("above", ["online*", "online"])
@@ -311,9 +313,10 @@ def test_command_whose_stop_has_failed_does_not_count_as_never_started():
     track.adopt(app_states("online", "online", "online"))
     track.deactivate(3)
     track.record_outcome(APP, "stop", False, "status 1")
-    failed = [Deactivated("web", 3, False, "ip: status 1")]
-    assert track.handle_poll(1, app_states("online", "maintenance", "disabled")) == failed
+    assert isinstance(track.handle_poll(1, app_states("online", "maintenance", "disabled"))[0], ForcedStop)
+    assert track.finish_direct_stop(False, "ip: status 1") == [Deactivated("web", 3, False, "ip: status 1")]
     assert not is_excused(track)
+    assert isinstance(track.finish_direct_stop(False, "ip: status 1")[0], ForcedStop)
     assert not track.finish_direct_stop(False, "ip: status 1")[0].ok and not is_excused(track)
 
 
@@ -323,18 +326,22 @@ def test_killed_command_has_stopped_when_no_process_is_left():
     track.deactivate(3)
     killed = app_states("disabled", "maintenance", "disabled")
     assert track.handle_poll(1, killed) == []
-    assert track.handle_poll(1 + SETTLE_S, killed) == [Disable((APP,), "")]
-    assert track.handle_poll(3, app_states("disabled", "disabled", "disabled")) == [DirectStop("web", 3, ("ip",))]
-    assert track.finish_direct_stop(True, "") == [Deactivated("web", 3, True)]
+    assert isinstance(track.handle_poll(1 + SETTLE_S, killed)[0], ForcedStop)
+    assert track.finish_direct_stop(True, "") == [Disable((APP,), "")]
+    assert track.handle_poll(3, app_states("disabled", "disabled", "disabled")) == [Deactivated("web", 3, True)]
 
 
 def test_killed_command_that_stays_in_maintenance_has_not_stopped():
     track = GroupStateMachine(COMMAND, SMF_WORDING)
     track.adopt(app_states("online", "online", "online"))
     track.deactivate(3)
-    found = [track.handle_poll(second, app_states("disabled", "maintenance", "disabled")) for second in range(5)]
-    assert found[1] == [Disable((APP,), "")]
-    assert found[3] == [Deactivated("web", 3, False, f"ip is in maintenance (svcs -x {fmri_of(APP)})")]
+    for second in range(20):
+        found = track.handle_poll(second, app_states("disabled", "maintenance", "disabled"))
+        if track.direct_stop is not None:
+            assert track.finish_direct_stop(True, "") == [Disable((APP,), "")]
+        elif found:
+            break
+    assert found == [Deactivated("web", 3, False, f"ip is in maintenance (svcs -x {fmri_of(APP)})")]
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,132 @@
+"""Carries out the steps that daemon/groups/_stop_ladder.py chooses, and writes each of them to the journal."""
+
+import asyncio
+import contextlib
+from functools import partial
+from typing import Any, Callable
+
+from sundog import polling
+from sundog.config.model import Group, Resource
+from sundog.daemon.groups._stop_forces import StopForces
+from sundog.daemon.groups._stop_ladder import ForcedStop, find_zone, has_processes
+from sundog.daemon.groups.direct_stops import RETRY_INTERVAL_S, DirectStopper, DirectStopResult
+from sundog.daemon.groups.layered_stop import RETRY_PERIOD_S
+from sundog.daemon.groups.state_machine_types import DirectStop
+from sundog.daemon.tasks import in_thread
+from sundog.errors import SundogError
+from sundog.messages import msg
+from sundog.platforms.processes import ProcessStuck
+from sundog.resource import hook
+from sundog.system.run import CommandMissing, CommandNotRun
+
+#: A backup script may begin its next transfer when one has been ended.
+MAX_HOLDER_ROUNDS = 3
+#: Further holders of one round are only counted in the journal.
+MAX_LOGGED_HOLDERS = 20
+
+
+class ForcedStopper(DirectStopper):
+    """A direct stopper that also takes the order `ForcedStop`."""
+
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        sweep: Callable[[str, str], None],
+        host: StopForces,
+        log: Callable[..., None],
+        without_released: Callable[[Group], Group],
+    ) -> None:
+        super().__init__(loop, sweep)
+        self._host = host
+        self._log = log
+        self._without_released = without_released
+
+    async def stop_resources(self, group: Group, order: DirectStop) -> DirectStopResult:
+        if not isinstance(order, ForcedStop):
+            return await super().stop_resources(group, order)
+        resource = next(one for one in group.resources if one.name in order.resources)
+        async with self._locks.setdefault(group.name, asyncio.Lock()):
+            try:
+                is_stopped = await self._force(group, resource, order)
+            except SundogError as error:
+                reason = msg("{resource}: {error}", resource=resource.name, error=str(error))
+                return DirectStopResult(reason, resource.name, isinstance(error, ProcessStuck), str(error))
+        return DirectStopResult("" if is_stopped else order.reason, resource.name, False)
+
+    async def _force(self, group: Group, resource: Resource, order: ForcedStop) -> bool:
+        """Return whether the stop may go on. Raises SundogError."""
+        if self._without_released(group).find_resource(resource.name) is None:
+            return True  # it leaves the cluster, and keeps running
+        if not has_processes(resource):
+            await self._stop_without_holders(group, resource)
+            return True
+        if not order.is_repeated:
+            self._write_entry(group, _describe_kill(group, resource, order))
+        if order.ends_with_zone:
+            with contextlib.suppress(SundogError):  # the halt of the zone ends what survives
+                await self._call(self._host.kill_unit, group, resource)
+            return True
+        await self._call(self._host.kill_unit, group, resource)
+        await self._call(self._host.kill_other_processes, group, resource)
+        if hook(resource.type, "is_stopped"):
+            return bool(await self._call(self._host.is_proven_stopped, group, resource))
+        await self.stop_resource(group.name, resource.name)
+        return True
+
+    async def _stop_without_holders(self, group: Group, resource: Resource) -> None:
+        """End the resource's holders, and stop it. Raises SundogError."""
+        for rounds_left in reversed(range(MAX_HOLDER_ROUNDS)):
+            ended: list[str] = []
+            with contextlib.suppress(SundogError):  # the stop shows whether a holder is left
+                await self._call(partial(self._host.end_holders, report=ended.append), group, resource)
+            self._log_holders(group, resource, ended)
+            try:
+                await self.stop_resource(group.name, resource.name)
+                return
+            except SundogError:
+                if not ended or not rounds_left:
+                    raise
+
+    def _log_holders(self, group: Group, resource: Resource, ended: list[str]) -> None:
+        listed = ended[:MAX_LOGGED_HOLDERS]
+        if len(ended) > len(listed):
+            listed.append(msg("{count} more processes use it", count=len(ended) - len(listed)))
+        for holder in listed:
+            text = msg(
+                "ended what kept {resource} of group {group} from stopping: {holder}",
+                resource=resource.name,
+                group=group.name,
+                holder=holder,
+            )
+            self._write_entry(group, text)
+
+    def _write_entry(self, group: Group, text: str) -> None:
+        self._log("STOP-FORCED", "warning", text, group=group.name)
+
+    async def _call(self, step: Callable[[Group, Resource], Any], group: Group, resource: Resource) -> Any:
+        """Run a step in a thread. Like a direct stop, it is retried while the host cannot create a process."""
+        async for _ in polling.attempts_async(RETRY_PERIOD_S, RETRY_INTERVAL_S):
+            try:
+                return await in_thread(self._loop, partial(step, group, resource))
+            except CommandMissing:
+                raise
+            except CommandNotRun as error:
+                last_error = error
+        raise last_error
+
+
+def _describe_kill(group: Group, resource: Resource, order: ForcedStop) -> str:
+    if order.ends_with_zone:
+        return msg(
+            "{resource} of group {group} did not stop, and ends with zone {zone}: {reason}",
+            resource=resource.name,
+            group=group.name,
+            zone=find_zone(resource),
+            reason=order.reason,
+        )
+    return msg(
+        "{resource} of group {group} did not stop, so its processes are killed: {reason}",
+        resource=resource.name,
+        group=group.name,
+        reason=order.reason,
+    )

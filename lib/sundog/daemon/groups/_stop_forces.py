@@ -1,0 +1,75 @@
+"""The operations on this host that force a resource to stop. Each call blocks, and may raise SundogError."""
+
+import contextlib
+import copy
+from typing import Callable, Iterator, Mapping
+
+from sundog import platforms
+from sundog.config.model import Group, Resource
+from sundog.errors import SundogError
+from sundog.kinds import defect
+from sundog.messages import msg, strerror
+from sundog.platforms.service_manager import ServiceManager
+from sundog.resource import hook
+from sundog.solaris.host import Host
+
+
+class StopForces:
+    """The interface, for a host on which nothing can be forced."""
+
+    def kill_unit(self, group: Group, resource: Resource) -> None:
+        """Kill the processes that the resource's methods have started, and a method that still runs."""
+
+    def kill_other_processes(self, group: Group, resource: Resource) -> None:
+        """Kill the resource's processes outside its unit, such as those of an SMF service."""
+
+    def is_proven_stopped(self, group: Group, resource: Resource) -> bool:
+        """Ask the hook `is_stopped`, after the processes have been killed."""
+        return False
+
+    def end_holders(self, group: Group, resource: Resource, report: Callable[[str], None]) -> None:
+        """End whatever keeps the resource from stopping, and pass a description of each to `report`."""
+
+
+class LocalStopForces(StopForces):
+    host: Host
+    manager: ServiceManager
+    _probe_variables: Callable[[Resource], Mapping[str, str]]
+
+    def kill_unit(self, group: Group, resource: Resource) -> None:
+        with raising_sundog_errors(resource):
+            platforms.current().processes.kill_all(self.host.run, self.manager.name_of(resource.unit(group.name)))
+
+    def kill_other_processes(self, group: Group, resource: Resource) -> None:
+        kill = hook(resource.type, "kill_processes")
+        if kill is not None:
+            with raising_sundog_errors(resource):
+                kill(self.host, resource.params)
+
+    def is_proven_stopped(self, group: Group, resource: Resource) -> bool:
+        host = copy.copy(self.host)
+        host.fmri = self.manager.name_of(resource.unit(group.name))
+        host.variables = self._probe_variables(resource)
+        with raising_sundog_errors(resource):
+            return bool(hook(resource.type, "is_stopped")(host, resource.params))
+
+    def end_holders(self, group: Group, resource: Resource, report: Callable[[str], None]) -> None:
+        with raising_sundog_errors(resource):
+            for holder in hook(resource.type, "end_holders")(self.host, resource.params):
+                report(holder)
+
+
+@contextlib.contextmanager
+def raising_sundog_errors(resource: Resource) -> Iterator[None]:
+    """Keep any other error, such as a defect in a type, from ending the coordinator."""
+    try:
+        yield
+    except SundogError:
+        raise
+    except OSError as error:
+        raise SundogError(
+            msg("{name} cannot be stopped: {error}", name=resource.name, error=strerror(error)),
+            msg("check the host's health with 'sundog status', and stop {name} by hand", name=resource.name),
+        ) from error
+    except Exception as error:
+        raise defect(resource.type, error) from error

@@ -1,0 +1,172 @@
+"""Decides what follows when a resource fails to stop, so that a reset of the host is the last step. Pure.
+
+1. The resource's processes are killed, and evidence decides whether it has stopped.
+2. A resource in a zone needs no evidence if the zone stops too. The stop continues in its layers, so the zone's other
+   resources stop cleanly. The zone's own stop then shuts it down or halts it, and fails unless the zone is down.
+3. If the stop must finish, whatever holds the group's storage is ended. That waits until nothing else is stopping,
+   because a resource that is still shutting down may be the holder.
+
+If none of this helps, the resource is given up. A stop that can be aborted fails at once. One that must finish first
+stops the other applications, because a reset would give them no time. daemon/groups/_forced_stops.py carries the steps
+out.
+"""
+
+from typing import Collection, NamedTuple, Optional, Union
+
+from sundog.config.model import Resource
+from sundog.daemon.groups import progress
+from sundog.daemon.groups.state_machine_types import DirectStop
+from sundog.daemon.groups.unit_states import GroupUnits
+from sundog.messages import msg
+from sundog.records import dataclass
+from sundog.resource import hook, trait
+from sundog.units import RUNNING, Unit, UnitStatus
+
+#: SMF runs a stop method three times, and each of them may hang until it is killed.
+MAX_FORCED_STOPS = 5
+#: The time that a stop method gets after its predecessor was killed.
+RETRIED_METHOD_S = 5.0
+#: The time that a resource in a zone gets even if the time for all of them has run out.
+MIN_STOP_IN_ZONE_S = 20.0
+
+
+class StopResult(NamedTuple):
+    """The result of a stop. `final` means that the group cannot be started here again."""
+
+    ok: bool
+    reason: str = ""
+    final: bool = False
+
+
+@dataclass(frozen=True)
+class ForcedStop(DirectStop):
+    """Force the one resource in `resources` to stop. `reason` says how its stop has failed."""
+
+    reason: str = ""
+    ends_with_zone: bool = False
+    is_repeated: bool = False
+
+
+def has_processes(resource: Resource) -> bool:
+    """Return whether the resource runs processes that can be killed."""
+    kind = resource.type
+    return bool(trait(kind, "IN_CONTRACT") or trait(kind, "MAY_RUN_SERVER") or hook(kind, "kill_processes"))
+
+
+def find_zone(resource: Resource) -> str:
+    """Return the zone in which the resource's processes run, or "". The configuration makes it a dependency."""
+    return (getattr(resource.params, "zone", None) or "") if has_processes(resource) else ""
+
+
+class StopLadder:
+    """The failures in one stop of the units in `scope`. `must_finish` means that the stop cannot be aborted."""
+
+    def __init__(self, units: GroupUnits, epoch: int, scope: Collection[Unit], must_finish: bool) -> None:
+        self._units = units
+        self._epoch = epoch
+        self._must_finish = must_finish
+        group = units.group
+        self._resources = {one.unit(group.name): one for one in group.resources if one.unit(group.name) in scope}
+        self._failures: dict[Unit, StopResult] = {}
+        self._given_up: dict[Unit, float] = {}  # each with the time
+        self._forced_at: dict[Unit, list[float]] = {}
+        self._stopping_since: dict[Unit, float] = {}
+        self._began_at: Optional[float] = None
+
+    def has_failed(self, unit: Unit) -> bool:
+        return unit in self._failures
+
+    def was_forced(self, unit: Unit) -> bool:
+        return unit in self._forced_at
+
+    def is_given_up(self, unit: Unit) -> bool:
+        return unit in self._given_up
+
+    def is_application(self, unit: Unit) -> bool:
+        return unit in self._resources and has_processes(self._resources[unit])
+
+    def takes_over_retries(self, unit: Unit) -> bool:
+        """Return whether a failed stop method need not run again, because its forced stop repeats it.
+
+        These methods have waited and retried by themselves. An operator's command keeps all its attempts.
+        """
+        resource = self._resources.get(unit)
+        if resource is None or not self._must_finish:
+            return False
+        return bool(hook(resource.type, "end_holders") or hook(resource.type, "kill_processes"))
+
+    def record_failure(self, unit: Unit, failure: StopResult) -> None:
+        """Record a failed stop. A `final` failure is one in which something hangs."""
+        self._failures.setdefault(unit, failure)
+
+    def record_hung_stops(self, now: float) -> None:
+        units = self._units
+        self._began_at = now if self._began_at is None else self._began_at
+        self._stopping_since = {
+            unit: self._stopping_since.get(unit, now)
+            for unit in self._resources
+            if units.states[unit] == UnitStatus(RUNNING, in_transition=True)
+        }
+        overdue = units.describe_overdue_stop(now)
+        is_late_for_zones = now - self._began_at >= units.zone_stop_limit_s
+        for unit, since in self._stopping_since.items():
+            resource = self._resources[unit]
+            if unit in self._forced_at and now - self._forced_at[unit][-1] < RETRIED_METHOD_S:
+                continue
+            if overdue and now >= (units.killed_at(resource.name) or now):
+                self.record_failure(unit, StopResult(False, overdue, final=True))
+            elif is_late_for_zones and now - since >= MIN_STOP_IN_ZONE_S and self._ends_with_zone(resource):
+                reason = msg("{name}: its stop would outlast protection.shutdown", name=resource.name)
+                self.record_failure(unit, StopResult(False, reason, final=True))
+
+    def choose_step(self, now: float, is_rest_down: bool) -> Union[ForcedStop, StopResult, None]:
+        """Return the next forced stop, or the failure of the whole stop, or None if the other units go on.
+
+        `is_rest_down` means that every unit has stopped, has failed, or is needed by one that has failed.
+        """
+        for unit, failure in self._failures.items():
+            if unit in self._given_up:
+                continue
+            if not self._can_force(unit, failure):
+                self._given_up[unit] = now
+            elif self.is_application(unit) or is_rest_down:
+                return self._force(now, unit, failure)
+        if not self._given_up:
+            return None
+        first, given_up_at = next(iter(self._given_up.items()))
+        # The service manager may never carry out a stop beside one that hangs.
+        patience_s = max(map(progress.stop_timeout_s, self._resources.values()), default=0.0)
+        is_overdue = now - given_up_at >= patience_s * self._units.timeout_multiplier
+        return self._failures[first] if is_rest_down or is_overdue or not self._must_finish else None
+
+    def finish_forced_stop(self, now: float, unit: Unit, result: StopResult) -> None:
+        failure = self._failures.pop(unit)
+        if not result.ok:
+            self._failures[unit] = failure._replace(reason=result.reason)
+            self._given_up[unit] = now
+
+    def _can_force(self, unit: Unit, failure: StopResult) -> bool:
+        resource = self._resources.get(unit)
+        if resource is None or len(self._forced_at.get(unit, ())) >= MAX_FORCED_STOPS:
+            return False
+        if has_processes(resource):
+            return True
+        # Storage that is merely busy fails at once. A stop of it that hangs is waiting for a device.
+        return self._must_finish and not failure.final and hook(resource.type, "end_holders") is not None
+
+    def _force(self, now: float, unit: Unit, failure: StopResult) -> ForcedStop:
+        resource = self._resources[unit]
+        is_repeated = unit in self._forced_at
+        self._forced_at.setdefault(unit, []).append(now)
+        return ForcedStop(
+            self._units.group.name,
+            self._epoch,
+            (resource.name,),
+            reason=failure.reason,
+            ends_with_zone=self._ends_with_zone(resource),
+            is_repeated=is_repeated,
+        )
+
+    def _ends_with_zone(self, resource: Resource) -> bool:
+        zone = find_zone(resource)
+        return bool(zone) and any(one.type == "zone" and one.params.zone == zone for one in self._resources.values())

@@ -1,0 +1,146 @@
+"""The holders of a pool that have no open file are named, and only the right ones are ended."""
+
+import signal
+import zlib
+
+import pytest
+
+from sundog.config.fields import PoolName
+from sundog.resource import exec as exec_type
+from sundog.resource import zpool
+from sundog.resource.parts import _storage_holders
+from sundog.solaris.storage import _kernel_users, _zfs_transfers, comstar
+from sundog.system.run import CommandResult
+from unit.scripted import contract, host
+
+NOTHING = (0, "", "")
+POOL = zpool.Params(PoolName("tank"))
+OURS = "svc:/system/sundog/"
+
+
+def print_arguments(command):
+    words = command.split()
+    if "send" in words:  # zfs_main.c, zfs_do_send
+        words[-1] = words[-1].partition("@")[0] or words[-1]
+    lines = [f"argv[{index}]: {word}\n" for index, word in enumerate(words)]
+    return 0, f"1:\t{command[:79]}\n{''.join(lines)}", ""
+
+
+def make_token(snapshot):
+    packed = b"\0\1\0\0" + b"fromguid\0" + bytes(23) + b"toname\0\0" + snapshot.encode() + bytes(8)
+    return f"1-e604ea4bf-{len(packed):x}-{zlib.compress(packed).hex()}"
+
+
+@pytest.fixture
+def signals(monkeypatch, tmp_path):
+    """Record the signals, to which no process reacts. The host has no COMSTAR, volumes or lofi."""
+    sent = []
+    monkeypatch.setattr(_storage_holders, "send_signal", lambda *call: sent.append(call) or True)
+    monkeypatch.setattr(_storage_holders, "wait_for_exit", lambda *_: None)
+    monkeypatch.setattr(comstar, "STMFADM", f"{tmp_path}/stmfadm")
+    monkeypatch.setattr(_kernel_users, "LOFIADM", f"{tmp_path}/lofiadm")
+    monkeypatch.setattr(_kernel_users, "VOLUME_DIRECTORY", f"{tmp_path}/zvol")
+    return sent
+
+
+def make_host(mounts="", **answers):
+    quiet = dict.fromkeys(("zoneadm", "svcprop", "fuser", "ctstat", "ps", "umount"), NOTHING)
+    return host(**{**quiet, "mount": (0, f"tank - /tank zfs - no rw\n{mounts}", ""), **answers})
+
+
+@pytest.mark.parametrize(
+    ("command", "pool"),
+    [
+        ("zfs send tank/shop@nightly", "tank"),
+        (f"/sbin/zfs send -R -I tank/{'a' * 80}@1 tank/{'a' * 80}@2", "tank"),
+        ("zfs send tank@2 -i @1", "tank"),
+        ("zfs send -i tank#mark tank", "tank"),
+        ("zfs send tank2/tank@tank", "tank2"),
+        (f"zfs send -v -t {make_token('tank/shop@1')}", "tank"),
+        (f"zfs send -t{make_token('backup/tank@1')}", "backup"),
+        (f"zfs send -t 1-0-0-{'ab' * 20}", ""),
+        ("zfs receive -o origin=backup/a@1 -F backup/tank", "backup"),
+        ("zfs recv -d tank", "tank"),
+        ("zfs diff -H tank/a@1 @2", "tank"),
+        ("zfs list tank", None),
+        ("", None),
+    ],
+)
+def test_pool_of_a_zfs_command(command, pool):
+    transfer = _zfs_transfers.read_transfer(host(pargs=print_arguments(command))[0].run, 1)
+    assert (transfer and transfer.pool) == pool
+
+
+def test_transfers_of_the_pool_are_named_and_ended_and_those_of_other_pools_are_not(signals):
+    here, script = make_host(
+        pgrep=(0, "11\n12\n13\n", ""), ctstat=(0, contract(1, f"{OURS}replication:default", 13), "")
+    )
+    commands = {11: "zfs send tank@1", 12: "zfs receive backup/tank", 13: "zfs send tank/copy@1"}
+    script.answers.update({f"pargs -a {pid}": print_arguments(command) for pid, command in commands.items()})
+    assert zpool.holders(here, POOL) == ["process 11 (zfs send tank@1) uses pool tank"] and not signals
+    assert len(list(zpool.end_holders(here, POOL))) == 2
+    assert signals == [(pid, number) for number in (signal.SIGTERM, signal.SIGKILL) for pid in (11, 13)]
+
+
+def test_daemons_zones_and_mounts_of_the_cluster_are_spared(signals):
+    here, script = make_host(
+        "/tank/www - /zones/ours/root/www lofs - no rw\nmore - /tank/more zfs - no rw\n/tank/a - /a lofs - no rw\n"
+        "/tank - /zones/apart/root/mnt lofs - no rw,zone=apart\n",
+        zoneadm_list=(
+            0,
+            "1:ours:running:/zones/ours:u:sparse:shared\n2:wiki:running:/tank/wiki:u:sparse:shared\n"
+            "3:apart:running:/tanker/apart:u:sparse:shared\n",
+            "",
+        ),
+        fuser=(0, " 1 20 21 22", "/tank: c(root)o(root)o(root)c(ann)\n"),
+        ctstat=(0, contract(1, f"{OURS}coordinator:default", 20), ""),
+    )
+    script.answers["svcprop -f -p sundog/zone"] = (0, f"{OURS}z/:properties/sundog/zone astring ours\n", "")
+    script.answers["svcprop -f -p sundog/pool"] = (0, f"{OURS}p/:properties/sundog/pool astring more\n", "")
+    script.answers.update({"pgrep -z ours": (0, "21\n", ""), "pgrep -f": (1, "", "")})
+    list(zpool.end_holders(here, POOL))
+    assert {pid for pid, _ in signals} == {22}
+    changes = [line for line in script.asked if line.startswith(("zoneadm -z", "umount"))]
+    assert changes == ["zoneadm -z wiki shutdown", "zoneadm -z wiki halt", "umount /a"]
+
+
+def test_users_of_volumes_are_named_and_released_but_the_dump_device_stays(signals, tmp_path):
+    (tmp_path / "lofiadm").touch()
+    (tmp_path / "zvol").mkdir()
+    volumes = f"{tmp_path}/zvol/dsk"
+    here, script = make_host(
+        zfs=(0, "tank/swap\ntank/dump\ntank/raw\n", ""),
+        ps=(0, " 30 dd\n", ""),
+        swap=(0, f"swapfile dev swaplo blocks free\n{volumes}/tank/swap 1,2 8 9 9\n{volumes}/rpool/s 1,3 8 9 9\n", ""),
+        dumpadm=(0, f"       Dump device: {volumes}/tank/dump (dedicated)\n", ""),
+        lofiadm=(0, "Block Device  File\tOptions\n/dev/lofi/1   /tank/a b.iso  \t-\n/dev/lofi/2   /tank2/c\t-\n", ""),
+    )
+    script.answers["fuser -f"] = (0, " 30", "")
+    assert zpool.holders(here, POOL) == [
+        "process 30 (dd) has a volume of pool tank open",
+        "/tank/a b.iso is attached as /dev/lofi/1",
+        f"{volumes}/tank/swap is a swap device",
+        f"{volumes}/tank/dump is the dump device",
+    ]
+    assert len(list(zpool.end_holders(here, POOL))) == 3
+    assert {pid for pid, _ in signals} == {30}
+    assert [line for line in script.asked if " -d " in line] == [
+        "lofiadm -d /dev/lofi/1",
+        f"swap -d {volumes}/tank/swap",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("keys", "probe_status", "is_stopped"),
+    [
+        ({"stop": "/down"}, 0, True),
+        ({"stop": "/down", "probe": "/ask"}, 1, True),
+        ({"stop": "/down", "probe": "/ask"}, 0, False),
+        ({"probe": "/ask"}, 0, True),
+        ({"stop": "/down", "probe": "/ask", "oneshot": "true"}, 1, False),
+    ],
+)
+def test_killed_command_has_stopped_only_if_nothing_of_it_can_remain(keys, probe_status, is_stopped):
+    here, _ = host()
+    here.run_as = lambda user, argv, timeout_s: CommandResult(tuple(argv), probe_status, "", "", False, 0.0)
+    assert exec_type.is_stopped(here, exec_type.Params("/up", **keys)) is is_stopped
