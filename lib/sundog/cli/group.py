@@ -97,7 +97,7 @@ def force_option(handler: Callable[..., Any]) -> Callable[..., Any]:
 
 @command.command(epilog=EXITS)
 @click.argument("name")
-@click.option("--zone", "zones", multiple=True, metavar="ZONE", help="A zone that runs on any node; may be repeated.")
+@click.option("--zone", multiple=True, metavar="ZONE", help="A zone that runs on any node; may be repeated.")
 @click.option("--pool", "pools", multiple=True, metavar="POOL", help="All running zones of a pool; may be repeated.")
 @click.option(
     "--standby",
@@ -115,12 +115,12 @@ def force_option(handler: Callable[..., Any]) -> Callable[..., Any]:
 def add(
     session: Session,
     name: str,
-    zones: Sequence[str],
-    pools: Sequence[str],
+    zone: Sequence[str],
     standbys: Sequence[str],
     dry_run: bool,
     yes: bool,
     comment: str,
+    pools: Sequence[str] = (),
 ) -> None:
     """Protect running zones, without stopping them.
 
@@ -139,6 +139,7 @@ def add(
       sundog group add web --zone web1 --zone wiki
       sundog group add hosting --pool tank
     """
+    zones = [zone] if isinstance(zone, str) else zone  # a program may pass one name
     if not zones and not pools:
         raise click.UsageError(msg("name the zones with --zone, or their pool with --pool"))
     from sundog.cli.local import zone_protection  # imported late: the wizard is slow to import
