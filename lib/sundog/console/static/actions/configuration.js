@@ -34,7 +34,13 @@ function failure(answer) {
     return { ok: false, excerpts,
       error: t("The change has failed, and was not rolled back ({reason}): {causes}", values) };
   }
-  return { ok: false, excerpts, error: t("The change was rolled back: {causes}", { causes: causes(answer.failed) }),
+  const { stopped = [], kept_running: kept = [] } = answer;
+  const sentences = [
+    t("The change was rolled back: {causes}", { causes: causes(answer.failed) }),
+    stopped.length > 0 && t("the rollback has stopped or restarted {names}", { names: stopped.join(", ") }),
+    kept.length > 0 && t("left running outside the cluster: {names}", { names: kept.join(", ") }),
+  ];
+  return { ok: false, excerpts, error: sentences.filter(Boolean).join("; "),
     remedy: causes(undone.failed)
       && t("Still failing after the rollback: {causes}", { causes: causes(undone.failed) }) };
 }
