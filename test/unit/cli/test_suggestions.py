@@ -129,7 +129,8 @@ def test_the_help_of_a_test_command_leads_to_its_row(name):
 @pytest.mark.parametrize(
     "typed, words",
     [
-        ("group remove web", "cluster.yaml is stopped"),
+        ("resource remove web.zone", "cluster.yaml is stopped"),
+        ("group delete web", "--keep-running"),
         ("node freeze n1", "moves every group"),
         ("resource offline web.zone", "all resources"),
         ("group switch web -to n1", "--node"),

@@ -38,6 +38,7 @@ GUESSES = {
     "timeline": "history, group history|timeline",
     "collect": "report|support|hagetcf|explorer, cluster report",
     "group add": "protect, group create|new, zone add|protect",
+    "group remove": "unprotect, group delete|del|rm|release, zone remove|release",
     "group move": "group|resource move|switch|switchover|failover|migrate|relocate|remaster|failback|ban",
     "group online": "start|enable, group|resource online|start|enable|up",
     "group offline": "stop|disable, group|resource offline|stop|disable|down",
@@ -79,7 +80,8 @@ GUESSES = {
     "export": f"config, config {_SHOW}|export|dump|save, cluster|group|resource config|export",
     "apply": (
         "config|refresh|reload, config apply|edit|set|load|reload|push, "
-        f"group|resource|monitor|fence|link|alert add|create|edit|modify|set|update|{_REMOVE}"
+        "group|resource|monitor|fence|link|alert add|create|edit|modify|set|update, "
+        f"resource|monitor|fence|link|alert {_REMOVE}"
     ),
     "diff": "config diff",
     "rollback": "undo|revert, config rollback|checkpoint|history",
@@ -96,6 +98,7 @@ GUESSES = {
 #: What a suggested command does beyond the guess, or how it is used.
 NOTES = {
     "apply": msg("Edit an exported copy first. A group or resource that you remove from cluster.yaml is stopped."),
+    "group remove": msg("That stops the group, unless you add --keep-running."),
     "group move": msg("Name the node with --node."),
     "group offline": msg("That stops all resources of the group."),
     "node drain": msg("A drain moves every group off the node."),
