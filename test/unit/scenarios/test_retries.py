@@ -21,12 +21,13 @@ full = pytest.mark.full
 )
 def test_group_returns_to_the_node_of_an_earlier_failure(tmp_path, fault, more):
     async def scene(shop):
-        within_s = 120 if fault == NO_ANSWER else 20  # each of two restarts has its `start_wait`
+        # Each of two restarts has its `start_wait`. Beside another application, a failed start is repeated for 30 s.
+        within_s = {NO_ANSWER: 120, NO_START: 50 if more else 20}.get(fault, 20)
         for broken, other in ("n1", "n2"), ("n2", "n1"), ("n1", "n2"):
             shop.break_on(fault, broken)
             await shop.expect_service(other, within_s)
             shop.faults.clear()
-            await sleep(20 if fault == NO_START else 70)
+            await sleep(20 if fault == NO_START and not more else 70)
 
     play(tmp_path, 2, scene, more)
 
@@ -82,7 +83,7 @@ def test_every_new_hang_gets_a_restart(tmp_path):
 
 @full
 @pytest.mark.parametrize("fault_s", [190, 250])
-def test_server_that_starts_quickly_is_restarted_soon_after_a_long_fault(tmp_path, fault_s):
+def test_hung_server_waits_no_longer_than_its_fault_has_lasted(tmp_path, fault_s):
     async def scene(shop):
         await sleep(15)
         shop.warm_up_s = 3600
@@ -90,7 +91,7 @@ def test_server_that_starts_quickly_is_restarted_soon_after_a_long_fault(tmp_pat
         await sleep(fault_s)
         shop.warm_up_s = 0
         shop.hung.add("n1")
-        await shop.expect_service()
+        await shop.expect_service(within_s=fault_s)
 
     play(tmp_path, 1, scene)
 

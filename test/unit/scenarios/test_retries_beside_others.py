@@ -33,21 +33,18 @@ async def fail_to_start(shop, seconds):
     await sleep(seconds)
 
 
-@pytest.mark.parametrize(
-    "size, resources, fault_s, within_s",
-    [(2, SERVER, 20, 60), (3, SERVER, 20, 60), (2, POOL, 130, 60)],
-)
-def test_offline_group_takes_its_partner_to_the_repaired_node(tmp_path, size, resources, fault_s, within_s):
+@pytest.mark.parametrize("size, fault_s", [(2, 130), (3, 20)])
+def test_offline_group_takes_a_partner_that_serves_nothing_to_the_repaired_node(tmp_path, size, fault_s):
     async def scene(shop):
         shop.break_on(NO_START)
         await sleep(fault_s)
         repaired = next(node for node in shop.faults if not shop.runs(node, "side", "partner"))
         del shop.faults[repaired]
-        await shop.expect_service(repaired, within_s)
+        await shop.expect_service(repaired)
         await sleep(5)
         assert shop.runs(repaired, "side", "partner")
 
-    play(tmp_path, size, scene, build_partner(size, resources))
+    play(tmp_path, size, scene, build_partner(size, POOL))
 
 
 @pytest.mark.parametrize("size", [2, 3])

@@ -11,18 +11,16 @@ full = pytest.mark.full
 
 
 @full
-@pytest.mark.parametrize("end, within_s", [("crash", 300), ("slow stop", 330), ("clean stop", 420)])
-def test_server_that_has_become_slow_gets_its_time(tmp_path, end, within_s):
+@pytest.mark.parametrize("end", ["crash", "hang"])
+def test_server_that_has_become_slow_gets_its_time(tmp_path, end):
     async def scene(shop):
         await sleep(15)
         shop.warm_up_s = 70
-        if end == "slow stop":
-            shop.cluster["n1"].resource("web", "app").stop_s = 12
         if end == "crash":
             shop.kill("n1")
         else:
             shop.hung.add("n1")
-        await shop.expect_service(within_s=within_s)
+        await shop.expect_service(within_s=300)
 
     play(tmp_path, 1, scene)
 
@@ -40,19 +38,48 @@ def test_server_that_needs_minutes_to_come_up_gets_them(tmp_path):
 @full
 @pytest.mark.parametrize("fault", [NO_START, CRASHES, NO_ANSWER])
 @pytest.mark.parametrize("group", ["web", "partner"])
-def test_retries_spare_what_works(tmp_path, fault, group):
+def test_application_that_works_moves_once_although_the_failures_expire(tmp_path, fault, group):
     async def scene(shop):
         shop.break_on(fault)
-        await sleep(300)
-        starts = shop.count_starts("side", group)
-        await sleep(600)
-        assert shop.count_starts("side", group) == starts <= 4
-        assert shop.runs("n1", "side", group) or shop.runs("n2", "side", group)
+        await sleep(450)
+        assert shop.count_starts("side", group) == 2
+        assert shop.runs("n2", "side", group)
         shop.faults.clear()
-        await shop.expect_service()
+        await shop.expect_service("n2")
 
-    partner = "  partner: {nodes: [n1, n2], together: [web], resources: {side: {type: exec, start: /opt/side}}}\n"
-    play(tmp_path, 2, scene, SIDECAR if group == "web" else partner)
+    partner = "  partner: {nodes: [n1, n2, n3], together: [web], resources: {side: {type: exec, start: /opt/side}}}\n"
+    play(tmp_path, 3, scene, (SIDECAR if group == "web" else partner) + "recovery: {window: 2m}\n")
+
+
+def test_short_fault_of_a_start_interrupts_no_neighbour(tmp_path):
+    async def scene(shop):
+        shop.break_on(NO_START)
+        await sleep(10)
+        shop.faults.clear()
+        await shop.expect_service("n1", 20)
+        await sleep(30)
+        assert shop.count_starts("side") == 1
+
+    play(tmp_path, 2, scene, SIDECAR)
+
+
+def test_resources_that_are_not_critical_fail_together_and_hold_back_nothing(tmp_path):
+    async def scene(shop):
+        owner = shop.cluster["n1"]
+        for name in "side", "extra":
+            owner.resource("web", name).start_error = "no spool"
+            shop.kill("n1", name)
+        await sleep(45)
+        owner.resource("web", "extra").start_error = ""
+        owner.resource("front", "proxy").start_error = "no certificate"
+        shop.kill("n1", "proxy", "front")
+        await sleep(50)
+        assert shop.runs("n1", "extra") and shop.runs("n2", "proxy", "front")
+        assert shop.count_starts("app") == 1
+
+    optional = (SIDECAR + SIDECAR.replace("side", "extra")).replace("}", ", critical: false}")
+    front = "  front: {nodes: [n1, n2], after: [web], resources: {proxy: {type: exec, start: /opt/proxy}}}\n"
+    play(tmp_path, 2, scene, optional + front)
 
 
 @full
@@ -69,7 +96,7 @@ def test_group_that_starts_nowhere_does_not_drag_its_partner_back_and_forth(tmp_
     async def scene(shop):
         shop.break_on(NO_START)
         await sleep(10)
-        assert shop.count_starts("side", "partner") <= 3
+        assert shop.count_starts("side", "partner") == 2
 
     partner = "  partner: {nodes: [n1, n2], together: [web], resources: {side: {type: exec, start: /opt/side}}}\n"
     play(tmp_path, 2, scene, partner)

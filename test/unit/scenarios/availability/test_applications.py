@@ -10,10 +10,9 @@ MATRIX = [
     *row(application_troubles.stuck_until_restart, "impatient", 420),
     # The group has just left the node that heals. Its new node first uses up its restarts, each with its `start_wait`.
     *row(application_troubles.answers_only_on_idle_node, "disk", 130, within_s=150),
-    *row(application_troubles.starts_only_on_idle_node, "stack", 20),
     *row(application_troubles.starts_only_on_idle_node, "replica", 100),
-    # The sidecar may have its own clients, so it is left alone for 15 minutes.
-    *row(application_troubles.starts_only_on_idle_node, "sidecar", 20, within_s=960),
+    # Beside another application, the group moves only once, after 30 s. A later repair of the other node needs `clear`.
+    *row(application_troubles.starts_only_on_idle_node, "stack sidecar", 20),
     *row(troubles.starts_fail, "disk", 200, before=application_troubles.slow_starts),
     *row(application_troubles.starts_hang, "disk", 200),
     *row(application_troubles.base_of_chain_fails, "chain", 150),
