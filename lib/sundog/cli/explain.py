@@ -102,6 +102,8 @@ def _describe_state(explanation: GroupExplanation) -> str:
 def _describe_recovery(group: str, explanation: GroupExplanation) -> Iterator[str]:
     if "local_failure" in explanation and "service" not in explanation:
         yield explanation["local_failure"]
+    if "host_loss" in explanation:
+        yield explanation["host_loss"]
     for suspension in explanation.get("suspensions", ()):
         yield msg(
             "{subject} is suspended: {comment} ({user})",

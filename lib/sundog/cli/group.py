@@ -419,6 +419,8 @@ def clear_all(session: Session, patterns: Sequence[str], node: str) -> None:
 
 def has_failures(group: GroupStatus, node: str) -> bool:
     """Return whether there is anything to clear. A failed stop is retried whichever node is named."""
+    if not node and "host_loss" in group:
+        return True
     return group["state"] == "stop-failed" or any(
         node in ("", failure["node"]) for failure in group.get("failures") or ()
     )

@@ -11,6 +11,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, G
 from sundog.core.placement import manual_standbys
 from sundog.core.placement.constraints import describe_site_wait, violated_constraint
 from sundog.core.placement.node_load import LoadIndex
+from sundog.core.recovery import _host_losses
 from sundog.health import service_state
 from sundog.health.evidence import Evidence
 from sundog.health.problem import Problem, join_names
@@ -254,6 +255,8 @@ def _recorded_problems(name: str, entry: GroupEntry, service: ServiceState) -> I
             msg("the fail count expires by itself; 'sundog group clear {name}' resets it now", name=name),
             name,
         )
+    if restriction := _host_losses.describe_restriction(name, entry):
+        yield Problem("group-cost-host", name, None, restriction, _host_losses.describe_remedy(name), name)
     for stray in entry.strays:
         yield Problem(
             "stray-resource",

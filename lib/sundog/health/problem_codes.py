@@ -120,6 +120,7 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "drill-leftovers": ProblemType(WARNING, "node", 120, "the clones or processes of a drill cannot be removed"),
     "stale-mirror": ProblemType(WARNING, "pool", 15, "a device of a redundant pool has missed recent writes"),
     "stray-resource": ProblemType(WARNING, "group", 15, "a resource is active on a node without a permit"),
+    "group-cost-host": ProblemType(WARNING, "group", 15, "the group has cost a host, so its recovery is restricted"),
     "group-needs-start": ProblemType(WARNING, "group", 60, "a group with `start: manual` waits for an operator"),
     "failure-recorded": ProblemType(WARNING, "group", 60, "a recent failure keeps the group off a node", incident=True),
     "action-failed": ProblemType(WARNING, "resource", 0, "a Pacemaker resource has a failed action or a fail count"),

@@ -136,6 +136,7 @@ class GroupExtras(TypedDict):
         Annotated[float, "The configured timeouts for one stop and one start, added up; absent if zero."]
     ]
     awaited_sites: NotRequired[Annotated[list[str], "The silent sites that it waits for; absent if there are none."]]
+    host_loss: NotRequired[Annotated[str, "Only after the group has cost a host: how, and what Sundog does now."]]
     start_error: NotRequired[Annotated[str, "The reason why a resource of the running group is in SMF maintenance."]]
     replica: NotRequired[Annotated[ReplicaInfo, "The group's replicated dataset; absent if it has none."]]
     drills: NotRequired[Annotated[dict[str, NodeDrillInfo], "The drills by node; absent if no node reports one."]]
@@ -197,6 +198,7 @@ class ExplanationExtras(TypedDict):
     """Fields that only the explanations of some groups have."""
 
     standbys: NotRequired[Annotated[GroupStandbys, "Only for an online group: the forecast for the loss of its owner."]]
+    host_loss: NotRequired[Annotated[str, "Only after the group has cost a host: how, and what Sundog does now."]]
     local_failure: NotRequired[Annotated[str, "Only while the owner recovers the group by itself: what has failed."]]
     restarts: NotRequired[Annotated[list[LocalRestarts], "Only after recent local restarts."]]
     suspensions: NotRequired[Annotated[list[GroupSuspension], "Only while something is suspended or frozen."]]

@@ -50,7 +50,7 @@ from sundog.core.messages.events import (
 from sundog.core.messages.frames import GroupReport, ReportedState
 from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.core.placement import state_transitions
-from sundog.core.recovery import _applications
+from sundog.core.recovery import _applications, _host_losses
 from sundog.core.recovery.local import WAIT, LocalRecovery
 from sundog.kinds import RESET
 from sundog.messages import msg
@@ -815,7 +815,7 @@ class GroupAgent:
         if entry.state != STOP_FAILED or record.state != "stop-failed" or record.blocked:
             return []
         self._set_record(group, replace(record, blocked=True))
-        return self._fence_after_failed_stop(group)
+        return [] if _host_losses.is_reset_withheld(entry) else self._fence_after_failed_stop(group)
 
     def _fence_after_failed_stop(self, group: str) -> list[Effect]:
         """Reset this host to end a group that failed to stop, if `recovery.on_stop_failed` says so (rule 10)."""

@@ -13,6 +13,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger, Member
 from sundog.core.placement import constraints, group_placement, state_transitions
+from sundog.core.recovery import _host_losses
 
 _STABLE_TIMEOUTS = 10  # number of timeouts for which a preferred node must be up before a failback
 
@@ -43,7 +44,7 @@ def fail_back(view: LeaderView, draft: PlanDraft, group: Group, nodes: group_pla
     """
     entry = draft.entry(group.name)
     homes = preferred_nodes(group, entry.owner) if entry.state == ONLINE else ()
-    if not homes:
+    if not homes or _host_losses.has_lost_host_by_stop(entry):
         return
     if (_is_placed_by_operator(entry) or entry.reconfigured) and view.operator_placed.get(group.name, (0, 0.0))[
         0

@@ -32,7 +32,7 @@ from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.messages.frames import GroupReport
 from sundog.core.messages.replicas import COMPLETE
 from sundog.core.placement import constraints, group_placement, manual_standbys, pool_ties, state_transitions
-from sundog.core.recovery import _applications, failure_records, retries
+from sundog.core.recovery import _applications, _host_losses, failure_records, retries
 from sundog.kinds import MOVE, RESET, RecoveryAction
 from sundog.messages import join, msg
 
@@ -148,6 +148,8 @@ def _decide_recovery(
         and supports(draft.ledger.format, Feature.HOST_RESETS)
         and all(failure.node != entry.owner for failure in entry.failures)
         and not fence_requests.would_lose_quorum(view, draft.ledger, entry.owner)
+        and not _host_losses.must_spare_owner(group, draft.ledger)
+        and not _risks_serving_part(view, draft, group, report)
     ):
         # Reset a host only once for a group. If the group fails there again, it stays.
         failed = failure_records.add_failure(entry, entry.owner, finding, True, failure_causes.FINAL_RESET)
@@ -162,11 +164,18 @@ def _find_reason_to_stay(view: LeaderView, draft: PlanDraft, group: Group, repor
     resource = report.finding.resource
     if not _applications.is_critical(group, resource):
         return msg("{resource} is not critical", resource=resource)
+    if _risks_serving_part(view, draft, group, report):
+        return _host_losses.describe_stay(group.name)
     is_new_failure = report.has_served and bool(report.outage)
     has_moved = view.retries[group.name].has_moved(draft.entry(group.name))
     if has_moved and not is_new_failure and _would_interrupt(view, draft, group, report):
         return msg("it has moved once already, and other applications serve")
     return ""
+
+
+def _risks_serving_part(view: LeaderView, draft: PlanDraft, group: Group, report: GroupReport) -> bool:
+    """Return whether a stop that has already cost a host would now take a working application down with it."""
+    return _host_losses.has_lost_host_by_stop(draft.entry(group.name)) and _would_interrupt(view, draft, group, report)
 
 
 def _would_interrupt(view: LeaderView, draft: PlanDraft, group: Group, report: GroupReport) -> bool:
@@ -316,6 +325,12 @@ def _check_host_reset(
         configured = view.cluster.groups.get(name)
         if name == group.name or (report is not None and report.action == RESET):
             continue
+        if _host_losses.has_lost_host_by_stop(entry) and name != group.pool_group:
+            return msg(
+                "only a reset of {owner} would help, but the group has already cost a host, and {group} serves there",
+                owner=entry.owner,
+                group=name,
+            )
         if configured is None or all(
             node == entry.owner or constraints.takeover_objection(configured, node, nodes, draft.ledger)
             for node in configured.nodes

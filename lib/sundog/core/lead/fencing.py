@@ -21,7 +21,7 @@ from typing import Optional
 from sundog.config.model import Cluster
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
-from sundog.core.lead import fence_status
+from sundog.core.lead import _host_loss_records, fence_status
 from sundog.core.lead.fence_status import FenceTracker
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger.ledger import STOP_FAILED, Ledger, Member
@@ -31,6 +31,7 @@ from sundog.core.messages.effects import Fence, JournalMessage
 from sundog.core.messages.events import FenceDone
 from sundog.core.messages.frames import Refused
 from sundog.core.placement import state_transitions
+from sundog.core.recovery import _host_losses
 from sundog.messages import msg
 
 _FORCED_QUORUM_PROOF = msg("an operator confirmed it by forcing quorum")
@@ -101,7 +102,10 @@ def needs_fence_for_failed_stop(node: str, ledger: Ledger, cluster: Cluster) -> 
     return (
         node in cluster.fence
         and state_transitions.should_self_fence(cluster.recovery.on_stop_failed)
-        and any(entry.owner == node and entry.state == STOP_FAILED for entry in ledger.groups.values())
+        and any(
+            entry.owner == node and entry.state == STOP_FAILED and not _host_losses.is_reset_withheld(entry)
+            for entry in ledger.groups.values()
+        )
     )
 
 
@@ -231,14 +235,13 @@ def _plan_for_evicted(
         owned = {}  # its silence frees no group, and is no reason to fence it
     waits, ended = _judge_boot_end(view, draft.ledger, node, member, confirmation, bool(stopping))
     has_ended = view.proofs.has_ended(view.now, node, member.boot_id)
-    for group, entry in owned.items():
-        if group in stopping:
-            continue  # a later boot reports the group as active
-        if waits is not None:
+    lost = {group: entry for group, entry in owned.items() if group not in stopping}  # those are active in a later boot
+    if waits is not None:
+        for group, entry in lost.items():
             draft.put(group, entry.with_causes(waits))
-        elif has_ended or view.have_earlier_leases_expired(draft.ledger, node):
-            # Until then, a later boot may have reported it to another leader.
-            draft.put(group, state_transitions.release_from_owner(entry, ended))
+    elif lost and (has_ended or view.have_earlier_leases_expired(draft.ledger, node)):
+        # Until then, a later boot may have reported them to another leader.
+        _host_loss_records.release_groups(draft, lost, ended)
     ordered = fence_status.boot_key(node, member.boot_id) in view.proofs.ordered
     if not stopping and (
         ordered or (owned and node in view.cluster.fence and confirmation is None and not status.is_fenced)

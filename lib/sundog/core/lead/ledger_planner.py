@@ -16,6 +16,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group import exclusive_resources, pool_device_records
 from sundog.core.lead import (
+    _host_loss_records,
     abandoned_takeover,
     cluster_stop,
     config_change_probation,
@@ -108,6 +109,7 @@ def make_plan(
     draft.ledger = exclusive_resources.follow_configuration(view.cluster, draft.ledger, present.agreed and not away)
     _expire_failures(view, draft, learned)
     failure_clearing.update_failures(view, draft, ledger)
+    _host_loss_records.update_losses(view, draft)
     _reset_removed_groups(view, draft)
     draft.ledger = maintenance.prune_maintenance(view.cluster, draft.ledger)
     draft.ledger = split_brain.record_in_ledger(draft.ledger, view.me, view.fork)
@@ -371,9 +373,12 @@ def _admit_nodes(view: LeaderView, draft: PlanDraft) -> None:
                 draft.ledger = forgotten_copies.without_copies_of(node, draft.ledger)
                 draft.ledger = voter_changes.with_distrusted(draft.ledger, {node: draft.ledger.voters.get(node, "")})
             draft.ledger = draft.ledger.with_member(node, Member(beat.boot_id, beat.incarnation, beat.hostid))
-            for group, entry in draft.ledger.groups.items():
-                if entry.owner == node and entry.state != OFFLINE and entry.boot_id != beat.boot_id:
-                    draft.put(group, state_transitions.release_from_owner(entry, Cause(codes.NODE_REBOOTED, node)))
+            owned = {
+                group: entry
+                for group, entry in draft.ledger.groups.items()
+                if entry.owner == node and entry.state != OFFLINE and entry.boot_id != beat.boot_id
+            }
+            _host_loss_records.release_groups(draft, owned, Cause(codes.NODE_REBOOTED, node))
 
 
 def _refuse_join(view: LeaderView, ledger: Ledger, node: str, refused: Refused) -> list[Effect]:
@@ -513,7 +518,7 @@ def _record_reports(view: LeaderView, draft: PlanDraft) -> None:
         current = peer.beat.version == draft.ledger.version
         if report is not None:
             entry = pool_device_records.record_devices(entry, report, draft.ledger) if report.devices else entry
-            resets = state_transitions.should_self_fence(view.cluster.recovery.on_stop_failed)
+            resets = report.state == "stop-failed" and _host_loss_records.may_reset_owner(view, draft, group)
             draft.put(group, state_transitions.apply_report(entry, report, current, resets))
             if (
                 entry.state == STOPPING
@@ -547,7 +552,11 @@ def _reset_removed_groups(view: LeaderView, draft: PlanDraft) -> None:
         for group, entry in draft.ledger.groups.items():
             if group not in view.cluster.groups and entry.state == OFFLINE:
                 removed = replace(
-                    entry, wanted=cluster_stop.default_wanted_state(draft.ledger), failures=(), target=None
+                    entry,
+                    wanted=cluster_stop.default_wanted_state(draft.ledger),
+                    failures=(),
+                    target=None,
+                    host_loss=None,
                 )
                 draft.put(group, removed.with_causes(Cause(codes.REMOVED)))
 

@@ -29,7 +29,7 @@ Measure = Callable[[Ledger], int]
 
 
 def fit_ledger(ledger: Ledger, measure: Measure) -> Ledger:
-    """Return the ledger without the messages, programs and failure records, in that order, that exceed MAX_BYTES.
+    """Return the ledger without the messages, programs, failures and host losses, in that order, beyond MAX_BYTES.
 
     Groups that are not online keep theirs longest. Nothing is dropped from a ledger that would still be too large.
     """
@@ -37,7 +37,7 @@ def fit_ledger(ledger: Ledger, measure: Measure) -> Ledger:
         return ledger
     names = sorted(ledger.groups, key=lambda name: (ledger.groups[name].state != ONLINE, name))
     smaller = ledger
-    for shrink in (_without_messages, _without_programs, _without_failures):
+    for shrink in (_without_messages, _without_programs, _without_failures, _without_host_loss):
         entries = [(name, shrink(smaller.groups[name])) for name in names]
         entries = [(name, entry) for name, entry in entries if entry != smaller.groups[name]]
         # Each measurement delays the leader, so there are few steps.
@@ -65,7 +65,8 @@ def check_room(new: Cluster, old: Cluster, ledger: Ledger, measure: Measure) -> 
 def project_ledger(ledger: Ledger, cluster: Cluster) -> Ledger:
     """Return a ledger of the size that this one would have with the configuration, and without any fault."""
     groups = {
-        name: _without_messages(_without_programs(_without_failures(entry))) for name, entry in ledger.groups.items()
+        name: _without_messages(_without_programs(_without_failures(_without_host_loss(entry))))
+        for name, entry in ledger.groups.items()
     }
     for name, group in cluster.groups.items():
         guids = {key: _make_up_guid(key) for key in group.holds if key.startswith("pool ")}
@@ -85,8 +86,9 @@ def _without_messages(entry: GroupEntry) -> GroupEntry:
         entry = entry.with_causes(*map(_without_detail, entry.stored_causes))
     failures = tuple(map(failure_records.without_detail, entry.failures))
     strays = tuple(replace(stray, text="") for stray in entry.strays)
-    is_same = (failures, strays) == (entry.failures, entry.strays)
-    return entry if is_same else replace(entry, failures=failures, strays=strays)
+    loss = None if entry.host_loss is None else replace(entry.host_loss, detail="")
+    is_same = (failures, strays, loss) == (entry.failures, entry.strays, entry.host_loss)
+    return entry if is_same else replace(entry, failures=failures, strays=strays, host_loss=loss)
 
 
 def _without_detail(cause: Cause) -> Cause:
@@ -103,3 +105,7 @@ def _without_failures(entry: GroupEntry) -> GroupEntry:
     if not (entry.failures or entry.repairs):
         return entry
     return replace(failure_records.drop_for_retry(entry, {failure.node for failure in entry.failures}), repairs={})
+
+
+def _without_host_loss(entry: GroupEntry) -> GroupEntry:
+    return entry if entry.host_loss is None else replace(entry, host_loss=None)

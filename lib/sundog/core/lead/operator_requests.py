@@ -523,6 +523,8 @@ def _clear_failures(
     request: ClearFailures, ledger: Ledger, group: Group, entry: GroupEntry, nodes: group_placement.NodeConditions
 ) -> RequestOutcome:
     new = failure_records.clear_failures(entry, request.node)
+    if entry.host_loss is not None and request.node in ("", entry.host_loss.node):
+        new = replace(new, host_loss=None)
     if entry.state == STOP_FAILED:
         new = replace(new, state=STOPPING, graceful=False).with_causes(Cause(codes.STOP_RETRIED))
     elif entry.state in (STARTING, ONLINE) and state_change_causes.is_cause_cleared(new, entry.owner or ""):

@@ -63,7 +63,7 @@ class LeaderView:
     unchanged_inputs: list[object] = field(default_factory=list)
     load: Optional[LoadIndex] = None  # derived from `cluster`, and kept between plans
     departures: dict[str, Departure] = field(default_factory=dict)  # by node, kept between plans
-    evidence: Stopwatch = field(default_factory=Stopwatch)  # times the evidence that the cause of a failure is gone
+    evidence: Stopwatch = field(default_factory=Stopwatch)  # times the conditions that end a failure or a host loss
     # time since the failure of (group, node) was cleared by such evidence
     repaired: Stopwatch = field(default_factory=Stopwatch)
     # the groups for which this leader has accepted a request that names a manual standby

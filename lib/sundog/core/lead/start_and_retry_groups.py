@@ -9,11 +9,10 @@ from sundog.core.cause.codes import Cause
 from sundog.core.group import exclusive_resources
 from sundog.core.lead import failover, fencing
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
-from sundog.core.ledger import failure_causes
 from sundog.core.ledger.ledger import STARTING, GroupEntry
 from sundog.core.ledger.maintenance import find_failover_block
 from sundog.core.placement import group_placement, manual_standbys, ranking, scheduler, state_transitions
-from sundog.core.recovery import failure_records, retries
+from sundog.core.recovery import _host_losses, failure_records, retries
 
 
 def start_due_groups(view: LeaderView, draft: PlanDraft, nodes: group_placement.NodeConditions) -> None:
@@ -116,9 +115,11 @@ def _choose_disruptive_retry(
 ) -> Optional[ranking.NodeChoice]:
     """Return the retry that is due on a node for which other groups must stop or move, or None."""
     entry = draft.entry(group.name)
+    if _host_losses.has_lost_host_by_stop(entry):
+        return None
     for failure in entry.failures:
         steps = failure_records.recovery_settings(group, failure.resource, failure.finding.monitor)
-        if failure.cause == failure_causes.FINAL_RESET or not retries.can_retry_move(steps):
+        if not retries.can_retry_move(steps):
             return None
     spares_partners = failover.has_serving_follower(view, draft, group)
     choices = {

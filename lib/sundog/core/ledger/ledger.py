@@ -15,6 +15,7 @@ from sundog.core.cause.truncation import truncate_details
 from sundog.core.cause.truncation import truncate_reason as truncate_reason
 from sundog.core.ledger import failure_causes, formats
 from sundog.core.ledger._features import is_newest
+from sundog.core.ledger._host_loss import HostLoss
 from sundog.core.ledger.fence_records import FenceRecord
 from sundog.core.ledger.forced_quorum_generations import ForcedQuorum
 from sundog.core.ledger.maintenance import MaintenanceRecord
@@ -176,6 +177,7 @@ class GroupEntry:
     origin: str = field(default="", metadata=formats.IN_FOURTH)
     # The silent sites that may have taken the group over, so that it must not start (core/lead/silent_sites.py).
     awaited_sites: tuple[str, ...] = field(default=(), metadata=formats.IN_FIFTH)
+    host_loss: Optional[HostLoss] = field(default=None, metadata=formats.IN_SIXTH)  # the group has cost a host
 
     @property
     def causes(self) -> Causes:

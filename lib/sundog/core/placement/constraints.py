@@ -1,8 +1,8 @@
 """Placement constraints. Each check returns the reason why a node cannot run a group, or None.
 
-The checks run in this order: the node is among the group's nodes; the group waits for no silent site, and has not
-failed there; the node is up and ready, and has the group's replicated data; it is no manual standby, or a request names
-it; ordering, affinity and anti-affinity allow it; the node has enough capacity.
+The checks run in this order: the node is among the group's nodes; the group waits for no silent site, has not cost
+too many hosts, and has not failed there; the node is up and ready, and has the group's replicated data; it is no manual
+standby, or a request names it; ordering, affinity and anti-affinity allow it; the node has enough capacity.
 """
 
 from dataclasses import field, replace
@@ -20,7 +20,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOP
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.placement import cut_off_nodes, manual_standbys, pool_ties
 from sundog.core.placement.node_load import LoadIndex
-from sundog.core.recovery import failure_records
+from sundog.core.recovery import _host_losses, failure_records
 from sundog.core.replica import data_placement
 from sundog.core.replica.copy_comparison import Copies
 from sundog.messages import join, msg
@@ -97,7 +97,8 @@ def node_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledge
     """Return a reason why the node cannot run the group that does not depend on where other groups run, or None."""
     entry = ledger.groups.get(group.name, NEW_ENTRY)
     return (
-        _host_objection(group, node, nodes, entry)
+        (_host_losses.start_objection(group, node, ledger) if entry.host_loss and node not in nodes.down else None)
+        or _host_objection(group, node, nodes, entry)
         or storage_objection(group, node, nodes, ledger)
         or manual_objection(group, node, nodes, entry)
     )

@@ -28,6 +28,7 @@ from sundog.core.messages.requests import QueryPlacement
 from sundog.core.placement.constraints import violated_constraint
 from sundog.core.placement.group_placement import CODE_EXCLUDED, Candidate, with_current_owner
 from sundog.core.placement.node_load import LoadIndex
+from sundog.core.recovery import _host_losses
 from sundog.core.vote import voters
 from sundog.daemon.config.unit_setup_failures import LayoutReports
 from sundog.daemon.fencing import Fencer
@@ -49,7 +50,7 @@ from sundog.health.assessment import Assessment
 from sundog.health.evidence import Evidence, NodeReport
 from sundog.health.redundancy import read_faults
 from sundog.health.votes import count_votes
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.net.heartbeat_links import HeartbeatLinks
 
 
@@ -225,6 +226,8 @@ def _group_status(
         extras["limits_s"] = limits_s
     if start_error := daemon.execution.start_error(name).get("start_error"):
         extras["start_error"] = start_error
+    if restriction := _host_losses.describe_restriction(name, entry):
+        extras["host_loss"] = restriction
     if entry.awaited_sites:
         extras["awaited_sites"] = list(entry.awaited_sites)
     if replica is not None:
@@ -356,6 +359,8 @@ async def explain_group(daemon: StatusContext, group: str, reports: Mapping[str,
     service = daemon.describe_service(group)
     if entry.state == ONLINE and not entry.is_unhealthy and service["state"] == FAILED:
         extras["local_failure"] = service["reason"]
+    if restriction := _host_losses.describe_restriction(group, entry):
+        extras["host_loss"] = join("; ", [restriction, _host_losses.describe_remedy(group)])
     if suspensions := maintenance.list_suspensions(daemon.node.ledger, group):
         extras["suspensions"] = suspensions
     return {

@@ -44,6 +44,7 @@ const ALARMS = {
   "drill-leftovers": (p) => t("Node {name} cannot clean up after a drill.", p),
   "stale-mirror": (p) => t("A device of pool {name} has missed recent writes.", p),
   "stray-resource": (p) => t("A resource of {name} is active on {node}, where it should not be.", p),
+  "group-cost-host": (p) => t("Group {name} has cost a host, so its recovery is restricted.", p),
   "group-needs-start": (p) => t("Group {name} waits for an operator to start it.", p),
   "failure-recorded": (p) =>
     p.node ? t("Group {name} failed on {node}.", p) : t("Group {name} failed on several nodes.", p),

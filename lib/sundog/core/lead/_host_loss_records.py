@@ -1,0 +1,126 @@
+"""Records which group has cost a host, times the pauses that follow, and ends the record.
+
+core/recovery/_host_losses.py has the rule. Times are seconds on the leader's clock. A new leader begins the present
+pause again, which can only make it longer.
+"""
+
+from dataclasses import replace
+from typing import Mapping, Optional
+
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.cause.truncation import truncate_reason
+from sundog.core.lead import cluster_stop
+from sundog.core.lead.planning_types import LeaderView, PlanDraft
+from sundog.core.ledger import failure_causes
+from sundog.core.ledger._features import Feature, supports
+from sundog.core.ledger._host_loss import ALONE, IDLE_HOST, PAUSED, UNRESTRAINED, HostLoss
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, Failure, GroupEntry
+from sundog.core.placement import constraints, state_transitions
+from sundog.core.recovery import _host_losses
+
+_MAX_DETAIL_LENGTH = 100
+
+
+def release_groups(draft: PlanDraft, owned: Mapping[str, GroupEntry], cause: Cause) -> None:
+    """Take these groups from a boot that has ended, and record the loss for those that may have caused it."""
+    losses = _blame_groups(owned) if supports(draft.ledger.format, Feature.HOST_LOSSES) else {}
+    for name, entry in owned.items():
+        released = state_transitions.release_from_owner(entry, cause)
+        draft.put(name, replace(released, host_loss=losses[name]) if name in losses else released)
+
+
+def _blame_groups(owned: Mapping[str, GroupEntry]) -> dict[str, HostLoss]:
+    """Return the new records. A group that ran undisturbed, as in a power cut, gets none."""
+    certain = {name: entry for name, entry in owned.items() if entry.state == STOP_FAILED or entry.stops_by_reset}
+    if certain:
+        # A group that an operator has stopped can still serve, so it is not kept down.
+        return {
+            name: _add_loss(entry, PAUSED if _find_failure(entry) else UNRESTRAINED) for name, entry in certain.items()
+        }
+    suspects = {name: entry for name, entry in owned.items() if _is_suspect(entry)}
+    most = max(map(_count_losses, suspects.values()), default=0)
+    likeliest = {name: entry for name, entry in suspects.items() if _count_losses(entry) == most}
+    return {name: _add_loss(entry, PAUSED if len(likeliest) == 1 else ALONE) for name, entry in likeliest.items()}
+
+
+def _count_losses(entry: GroupEntry) -> int:
+    return 0 if entry.host_loss is None else entry.host_loss.count
+
+
+def _find_failure(entry: GroupEntry) -> Optional[Failure]:
+    """Return the failure for which the group is being stopped, if there is one."""
+    return next((one for one in entry.failures if (one.node, one.epoch) == (entry.owner, entry.epoch)), None)
+
+
+def _is_suspect(entry: GroupEntry) -> bool:
+    """Return whether the group was starting, or stopping after a failure that no outside fault explains."""
+    failure = _find_failure(entry) if entry.state == STOPPING else None
+    return entry.state == STARTING or (failure is not None and failure.cause not in failure_causes.EXPLAINED)
+
+
+def _describe_error(entry: GroupEntry) -> str:
+    """Return the error of the failed stop, or else that of the failure which has led to the stop."""
+    if entry.cause.code in (codes.STOP_FAILED, codes.STOP_FAILED_RESET):
+        return entry.cause.detail
+    failure = _find_failure(entry)
+    return "" if failure is None else failure.reason
+
+
+def _add_loss(entry: GroupEntry, restraint: str) -> HostLoss:
+    """Return the group's record after one more loss. The restraint applies from the second loss on."""
+    earlier = entry.host_loss
+    return HostLoss(
+        entry.owner or "",
+        entry.epoch,
+        _count_losses(entry) + 1,
+        by_stop=entry.state != STARTING,
+        restraint=UNRESTRAINED if earlier is None else restraint,
+        pauses=0 if earlier is None else earlier.pauses,
+        detail=truncate_reason(_describe_error(entry), _MAX_DETAIL_LENGTH),
+    )
+
+
+def may_reset_owner(view: LeaderView, draft: PlanDraft, name: str) -> bool:
+    """Return whether a failed stop of the group resets its owner now (rule 10)."""
+    group = view.cluster.groups.get(name)
+    is_spared = group is not None and _host_losses.must_spare_owner(group, draft.ledger)
+    return state_transitions.should_self_fence(view.cluster.recovery.on_stop_failed) and not is_spared
+
+
+def update_losses(view: LeaderView, draft: PlanDraft) -> None:
+    """End the pauses that are over, and drop the records that no longer apply."""
+    for name, entry in draft.ledger.groups.items():
+        if entry.host_loss is not None and name in view.cluster.groups:
+            draft.put(name, _update_loss(view, draft, name, entry, entry.host_loss))
+
+
+def _update_loss(view: LeaderView, draft: PlanDraft, name: str, entry: GroupEntry, loss: HostLoss) -> GroupEntry:
+    def has_lasted(condition: str, seconds: float) -> bool:
+        return view.evidence.age_s(view.now, (condition, name, entry.epoch, loss.pauses)) >= seconds
+
+    has_host_survived = entry.epoch > loss.epoch and entry.state in (ONLINE, OFFLINE)
+    if has_host_survived and not loss.by_stop:
+        return replace(entry, host_loss=None)
+    if has_host_survived and loss.restraint:
+        return replace(entry, host_loss=replace(loss, restraint=UNRESTRAINED))
+    is_well = cluster_stop.is_in_wanted_state(entry) and not entry.awaits_recovery
+    if is_well and has_lasted("well", view.cluster.recovery.window_s):
+        return replace(entry, host_loss=None)
+    if loss.restraint == PAUSED and has_lasted("paused", _host_losses.pause_s(loss)):
+        return replace(entry, host_loss=replace(loss, restraint=IDLE_HOST, pauses=loss.pauses + 1))
+    if _is_stop_retried(view, draft, entry):
+        if may_reset_owner(view, draft, name):
+            return replace(entry, state=STOPPING)  # the other groups have left, so another failure resets the host
+        if has_lasted("blocked", _host_losses.pause_s(loss)):
+            return replace(entry, state=STOPPING, host_loss=replace(loss, pauses=loss.pauses + 1))
+    return entry
+
+
+def _is_stop_retried(view: LeaderView, draft: PlanDraft, entry: GroupEntry) -> bool:
+    """Return whether the group is blocked by this rule alone. With `on_stop_failed: block`, an operator must act."""
+    return (
+        _host_losses.is_reset_withheld(entry)
+        and state_transitions.should_self_fence(view.cluster.recovery.on_stop_failed)
+        and not constraints.is_owner_lost(entry, draft.ledger)
+    )

@@ -1,0 +1,22 @@
+"""The ledger's record that a group has cost a host. core/recovery/_host_losses.py has the rule that reads it."""
+
+from sundog.records import dataclass
+
+#: The values of `HostLoss.restraint`, which limits the group's next start.
+UNRESTRAINED = ""
+PAUSED = "paused"  # it starts on no node
+IDLE_HOST = "idle-host"  # the pause is over, and it starts only on a node that serves no other group
+ALONE = "alone"  # several groups are suspected, so it starts only while no other group starts on the node
+
+
+@dataclass(frozen=True)
+class HostLoss:
+    """The latest loss of a host that is blamed on the group. Its size does not depend on the number of losses."""
+
+    node: str
+    epoch: int
+    count: int  # the hosts that the group has cost so far
+    by_stop: bool  # the group could not be stopped; otherwise the host was lost during its start
+    restraint: str = UNRESTRAINED
+    pauses: int = 0  # the pauses that have ended, each of which doubles the next
+    detail: str = ""  # the failed resource and its error, for people only
