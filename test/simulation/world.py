@@ -8,6 +8,7 @@ from collections import Counter, deque
 from dataclasses import replace
 from typing import Callable, Optional
 
+from simulation.checks.host_costs import CostChecker
 from simulation.checks.host_repairs import RepairChecker
 from simulation.checks.invariants import InvariantViolation, list_grants
 from simulation.checks.liveness import LivenessChecker
@@ -52,6 +53,7 @@ class World(WorldView):
         self.failing: set[tuple[str, str, str]] = set()  # (machine key, group, "start" | "stop")
         self.blocked_stops: set[tuple[str, str]] = set()  # (machine key, group) with a blocking process
         self.resource_faults, self.recovery_checker = ActiveFaults(self), RecoveryChecker(self)
+        self.cost_checker = CostChecker(self)
         self.repair_checker = RepairChecker(self)
         self.takeover_checker = TakeoverChecker(self)
         self.orders = OperatorOrders(self)
@@ -408,6 +410,7 @@ class World(WorldView):
         self.cluster = self.configurations.get(after.config_digest, self.cluster)
         self.takeover_checker.check_ledger(before, after)
         self.orders.follow_ledger(before, after)
+        self.cost_checker.follow_ledger(before, after)
         self.mirrors.chosen(after)
         self.replication.follow_ledger(before, after)
         for name, entry in after.groups.items():

@@ -60,6 +60,7 @@ Rule 9, the ping tie-breaker and split brain:
 
 Rule 10, failed stops:
 * `state_transitions.should_self_fence`: a failed stop blocks the group, or fences its owner.
+* `_host_losses.must_spare_owner`: a group that has already cost a host takes no host from another group.
 
 Rule 11, joining:
 * `join.unassigned_groups`: an evicted node rejoins only without unassigned active groups.

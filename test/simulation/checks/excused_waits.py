@@ -88,6 +88,8 @@ def find_need_for_operator(world: "World", group: str) -> Optional[Exemption]:
     owner = world.machines.get(entry.owner or "")
     if owner is not None and owner.has_failed_stop and is_blocked(world.cluster, world.invariants.latest, group):
         return exemptions.BLOCKED_STOP
+    if list_held_groups(world, group):
+        return exemptions.COSTLY_GROUP
     if group in world.replication.groups_without_source() and _may_have_lost_source(world, group):
         return exemptions.UNKNOWN_NEWEST_COPY
     if find_required_manual_standby(world, group):
@@ -95,6 +97,12 @@ def find_need_for_operator(world: "World", group: str) -> Optional[Exemption]:
     if world.pings is not None and not world.pings.honest and entry.wanted == OFFLINE:
         return exemptions.SPLIT_BRAIN
     return None
+
+
+def list_held_groups(world: "World", group: str) -> list[str]:
+    """Return the groups that wait because they have cost hosts: this one, and those that share its pool."""
+    pool = world.cluster.groups[world.cluster.groups[group].pool_group or group]
+    return [name for name in (pool.name, *pool.pool_users) if world.cost_checker.is_held(name)]
 
 
 def _may_have_lost_source(world: "World", group: str) -> bool:

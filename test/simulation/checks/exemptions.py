@@ -42,6 +42,7 @@ LINGERING_ILLNESS = Exemption("lingering illness")  # for as long again as the i
 
 # Safety or the configuration demands an operator, who comes `SERVICE_LIMIT_S` after the last fault.
 BLOCKED_STOP = Exemption("blocked stop")
+COSTLY_GROUP = Exemption("costly group")  # its next retry is 15 minutes away
 MANUAL_STANDBY = Exemption("manual standby")
 UNKNOWN_NEWEST_COPY = Exemption("unknown newest copy")
 SPLIT_BRAIN = Exemption("split brain")

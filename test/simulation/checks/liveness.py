@@ -274,6 +274,7 @@ class LivenessChecker:
         if machine.key not in stable:
             return
         if stuck:
+            world.cost_checker.check_reset(machine)
             world.exemptions[exemptions.RESET_FOR_RESOURCE.name] += 1
         elif slow:
             world.exemptions[exemptions.RESET_WITH_ENSEMBLE.name] += 1

@@ -10,7 +10,7 @@ pauses double, and the last one can be as long as the illness before it.
 from typing import Optional
 
 from simulation.checks import exemptions
-from simulation.checks.excused_waits import find_need_for_operator, find_required_manual_standby
+from simulation.checks.excused_waits import find_need_for_operator, find_required_manual_standby, list_held_groups
 from simulation.checks.exemptions import SERVICE_LIMIT_S, Exemption
 from simulation.checks.placement_rules import allowed_nodes
 from simulation.world import World
@@ -154,6 +154,9 @@ class RecoveryJudge:
         elif need == exemptions.BLOCKED_STOP:
             world.smf(world.entry(group).owner or "").clean_up_by_hand(group)
             world.ask("clear", group)
+        elif need == exemptions.COSTLY_GROUP:
+            for name in list_held_groups(world, group):
+                world.ask("clear", name)
         elif need == exemptions.UNKNOWN_NEWEST_COPY:
             self._choose_copy(group)
         else:

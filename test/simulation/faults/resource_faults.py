@@ -23,6 +23,7 @@ class ResourceFaults(FaultMixin):
             ("disks lost", 3, self.disks_lost),
             ("ill here", 3, self.unhealthy_on_one_host),
             ("ill everywhere", 3, self.unhealthy_everywhere),
+            ("broken everywhere", 1, self.broken_everywhere),
             ("outage", 1, self.outage),
             ("lying check", 2, self.false_alarm),
             ("late checks", 2, self.late_checks),
@@ -107,6 +108,21 @@ class ResourceFaults(FaultMixin):
                 until_restart=self.random.random() < 0.3,
             )
         )
+        return True
+
+    def broken_everywhere(self) -> bool:
+        """Make a group unhealthy, and fail its start and its stop on every host, as a full thin LUN does."""
+        group = self._pick_group()
+        blocked = {(key, group, method) for key in self.world.machines for method in ("start", "stop")}
+        fault = ResourceFault(MOVE, group, "ip")
+        self.world.failing |= blocked
+        self.world.resource_faults.begin(fault)
+
+        def repair() -> None:
+            self.world.failing -= blocked
+            self.world.resource_faults.end(fault)
+
+        self.later(self.random_duration() * 4, repair)
         return True
 
     def outage(self) -> bool:
