@@ -25,10 +25,11 @@ def world() -> World:
     return world.run(25)
 
 
-def test_second_failed_stop_blocks_for_an_hour_without_a_reset(world: World) -> None:
-    break_everywhere(world).run(3700)
+def test_second_failed_stop_blocks_without_a_reset(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(_host_losses, "_FIRST_PAUSE_S", 30.0)
+    break_everywhere(world).run(150)
     assert (world.resets, world.entry("web").state) == (1, STOP_FAILED)
-    assert world.codes["STOP-FAILED"] == 4, "once on each of two hosts, and again after 15 and 45 minutes"
+    assert world.codes["STOP-FAILED"] == 4, "once on each of two hosts, and again after 30 and 90 s"
 
 
 def test_r8_detects_the_reset_of_a_second_host(world: World, monkeypatch: pytest.MonkeyPatch) -> None:

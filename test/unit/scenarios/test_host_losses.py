@@ -230,8 +230,10 @@ def test_power_cut_during_a_start_is_followed_by_a_failover(tmp_path):
     async def scene(shop):
         for lost, survivor in ("n1", "n2"), ("n2", "n1"):
             shop.cluster[lost].resource("web", "data").start_s = 10.0
-            await run(shop, "group", "restart", "web", "--no-wait")
+            await run(shop, "group", "offline", "web")
+            await run(shop, "group", "online", "web", "--node", lost, "--no-wait")
             await sleep(5)
+            assert shop.cluster[survivor].run.node.ledger.groups["web"].state == "starting"
             shop.cluster[lost].reset()
             await shop.expect_service(survivor, 60)
             await sleep(BOOT_S + 30)
