@@ -10,6 +10,7 @@ from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
 from lab.console.window import DESKTOP, PHONE, TIMEOUT_MS, Window, open_window
 from unit.console.builder.builder_process import running_builder
 from unit.console.builder.inventories import BASE, SERVICE, ZONE_CONFIG, shop_inventory
+from unit.console.builder.test_several_zones import site
 from unit.console.console_server import serve
 
 CLP_CONF = Path(__file__).parents[2] / "data/clusterpro/solaris/clp.conf"
@@ -120,6 +121,33 @@ def test_a_zone_group_is_built_from_what_the_nodes_have(window, shop):
     assert request["files"] == {"zones/web1.cfg": ZONE_CONFIG} and request["base_version"] == 1
     assert "address: 10.0.0.100/24" in request["source"]
     assert window.page.evaluate("Object.keys(sessionStorage).filter((key) => key.startsWith('draft'))") == []
+
+
+def test_the_neighbours_of_a_zone_are_proposed_and_a_later_zone_joins_their_group(window, shop):
+    shop.answers["inventory"] = site("web1", "www.example.com", halted=["old"])
+    begin(window, "A zone")
+    option(window, "web1").check()
+    expect(window.main.get_by_role("checkbox", name="www.example.com")).to_be_checked()
+    expect(window.main).to_contain_text("Zone old is not running")
+    inspect(window)
+    skip_to_review(window)
+    expect(window.main).to_contain_text("Reports a failure of www-example-com")
+    window.button("Check and apply").click()
+    window.confirm("Apply")
+    expect(window.main).to_contain_text("Group web1 was added")
+
+    (first,) = applied(shop)
+    shop.answers["export"].update(source=first["source"], files=first["files"])
+    shop.answers["inventory"] = site("web1", "www.example.com", "mail")
+    window.button("Add another group").click()
+    window.main.get_by_role("button", name="A zone").click()
+    option(window, "mail").check()
+    expect(window.main.get_by_role("group", name="Group", exact=True).get_by_role("radio", name="web1")).to_be_checked()
+    proceed(window, "Review", inspects=True)
+    window.button("Check and apply").click()
+    window.confirm("Apply")
+    expect(window.main).to_contain_text("Group web1 was extended")
+    assert applied(shop)[1]["source"].count("critical: false") == 3
 
 
 def test_a_failed_start_of_the_new_group_is_shown_with_its_reason(window, shop):

@@ -87,7 +87,7 @@ def test_a_zone_that_is_alone_stays_critical():
 )
 def test_an_address_gets_the_check_that_it_has_answered_and_that_check_recovers_nothing(check, keys):
     result = plan(running(address_checks={"10.0.0.50": check}))
-    reports_only = {"resource": "zone", "recovery": {"restarts": "0", "moves": "0"}}
+    reports_only = {"resource": "zone", "recovery": {"restarts": "0", "moves": "0", "final": "nothing"}}
     assert list(result["group"]["monitors"].values())[1:] == ([{**keys, **reports_only}] if keys else [])
     assert codes(result, "warning") == ([] if keys else ["unchecked-address"])
 

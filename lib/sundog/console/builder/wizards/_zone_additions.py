@@ -19,8 +19,9 @@ from sundog.resource.parts._zone_addresses import list_numeric
 from sundog.solaris.storage.dataset_trees import is_in_tree
 from sundog.solaris.zone.brands import get_brand
 
-#: A firewall that begins to drop the check is no fault of the zone, so the monitor only reports.
-_NO_RECOVERY = {"restarts": "0", "moves": "0"}
+#: A firewall that begins to drop the check is no fault of the zone, so the monitor only reports. It must not inherit
+#: the final action of its group either.
+_NO_RECOVERY = {"restarts": "0", "moves": "0", "final": "nothing"}
 #: A guest counts as running long before its own system has booted.
 _GUEST_START_WAIT = "5m"
 #: The key with which each type of storage resource names its tree of datasets.
