@@ -26,6 +26,7 @@ SIMULATION_SEEDS = 173  # 30 simulated hours
 COORDINATOR_SEEDS = 300
 CLIENT_SEEDS = 500
 FORECAST_SEEDS = 500
+CONTAINMENT_SEEDS = 60  # each is a virtual hour
 NEW_SEEDS = range(10**6, 10**12)  # far from the seeds that tests use
 FORMATTED = ["lib", "test", "pkg", "pkg/build", "pkg/generate", "setup.py"]
 #: These tests only compute, and PyPy runs them twice as fast.
@@ -106,9 +107,9 @@ def build_coordinator_stages(name: str, seeds: range, *options: str) -> list[Sta
 
 
 def build_seeded_stages(part: Part, first: int) -> list[Stage]:
-    simulation, coordinators, client, forecast = (
+    simulation, coordinators, client, forecast, containment = (
         part.select_seeds(range(first, first + count))
-        for count in (SIMULATION_SEEDS, COORDINATOR_SEEDS, CLIENT_SEEDS, FORECAST_SEEDS)
+        for count in (SIMULATION_SEEDS, COORDINATOR_SEEDS, CLIENT_SEEDS, FORECAST_SEEDS, CONTAINMENT_SEEDS)
     )
     simulator = ["test/simulation/run", "--profile", "nightly", "--jobs", str(max(CORES - 2, 1))]
     return [
@@ -116,6 +117,7 @@ def build_seeded_stages(part: Part, first: int) -> list[Stage]:
         *build_coordinator_stages("coordinators", coordinators),
         *build_coordinator_stages("client", client, "--client"),
         *build_coordinator_stages("forecast", forecast, "--forecast"),
+        *build_coordinator_stages("containment", containment, "--containment"),
     ]
 
 

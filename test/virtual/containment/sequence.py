@@ -84,6 +84,7 @@ class ContainmentSequence:
         self.applications = [one._replace(is_critical=is_critical or str(one) not in self._affected) for one in drawn]
         self.faulty = self.applications[drawn.index(faulty)]
         self._broken_on = set()
+        self.statuses = []  # the groups in each node's status, just before the repair
         script.replayed = list(replayed)
 
     def run(self, folder):
@@ -199,8 +200,11 @@ class ContainmentSequence:
         """Each node's status must say that the healthy applications serve, and must not say so of the others."""
         violations = []
         for machine in self.cluster.machines:
-            groups = (await machine.status())["groups"] if machine.is_running else {}
-            for application in (one for one in self.applications if one.group in groups):
+            if not machine.is_running:
+                continue
+            groups = (await machine.status())["groups"]
+            self.statuses.append(groups)
+            for application in self.applications:
                 service = groups[application.group]["service"]
                 state = service.get("applications", {}).get(application.name, service["state"])
                 if (state == "serving") != self.clients.is_served(application) and self._is_steady(application):
