@@ -19,6 +19,7 @@ from sundog.control._legacy_replies import code_of
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Refused
 from sundog.messages import join, msg, msg_in
+from sundog.procedures._partial_start import find_partial_start
 from sundog.procedures.group_outcome import (
     GoalOutcome,
     GroupGoal,
@@ -577,6 +578,10 @@ def run_requests(session: Session, goals: Sequence[GroupGoal], timeout: Optional
             late.append(goal.group)
     if timeout is not None:
         wait_for_first_checks(session, outcomes)
+        started = [goal for goal in goals if goal.request != "offline" and outcomes[goal.group].ok]
+        groups = session.control.status()["groups"] if started else {}
+        for goal in started:
+            outcomes[goal.group] = find_partial_start(goal, groups.get(goal.group)) or outcomes[goal.group]
     report_all(session, goals[0].request, outcomes, late)
 
 
@@ -693,6 +698,9 @@ def run_request(
         and earlier[name]["state"] == "online"
     ]
     wait_for_first_checks(session, [group])
+    partial = find_partial_start(goal, session.control.status()["groups"].get(group))
+    if partial is not None:
+        raise Failed(partial.text, partial.remedy, code=partial.code)
     session.print_result(
         join("\n", [msg("{text}, after {took:.1f} s", text=text, took=took), *others]),
         {"ok": True, "group": group, "state": state, "owner": owner, "elapsed_s": round(took, 3)},

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
         owner_lost: bool
 
 
-#: Only the Pacemaker agent reports this cause.
+#: Only the Pacemaker agent reports this as a cause. It is also the error code of a start that lacks a resource.
 PARTLY_ACTIVE = "partly-active"
 
 

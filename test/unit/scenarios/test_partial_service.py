@@ -1,0 +1,74 @@
+"""The commands and alerts of a group in which one application is down while the others serve."""
+
+from asyncio import sleep
+
+import pytest
+
+from virtual.alerts import ALERTS
+from virtual.cluster import run_cluster
+from virtual.shapes import DISK, build_nodes
+
+pytestmark = pytest.mark.slow
+
+SOURCE = (
+    ALERTS
+    + build_nodes(2, DISK, timeout_s=10)
+    + """
+groups:
+  web:
+    nodes: [n1, n2]
+    resources:
+      data: {type: zpool, pool: tank}
+      shop: {type: exec, start: /opt/shop, needs: [data], critical: false}
+      blog: {type: exec, start: /opt/blog, needs: [data], critical: false}
+      wiki: {type: exec, start: /opt/wiki, needs: [data], critical: false}
+"""
+)
+
+
+def break_application(cluster, name):
+    for machine in cluster.machines:
+        machine.resource("web", name).start_error = "no licence"
+    cluster[cluster.owner() or "n1"].smf.end_processes("web", name)
+
+
+def list_subjects(cluster, since):
+    return [mail.message.subject for mail in cluster.mailbox if mail.at >= since]
+
+
+@pytest.mark.parametrize("node", ["n1", "n2"])
+def test_move_fails_only_for_an_application_that_it_has_stopped(tmp_path, node):
+    async def scene(cluster):
+        await cluster.until(cluster.is_online, 60)
+        await sleep(15)
+        for machine in cluster.machines:
+            machine.resource("web", "wiki").start_error = "no licence"
+        moved = await cluster[node].sundog("group", "move", "web", "--node", "n2")
+        assert moved.status == 1
+        assert "runs only in part on n2" in moved.err and "still serving: shop, blog" in moved.err
+        await sleep(15)
+        assert (await cluster[node].sundog("group", "move", "web", "--node", "n1")).status == 0
+
+    run_cluster(tmp_path, SOURCE, scene)
+
+
+def test_further_failures_are_alerted_while_one_application_stays_down(tmp_path):
+    async def scene(cluster):
+        await cluster.until(cluster.is_online, 60)
+        await sleep(15)
+        break_application(cluster, "wiki")
+        await sleep(400)
+        assert "down: wiki; still serving: shop, blog" in list_subjects(cluster, 0)[-1]
+
+        began = cluster.scheduler.now
+        break_application(cluster, "blog")
+        await sleep(60)
+        assert any("down: blog, wiki; still serving: shop" in one for one in list_subjects(cluster, began))
+
+        began = cluster.scheduler.now
+        cluster["n1"].power_off()
+        await sleep(60)
+        assert any("n1" in one for one in list_subjects(cluster, began))
+        assert cluster["n2"].resource("web", "shop").has_started
+
+    run_cluster(tmp_path, SOURCE, scene)
