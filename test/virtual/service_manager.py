@@ -4,7 +4,7 @@ from functools import partial
 
 from sundog import method, runtime
 from sundog.errors import SundogError
-from sundog.platforms.service_manager import StartRecord
+from sundog.platforms.service_manager import RESTART_COMMAND, STOP_COMMAND, StartRecord
 from sundog.units import FAILED, RUNNING, SERVICE_PENDING, STOPPED, WAITING, HostServiceProblem, UnitStatus
 from unit.daemon.fake_manager import FakeManager
 from virtual import threads
@@ -66,6 +66,7 @@ class VirtualServiceManager(FakeManager):
         self._begin_command()
         for unit in units:
             self._withdrawn.add(unit)
+            self._record_stop(unit, STOP_COMMAND)
             if self.now.get(unit) == UnitStatus(FAILED):
                 self.now[unit] = UnitStatus(STOPPED)
         self._advance()
@@ -131,8 +132,16 @@ class VirtualServiceManager(FakeManager):
         unit = self.find_unit(group, resource)
         if self.now[unit] == UnitStatus(RUNNING):
             self.machine.resource(group, resource).is_active = False
+            self._record_stop(unit, "")
             self._restarting.add(unit)
             self._advance()
+
+    def restart(self, group, resource):
+        """Restart a running resource and its dependents, as `svcadm restart` does."""
+        unit = self.find_unit(group, resource)
+        self._record_stop(unit, RESTART_COMMAND)
+        self._restarting.add(unit)
+        self._advance()
 
     def stop_everything(self):
         """Stop all units, dependents first, as the shutdown of the host does. Blocks."""
@@ -143,9 +152,14 @@ class VirtualServiceManager(FakeManager):
 
     # ---- the restarter
 
-    def _record_occasion(self, unit, is_requested):
+    def _record_stop(self, unit, command):
+        self._starts[unit] = self._starts.get(unit, StartRecord())._replace(stop_command=command)
+
+    def _record_occasion(self, unit, is_requested, stop_command=""):
         number = str(next(self.machine.scheduler.numbers))
-        self._starts[unit] = StartRecord(run_id=number, occasion_id=number, is_operators_request=is_requested)
+        self._starts[unit] = StartRecord(
+            run_id=number, occasion_id=number, is_operators_request=is_requested, stop_command=stop_command
+        )
 
     def _advance(self):
         before = None
@@ -164,7 +178,10 @@ class VirtualServiceManager(FakeManager):
                 self._restarting.discard(unit)
                 self._begin_method(unit, "start")
         elif self.now[unit] == UnitStatus(RUNNING) and (unit in self._withdrawn or unit in self._restarting):
-            self._restarting.update(other for other, needs in self._needs.items() if unit in needs)
+            for other in (other for other, needs in self._needs.items() if unit in needs):
+                if other not in self._withdrawn:
+                    self._record_stop(other, "")
+                self._restarting.add(other)
             self._begin_method(unit, "stop")
 
     def _begin_method(self, unit, name):
@@ -193,6 +210,7 @@ class VirtualServiceManager(FakeManager):
             self.now[unit] = UnitStatus(RUNNING)
         else:
             self.now[unit] = UnitStatus(WAITING)
-            self._record_occasion(unit, is_requested=False)
+            command = self._starts.get(unit, StartRecord()).stop_command
+            self._record_occasion(unit, command == RESTART_COMMAND, command)
         self.machine.note(f"{name} method of {unit.group}.{unit.resource} exits with {status}")
         self._advance()

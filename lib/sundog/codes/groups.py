@@ -277,7 +277,7 @@ GROUPS: dict[str, JournalCode] = {
         WARNING,
         "the node",
         "a start method was refused a permit; the entry gives the reason",
-        msg("start groups with 'sundog group online'; do not enable their SMF instances with svcadm"),
+        msg("start the whole group with 'sundog group online'; do not enable the SMF instances of its resources"),
     ),
     "REQUEST-REFUSED": JournalCode(
         49,

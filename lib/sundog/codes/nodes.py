@@ -215,8 +215,8 @@ HOSTS: dict[str, JournalCode] = {
         95,
         NOTICE,
         "the node",
-        "the node disabled an SMF instance that had been enabled outside the cluster's control",
-        msg("start groups with 'sundog group online'; do not enable their SMF instances with svcadm"),
+        "the node disabled the SMF instance of a resource that had been enabled outside the cluster's control",
+        msg("start the whole group with 'sundog group online'; do not enable the SMF instances of its resources"),
     ),
     "CONFIGURED": JournalCode(96, NOTICE, "the node", "a configuration became active on this node"),
     "CONFIG-NOT-TAKEN": JournalCode(
@@ -320,7 +320,8 @@ HOSTS: dict[str, JournalCode] = {
         110,
         NOTICE,
         "the node",
-        "a user requested an action with a command on this node; the entry names the user and the action",
+        "a user requested an action with a command on this node; the entry names the action, and the user unless "
+        "the command was svcadm",
     ),
     "NOTE": JournalCode(
         111,

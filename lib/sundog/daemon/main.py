@@ -23,6 +23,7 @@ from sundog.config.model import Cluster
 from sundog.config.shared_pools import has_own_pool
 from sundog.core.ledger import incarnation
 from sundog.core.ledger._features import Feature, supports
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.member.join import is_member
 from sundog.core.messages.events import Boot
 from sundog.core.node import Node
@@ -424,6 +425,7 @@ class DaemonRun:
             loop, self.manager_pool, self.host, cluster, daemon.submit, daemon.log, self._stop_resource_directly
         )
         execution.variables = ScriptVariables(self.name, lambda: rollout.cluster, lambda: self.node.ledger)
+        execution.is_wanted = lambda group: self.node.ledger.groups.get(group, NEW_ENTRY).wanted == ONLINE
         execution.has_leader = lambda: self.node.leader is not None
         self.host.use_variables(execution.command_variables, execution.variables.for_probe)
         rollout = ConfigRollout(

@@ -36,6 +36,9 @@ from sundog.units import STOPPED, HostServiceProblem, Unit, UnitStates, UnitStat
 
 #: In place of a method in `FailedRun`: the start succeeded, and then the processes ended without a stop.
 PROCESS = "process"
+#: The values of `StartRecord.stop_command`.
+RESTART_COMMAND = "restart"
+STOP_COMMAND = "stop"
 
 
 class UnitSetupFailed(SundogError):
@@ -70,6 +73,7 @@ class StartRecord(NamedTuple):
     same while the service manager retries a failed start method (guarantee 6); it is "" if that cannot be told.
     `is_operators_request` is true if a command has caused the present or latest start, and false if the service
     manager has decided on it. `is_refreshing` is true if the transition only rereads the configuration.
+    `stop_command` names the command that has caused the present or latest stop, if one has and that can be told.
     """
 
     status: UnitStatus = UnitStatus(STOPPED)
@@ -77,6 +81,7 @@ class StartRecord(NamedTuple):
     occasion_id: str = ""
     is_operators_request: bool = False
     is_refreshing: bool = False
+    stop_command: str = ""
 
 
 class FailedRun(NamedTuple):

@@ -10,7 +10,7 @@ from sundog import fmris, platforms, resource
 from sundog.atomic_files import write_atomically
 from sundog.config.model import Cluster, Group, Resource
 from sundog.errors import SundogError
-from sundog.platforms.service_manager import ServiceManager, StartRecord, UnitLog
+from sundog.platforms.service_manager import RESTART_COMMAND, STOP_COMMAND, ServiceManager, StartRecord, UnitLog
 from sundog.resource.parts import host_dependencies, smf_sync
 from sundog.resource.service import STARTED_BY_OTHER_TYPES
 from sundog.solaris import smf, smf_log, smf_operator_rights
@@ -48,6 +48,8 @@ _STATES = {
     # svc.startd has not loaded an unfinished instance, so none of its processes run.
     **dict.fromkeys(("", *smf.UNFINISHED), STOPPED),
 }
+#: By auxiliary state, which svc.startd sets before it runs the stop method (stop_instance).
+_STOP_COMMANDS = {"restart_request": RESTART_COMMAND, "disable_request": STOP_COMMAND}
 
 
 class SmfServiceManager(ServiceManager):
@@ -135,6 +137,7 @@ class SmfServiceManager(ServiceManager):
                 occasion_id=facts.changed_at,  # the state does not change between the retries of a start method
                 is_operators_request=facts.is_operators_request,
                 is_refreshing=facts.state == facts.next_state,  # refresh_instance in svc.startd
+                stop_command=_STOP_COMMANDS.get(facts.reason, ""),
             )
             for fmri, facts in smf.read_restarter_properties(self._run, names).items()
         }

@@ -50,11 +50,14 @@ GROUPS = {
     "forks": {"server": f"{SH} /opt/forks, pidfile: /var/tmp/forks.pid, timeout: 2h, watch: {{every: 1s}}"},
     "route": {"rule": f"{SH} -c 'echo add >> /var/tmp/rule.log', stop: /usr/bin/sh /opt/halt rule, oneshot: true"},
     "plain": {"rule": f"{SH} -c 'echo add >> /var/tmp/plain.log'"},
+    "slow": {"server": f"{SH} /opt/serve slow, stop: /usr/bin/sh /opt/linger slow"},
+    "pair": {"good": f"{SH} /opt/serve good", "bad": f"{SH} -c 'test ! -e /var/tmp/broken && sh /opt/serve bad'"},
     "deaf": {"server": f"{SH} /opt/deaf &, stop: /usr/bin/true, stop_timeout: 10s"},
 }
 FILES = {
     "/opt/serve": SERVE,
     "/opt/halt": HALT,
+    "/opt/linger": HALT + "while [ -e /var/tmp/linger ]; do sleep 0.1; done\n",
     "/opt/forks": FORKS,
     "/opt/deaf": IGNORES_SIGTERM,
     "/opt/web": WEB_SERVER,
@@ -169,6 +172,52 @@ def test_a_suspended_resource_stays_stopped_through_other_restarts_until_an_oper
         site.until("the group runs again", lambda: len(log(site, "n2", "app")) == 3 and is_up(site, "n2", "db"), 60)
     finally:
         sundog(site, "n2", "resource resume db.server")
+
+
+def count_entries(site: ServingSite, code: str, text: str) -> int:
+    return sum(text in line for line in site.journal(code))
+
+
+def test_svcadm_enable_during_the_stop_brings_the_group_back(site: ServingSite) -> None:
+    instance = "svc:/system/sundog/group:slow"
+    bring_up(site, "slow", "n2")
+    site.sh("n2", f"touch /var/tmp/linger; svcadm disable -s {instance}")
+    site.until("the server is stopping", lambda: log(site, "n2", "slow") == ["start", "stop"])
+    site.sh("n2", f"svcadm enable {instance}")
+    site.until("the request is journaled", lambda: count_entries(site, "ASKED", "svcadm: online slow"))
+    site.sh("n2", "rm /var/tmp/linger")
+    site.until("the group runs again", lambda: is_up(site, "n2", "slow") and len(log(site, "n2", "slow")) == 3)
+
+    sundog(site, "n2", "group offline slow")
+    site.sh("n2", f"svcadm enable -t {instance}; sundog group offline slow")
+    site.until("the instance is disabled", lambda: site.state("n2", instance) == "disabled")
+    site.until("the group is offline", lambda: site.entry("slow")["state"] == "offline")
+    assert not count_entries(site, "DISABLED-HERE", "slow")
+
+
+@pytest.mark.parametrize(("command", "action"), [("restart", "restart"), ("disable", "stop")])
+def test_svcadm_on_a_resource_is_an_operators_act(site: ServingSite, command: str, action: str) -> None:
+    def count_failures() -> list[int]:
+        return [len(site.journal(code)) for code in ("RESOURCE-ILL", "STARTED-AGAIN")]
+
+    bring_up(site, "db", "n2", "app", "other")
+    before = count_failures()
+    site.sh("n2", f"svcadm {command} {EXEC}db,server")
+    site.until("the group runs again", lambda: len(log(site, "n2", "app")) == 2 and is_up(site, "n2", "db"))
+    assert count_entries(site, "ASKED", f"svcadm: {action} resource db.server") == 1
+    assert count_failures() == before and log(site, "n2", "other") == ["start"]
+
+
+def test_application_starts_and_stays_up_beside_one_that_starts_nowhere(site: ServingSite) -> None:
+    for node in site.nodes:
+        site.sh(node, "touch /var/tmp/broken")
+    site.fit("pair", "n2")
+    site.sh("n2", "svcadm enable -t svc:/system/sundog/group:pair")
+    site.until("the start is retried", lambda: count_entries(site, "RESTART-FAILED", "bad of group pair"), 60)
+    for node in site.nodes:
+        site.sh(node, "rm /var/tmp/broken")
+    site.until("the group runs", lambda: any(is_up(site, node, "pair") for node in site.nodes), 60)
+    assert all(len(log(site, node, "good")) <= 1 for node in site.nodes)
 
 
 def test_illumos_does_not_stop_restarts_below_the_restart_limit(site: ServingSite) -> None:

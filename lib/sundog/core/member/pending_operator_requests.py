@@ -39,7 +39,15 @@ class OpenRequests:
         return self._remember(now, envelope, is_external=False)
 
     def add_external(self, now: float, request: Union[OnlineGroup, OfflineGroup]) -> Ask:
-        """Remember a request that an operator has made through the service manager. Return its wire form."""
+        """Remember a request that an operator has made through the service manager. Return its wire form.
+
+        An earlier one for the same group is no longer resent, because it could overtake this one.
+        """
+        self._waiting = {
+            key: one
+            for key, one in self._waiting.items()
+            if not one.is_external or request_codec.subject_of(one.request).get("group") != request.group
+        }
         self._count += 1
         return self._remember(now, RequestEnvelope(f"{self._prefix}{self._count}", request), is_external=True)
 

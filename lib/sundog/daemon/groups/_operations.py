@@ -142,8 +142,8 @@ class Start(Operation):
 
     starting_phase = ACTIVATING
 
-    def __init__(self, units: PartialGroup, epoch: int, dispensable: Collection[str]) -> None:
-        super().__init__(units, epoch, units.all_units)
+    def __init__(self, units: PartialGroup, epoch: int, scope: tuple[Unit, ...], dispensable: Collection[str]) -> None:
+        super().__init__(units, epoch, scope)
         self._dispensable = dispensable
         self._was_adopted = False
         self.result: Optional[events.Activated] = None

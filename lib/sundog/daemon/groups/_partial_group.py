@@ -5,6 +5,7 @@ from typing import Collection, Mapping
 
 from sundog.config.model import Group
 from sundog.core.messages.events import OperatorDisabled
+from sundog.daemon.groups.layered_stop import STUCK_S
 from sundog.daemon.groups.method_outcomes import MethodOutcomes
 from sundog.daemon.groups.restart_tracking import StartHistory
 from sundog.daemon.groups.state_machine_types import (
@@ -30,6 +31,7 @@ class PartialGroup(GroupUnits):
         self.unaccepted: set[Unit] = set()  # still disabled, because the request to start them has failed
         self.reported_failures: set[Unit] = set()  # the failed units that the core knows of
         self.is_disable_reported = False  # the core knows that an operator has disabled the group's unit
+        self.commanded: set[Unit] = set()  # these stop and start because an operator has told the service manager
 
     @property
     def all_units(self) -> tuple[Unit, ...]:
@@ -50,6 +52,28 @@ class PartialGroup(GroupUnits):
         self.reported_failures.difference_update(scope)
         self.is_disable_reported = False
         self._reset_timers()
+
+    def record_command(self, unit: Unit) -> None:
+        """Record that the service manager restarts or stops this unit and its dependents for an operator."""
+        self.commanded |= self.list_affected([unit]) - {self.group.unit}
+        self.unchanged_since = None
+
+    def poll_commanded(self, now: float) -> list[GroupAction]:
+        """Start the units again that an operator has stopped. Whatever does not start is no longer planned work."""
+        self.commanded -= {*self.failed_units(), *self.kept_stopped()}
+        stopped = tuple(
+            unit
+            for unit in self.names
+            if unit in self.commanded - self.enabling
+            and self.states[unit] == UnitStatus(STOPPED)
+            and unit.resource not in self.starts.suspended
+        )
+        if stopped and self.states[self.group.unit].is_requested:
+            self.unchanged_since = None
+            return [self.enable(stopped)]
+        if self.is_stuck(now, STUCK_S):
+            self.commanded.clear()
+        return []
 
     def report_disable(self) -> list[GroupAction]:
         """Return the event for the group's disabled unit, unless it has been reported."""

@@ -17,7 +17,7 @@ class GroupSnapshot(NamedTuple):
     phase: str
     states: UnitStates
     restarting: AbstractSet[str]  # the scope of the restart in progress
-    late_starts: Mapping[str, str]  # awaited by a detached operation, with the phase of that operation
+    late_starts: Mapping[str, str]  # awaited by a detached operation, or after an operator's command, with a phase
     adding: AbstractSet[str]  # added to the running group, and never started
     removed: Collection[str]  # these stop for good, which is no downtime
     disabled: AbstractSet[Unit]  # the stop in progress has reached these units

@@ -100,6 +100,9 @@ class StartStep:
             return units.report_disable()
         self._is_request_seen = self._is_request_seen or group_status.is_requested
         if units.is_stuck(now, STUCK_S) and not units.is_reading_services:
+            if not self._is_request_seen and units.enabling == {units.group.unit}:
+                self._is_request_seen = True  # an operator has disabled the group's unit before the first poll
+                return units.report_disable()
             states = units.describe_not_in_state(RUNNING)
             return StartResult(
                 False, msg("stuck for {seconds:g} s: {states}", seconds=host_speed.scale(STUCK_S), states=states)

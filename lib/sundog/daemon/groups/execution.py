@@ -17,6 +17,7 @@ from sundog.core.messages.effects import Activate, Deactivate, Restart
 from sundog.core.messages.events import Activated, Deactivated, Event, OperatorDisabled, OperatorEnabled, Restarted
 from sundog.daemon.groups import recovery_script
 from sundog.daemon.groups._forced_stops import ForcedStopper
+from sundog.daemon.groups._resource_commands import ResourceCommands
 from sundog.daemon.groups._snapshots import MethodReport, SnapshotFeed
 from sundog.daemon.groups._stop_forces import StopForces
 from sundog.daemon.groups.external_stops import active_dependents
@@ -64,12 +65,16 @@ from sundog.scripts.variables import (
     UNKNOWN,
     ScriptVariables,
 )
+from sundog.system import host_speed
 from sundog.system.async_wait import wait_for
-from sundog.units import Unit, UnitStates
+from sundog.units import STOPPED, Unit, UnitStates, UnitStatus
 
 LogFunction = Callable[..., None]
 
 _FAILURE_POLL_S = 1.0
+#: A request waits at most this long for a poll that shows earlier commands to the service manager.
+_COMMANDS_S = 2.0
+_COMMANDS_POLL_S = 0.01
 _SHUTDOWN_QUERY_TIMEOUT_S = 10.0  # a method waits 15 s for a reply
 
 
@@ -108,6 +113,7 @@ class GroupExecutor:
         self.snapshots.refresh(*self.tracks)
         self.variables = ScriptVariables("", lambda: cluster, Ledger)  # the daemon replaces it with that of its node
         self.has_leader: Callable[[], bool] = lambda: True  # the daemon replaces this too
+        self.is_wanted: Callable[[str], bool] = lambda group: False  # and this: the ledger wants the group online
         self.shutting_down = asyncio.Event()  # set when the host shuts down or this daemon is disabled
         self._shutdown_query = ShutdownQuery(loop, pool, self.manager)
         self._tasks = TaskSet(loop, msg("carrying out an order"))
@@ -122,6 +128,12 @@ class GroupExecutor:
             loop, pool, self.manager, self._tasks, lambda: self.tracks, self._handle_findings, log
         )
         self.direct_stopper = ForcedStopper(loop, sweep, host, log, lambda group: self._without_released(group))
+        self.resource_commands = ResourceCommands(
+            loop, pool, self.manager, self._tasks, lambda: self.tracks, self._follow_resource_command, log
+        )
+        self.snapshots.listeners.append(self.resource_commands.follow_step)
+        self._last_commands: dict[str, Event] = {}  # by group: an operator's last command for its unit
+        self._examined_commands = 0  # the commands that are neither passed on nor dropped yet
         self._stop_checker = StopChecker(loop, host)
         self._stop_check_tasks: "dict[str, asyncio.Task[None]]" = {}  # by group: the checks of its stop
         self._preparations: "dict[str, asyncio.Task[None]]" = {}  # those checks that precede a stop
@@ -277,7 +289,7 @@ class GroupExecutor:
         if order.group in self._confirming:
             self._confirming.pop(order.group).cancel()
         self.variables.record_stop(order.group, order.cause.code)
-        self.requests.stop(order.group, track.deactivate(order.epoch, order.graceful))
+        self.requests.stop(order.group, track.deactivate(order.epoch, order.graceful), track.may_start_at_boot)
         self.snapshots.publish(order.group)
         self._begin_stop_checks(track)
 
@@ -394,6 +406,8 @@ class GroupExecutor:
         """
         track = self.tracks.get(group)
         above: tuple[str, ...] = ()
+        if unit not in self._making_way:
+            await self.resource_commands.examine(unit)
         if track is not None and unit in track.names and not track.has_disabled(unit):
             above = active_dependents(track, unit, await self.loop.run_in_executor(self.pool, self.manager.states))
         if track is None or not above:
@@ -525,6 +539,7 @@ class GroupExecutor:
         self.polled_states = states
         for name, track in list(self.tracks.items()):
             if self.requests.have_ended(name, began_at):
+                track.is_wanted = self.is_wanted(name)
                 self._handle_findings(track, track.handle_poll(self.loop.time(), states))
         self.service_watch.follow_poll()
 
@@ -549,8 +564,11 @@ class GroupExecutor:
                 self._tasks.start_task(self._run_direct_stops(track, finding))
             elif isinstance(finding, OperatorDisabled):
                 self.poller.end_fast_polls()
+                self._last_commands[finding.group] = finding
+                self._examined_commands += 1
                 self._tasks.start_task(self._handle_operator_disable(track, finding))
             elif isinstance(finding, OperatorEnabled):
+                self._last_commands[finding.group] = finding
                 self._submit_operator_request(finding, "online", finding.group)
             elif isinstance(finding, Deactivated) and finding.ok:
                 self._confirm_stop(track, finding)
@@ -598,13 +616,37 @@ class GroupExecutor:
         """Take a stopped group offline in the whole cluster, unless a shutdown of the host has stopped it."""
         try:
             if not await self.loop.run_in_executor(self.pool, self.manager.is_coordinator_disabled):
-                self._submit_operator_request(finding, "offline", finding.group)
-                self.loop.call_later(GIVE_UP_AFTER_S, self._repeat_unheard_disable, track)
+                if self._last_commands[finding.group] is finding:
+                    self._submit_operator_request(finding, "offline", finding.group)
+                    self.loop.call_later(GIVE_UP_AFTER_S, self._repeat_unheard_disable, track)
                 return
             self.shutting_down.set()
         except SundogError as error:
             self.log("SVCS-FAILED", "error", str(error))
+        finally:
+            self._examined_commands -= 1
         track.forget_operator_disable()
+
+    async def pass_on_commands(self, group: str) -> None:
+        """Pass on an operator's command for the group's unit, ahead of a request that has come after it."""
+        asked_at = self.loop.time()
+
+        def is_passed_on() -> bool:
+            track = self.tracks.get(group)
+            if track is None:
+                return True
+            if track.states.get(track.group.unit, UnitStatus(STOPPED)).in_transition:
+                self.poller.begin_fast_polls()
+                return False
+            is_outdated = self.manager.recall_states() is None and self.poller.poll_if_older(asked_at, lambda: None)
+            return not is_outdated and not self._examined_commands
+
+        await wait_until_async(is_passed_on, host_speed.scale(_COMMANDS_S), _COMMANDS_POLL_S)
+
+    def _follow_resource_command(self, group: str) -> None:
+        if self.tracks[group].phase == ACTIVE:
+            self.variables.record_restart(group, SMF_RESTART)
+        self.snapshots.publish(group)
 
     def _repeat_unheard_disable(self, track: GroupStateMachine) -> None:
         """Have the next poll repeat a request that has expired without a leader, if the unit is still disabled."""

@@ -13,6 +13,7 @@ from typing import Collection, Mapping, Optional
 
 from sundog.config.model import Group
 from sundog.core.messages import events
+from sundog.daemon.groups._group_commands import GroupCommands
 from sundog.daemon.groups._operations import Change, Operation, Progress, Restart, Start, Stop
 from sundog.daemon.groups._partial_group import PartialGroup
 from sundog.daemon.groups._phases import ACTIVATING as ACTIVATING
@@ -27,7 +28,6 @@ from sundog.daemon.groups._snapshots import GroupSnapshot
 from sundog.daemon.groups._start_step import StartResult, StartStep
 from sundog.daemon.groups._stop_step import StopStep
 from sundog.daemon.groups.adoption import adopt_units
-from sundog.daemon.groups.external_starts import ExternalStarts
 from sundog.daemon.groups.layered_stop import StopResult
 from sundog.daemon.groups.leftover_resources import METHOD_FAILED
 from sundog.daemon.groups.state_machine_types import NEUTRAL_WORDING, DirectStop, GroupAction, Wording
@@ -36,6 +36,8 @@ from sundog.units import RUNNING, STOPPED, HostServiceProblem, Unit, UnitStates,
 
 #: In an online group, a request to start that the service manager has not accepted is repeated after this long.
 _REQUEST_RETRY_S = 2.0
+#: The stop that an operator has requested begins within this time, unless a recovery script delays it.
+_STOP_ARRIVES_S = 30.0
 
 
 class GroupStateMachine(PartialGroup):
@@ -51,6 +53,10 @@ class GroupStateMachine(PartialGroup):
         self.pause_failure = ""
         self._was_graceful = False
         self._detached: list[Operation] = []  # earlier operations that still await a slow start
+        self._commands = GroupCommands(self)
+        self._enabled_again_at = float("-inf")  # by an operator who had disabled the group's unit
+        self.is_wanted = False  # the ledger wants the group online
+        self.may_start_at_boot = False  # an operator has started the group's unit, perhaps permanently
         self._rest(IDLE)
 
     # ---- the current operation
@@ -58,7 +64,6 @@ class GroupStateMachine(PartialGroup):
     def _rest(self, phase: str) -> None:
         self._operation: Optional[Operation] = None
         self._resting_phase = phase
-        self._external_starts = ExternalStarts(self)
 
     def _follow(self, actions: list[GroupAction]) -> list[GroupAction]:
         """Return the actions of the operation, and drop the operation if it has ended or is detached."""
@@ -147,7 +152,10 @@ class GroupStateMachine(PartialGroup):
             phase=self.phase,
             states=dict(self.states),
             restarting=self.restarting_resources,
-            late_starts={name: one.phase for one in self._detached for name in one.list_pending_resources()},
+            late_starts={
+                **{unit.resource: RETURNING for unit in self.commanded},
+                **{name: one.phase for one in self._detached for name in one.list_pending_resources()},
+            },
             adding={unit.resource for unit in self.adding},
             removed=self.removed,
             disabled=set(self._stop_step.layers.ordered) if self._stop_step else set(),
@@ -203,14 +211,17 @@ class GroupStateMachine(PartialGroup):
             self._rest(ACTIVE)
         else:
             self._rest(IDLE if adoption.state is None else HELD)
-        if adoption.are_resources_stopped and self.states[self.group.unit].is_requested:
-            self._external_starts.ignore_present_request()
+        if self.states[self.group.unit].is_requested:
+            self._commands.ignore_present_request()  # it may be from before the boot
         return adoption.state
 
     def activate(self, epoch: int, dispensable: Collection[str] = ()) -> list[GroupAction]:
         """Start the group. The start succeeds without the resources in `dispensable` if another application runs."""
         phase = self.phase
-        start = Start(self, epoch, dispensable)
+        # The unit that an operator has started is left alone, so that a later command to stop it is not undone.
+        self.may_start_at_boot = self._commands.is_standing
+        start = Start(self, epoch, tuple(self.names) if self._commands.is_standing else self._units, dispensable)
+        self._commands = GroupCommands(self)
         self._replace_operation(start)
         return start.begin(phase)
 
@@ -220,7 +231,17 @@ class GroupStateMachine(PartialGroup):
         If a graceful stop fails, the whole group starts again.
         """
         self._was_graceful = gentle
-        return self._replace_operation(Stop(self, epoch, gentle)).begin_stop()
+        unit = self.group.unit
+        is_down = self.states.get(unit) == UnitStatus(STOPPED) and unit not in self.enabling
+        self._commands = GroupCommands(self)
+        self._commands.is_standing = not is_down and self._polled_at < self._enabled_again_at + _STOP_ARRIVES_S
+        # The operator may have changed the unit again since the last poll, so the stop does not touch it.
+        is_operators = self._commands.is_standing or (self.is_disable_reported and is_down)
+        if not is_operators:
+            self._commands.ignore_present_request()
+        self._enabled_again_at = float("-inf")
+        first = self._replace_operation(Stop(self, epoch, gentle)).begin_stop()
+        return tuple(one for one in first if one != unit or not is_operators)
 
     def restart(self, epoch: int, resource: str, others: Collection[str] = ()) -> tuple[Unit, ...]:
         """Begin a restart of the resource and the `others`, and return the units to stop first."""
@@ -301,6 +322,7 @@ class GroupStateMachine(PartialGroup):
         self._operation = operation
         if isinstance(operation, (Start, Stop)):
             self._detached = []
+            self.commanded.clear()
         return operation
 
     def _pass_on(self, progress: Progress) -> list[GroupAction]:
@@ -343,6 +365,7 @@ class GroupStateMachine(PartialGroup):
         if ok and unit in self.states:
             self.states[unit] = UnitStatus(RUNNING)
             self.enabling.discard(unit)
+            self.commanded.discard(unit)
         if ok and unit in self.names:  # a new group may start before its first poll
             self.starts.record_success([self.names[unit]])
         if ok and unit == self.group.unit and self.is_starting:
@@ -382,12 +405,25 @@ class GroupStateMachine(PartialGroup):
         self._polled_at = now
         self.unaccepted &= self.enabling
         self.reported_failures.intersection_update(self.failed_units())
-        actions = self._poll_detached(now)
+        actions = self._poll_detached(now) + self._poll_commands(now)
         if self._operation is not None:
             return [*actions, *self.report_failed_unit(), *self._pass_on(self._operation.poll(now))]
         if self.phase == ACTIVE:
             return actions + self.poll_adding() + self.poll_withheld() + self._poll_active()
-        return self._external_starts.handle_poll() if self.phase == IDLE else []
+        return actions
+
+    def _poll_commands(self, now: float) -> list[GroupAction]:
+        """Return the actions that follow from an operator's commands to the service manager."""
+        if self.phase == IDLE:
+            return self._commands.handle_poll(now, self.is_wanted)
+        if self.phase == DEACTIVATING:
+            return self._commands.follow_stop(self.is_wanted)
+        actions = self.poll_commanded(now) if self.commanded and self.phase == ACTIVE else []
+        if self.is_disable_reported and self.states[self.group.unit].is_requested:
+            self.is_disable_reported = False
+            self._enabled_again_at = now
+            actions.append(events.OperatorEnabled(self.group.name))
+        return actions
 
     def _poll_detached(self, now: float) -> list[GroupAction]:
         taken = () if self._operation is None else self._operation.scope

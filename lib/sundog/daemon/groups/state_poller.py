@@ -48,7 +48,7 @@ class StatePoller:
         self._poll_again = False
         self._stop_poll_index = 0
         self._polled_at = float("-inf")  # start time of the last finished poll
-        self._after_poll: Optional[Callable[[], None]] = None
+        self._after_poll: dict[Callable[[], None], float] = {}  # each with the time from which a poll counts
         self._fast_until = 0.0
         self.last_error = ""  # of the last poll
 
@@ -79,11 +79,11 @@ class StatePoller:
     def poll_if_older(self, at: float, then: Callable[[], None]) -> bool:
         """Return whether the states are older than `at`.
 
-        If so, poll at once, and call `then` when the next poll has finished.
+        If so, poll at once, and call `then` when a newer poll has finished.
         """
         if self._polled_at >= at:
             return False
-        self._after_poll = then
+        self._after_poll.setdefault(then, at)
         self._schedule(0.0)
         return True
 
@@ -103,7 +103,7 @@ class StatePoller:
 
     def _start_poll(self) -> None:
         self._timer = None
-        is_steady = self._after_poll is None and all(track.phase in (IDLE, ACTIVE) for track in self._tracks())
+        is_steady = not self._after_poll and all(track.phase in (IDLE, ACTIVE) for track in self._tracks())
         unchanged = self._manager.recall_states() if is_steady else None
         if unchanged is None:
             self._is_polling = True
@@ -127,9 +127,8 @@ class StatePoller:
         self._not_before = self._loop.time() + min(self._loop.time() - began_at, host_speed.scale(POLL_INTERVAL_S))
         self._schedule(self._next_delay_s())
         self._polled_at = began_at
-        then = self._after_poll
-        self._after_poll = None
-        if then is not None:
+        for then in [then for then, at in self._after_poll.items() if at <= began_at]:
+            del self._after_poll[then]
             then()
 
     def _next_delay_s(self) -> float:

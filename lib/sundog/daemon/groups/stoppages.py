@@ -76,7 +76,8 @@ class StoppageFinder:
                 found.append(Stoppage(Cause(codes.RESOURCES_CHANGING, resource=name)))
             elif name not in track.adding and name not in track.removed:
                 is_restarted = track.phase != DEACTIVATING and unit in track.disabled
-                cause = _explain_restart(name, restart_reason, has_begun) if is_restarted else None
+                reason = "" if name in track.late_starts and restart_reason == SMF_RESTART else restart_reason
+                cause = _explain_restart(name, reason, has_begun) if is_restarted else None
                 if cause is not None or name in stopped:
                     found.append(Stoppage(cause or self._explain_stop(now, track, unit), name in suspended))
         return found if track.phase == ACTIVE else [*found, Stoppage(Cause(codes.RESOURCES_CHANGING))]

@@ -38,6 +38,9 @@ async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) 
             "error": msg("{resource} is not restarted: {withheld}", resource=resource, withheld=withheld),
             "remedy": msg("see 'sundog status {group}'", group=group),
         }
+    track = daemon.execution.tracks.get(group)
+    if track is not None and track.starts.is_automatic_restart(resource):
+        await daemon.execution.resource_commands.examine(*track.list_units([resource]), is_starting=True)
     await daemon.confirmer.before_start(group, resource)
     permit = await daemon.permits.permit(group, resource)
     daemon.execution.record_permit(group, resource)

@@ -34,6 +34,8 @@ async def submit_request(call: ClientCall, request: str, group: str, node: str, 
     if request == EXPLAIN_REQUEST:
         verdicts = await call.daemon.query_verdicts(QueryPlacement(group))
         return {"ok": True, "text": encode_findings(request, Findings(verdicts))}
+    if request in ("online", "offline"):
+        await call.daemon.execution.pass_on_commands(group)
     call.log_request(by, describe_request(request, group, node), group)
     await target_checks.check_before_request(call.daemon, request, group, node)
     if request != "accept":

@@ -6,6 +6,7 @@ import pytest
 
 from sundog.config.model import Group, Resource
 from sundog.core.messages.events import Activated, Deactivated, GroupFailed, OperatorDisabled, OperatorEnabled
+from sundog.daemon.groups._group_commands import REQUEST_STANDS_S
 from sundog.daemon.groups._stop_ladder import ForcedStop
 from sundog.daemon.groups.layered_stop import SETTLE_S, STUCK_S
 from sundog.daemon.groups.state_machine import GroupStateMachine
@@ -130,18 +131,18 @@ def test_disabling_the_group_instance_is_an_operator_request(track):
 
 
 def test_enabling_the_group_instance_is_a_request_that_does_not_persist(track):
-    found = track.handle_poll(0, states("disabled", "disabled", "offline"))
-    assert found == [
-        Disable((GROUP,), "the cluster decides where the group runs", lasting=True),
-        OperatorEnabled("web"),
-    ]
+    enabled = states("disabled", "disabled", "offline")
+    assert track.handle_poll(0, enabled) == [OperatorEnabled("web")]
+    assert track.handle_poll(1, enabled) == []
+    assert track.handle_poll(REQUEST_STANDS_S, enabled) == [Disable((GROUP,), "", lasting=True)]
+    assert track.handle_poll(REQUEST_STANDS_S + 1, DOWN) == []
 
 
 def test_a_recursive_enable_is_passed_on_only_when_the_refused_resources_are_disabled_again(track):
-    assert [type(one) for one in track.handle_poll(0, states("offline*", "offline", "offline"))] == [Disable, Disable]
-    assert [type(one) for one in track.handle_poll(1, states("maintenance", "disabled", "disabled"))] == [Disable]
-    assert track.handle_poll(2, DOWN) == [OperatorEnabled("web")]
-    assert track.handle_poll(3, DOWN) == []
+    assert [type(one) for one in track.handle_poll(0, states("offline*", "offline", "offline"))] == [Disable]
+    assert [type(one) for one in track.handle_poll(1, states("maintenance", "disabled", "offline"))] == [Disable]
+    assert track.handle_poll(2, states("disabled", "disabled", "offline")) == [OperatorEnabled("web")]
+    assert track.activate(3) == [Enable((DATA, IP))]
 
 
 def test_resource_enabled_outside_the_cluster_is_disabled_again(track):
