@@ -17,6 +17,7 @@ from sundog.config.model import (
 from sundog.core.cause.codes import RESOURCE_FAILED, Cause
 from sundog.core.lead import failure_clearing, ledger_size, silent_sites
 from sundog.core.ledger import failure_causes, formats
+from sundog.core.ledger._host_loss import PAUSED, HostLoss
 from sundog.core.ledger._power_offs import PowerOff
 from sundog.core.ledger.fence_records import MAX_STALE_HOSTS, FenceRecord
 from sundog.core.ledger.ledger import GroupEntry, Ledger
@@ -190,6 +191,20 @@ def test_ledger_fits_although_every_group_has_many_failures_and_a_long_message(a
     assert len(ledger.groups[offline].failures) == 12
     for name, entry in ledger.groups.items():
         assert replace(entry, failures=entries[name].failures).with_causes(*entries[name].causes) == entries[name]
+
+
+def test_ledger_keeps_the_host_loss_of_every_group(after_loss):
+    random = Random(1)
+    entries = {}
+    for name, entry in after_loss[1].groups.items():
+        loss = HostLoss(entry.owner, entry.epoch, 2, True, PAUSED, detail=random.randbytes(50).hex())
+        entries[name] = replace(entry, host_loss=loss)
+    ledger = with_power_offs(with_fence_records(replace(after_loss[1], groups=entries, format=formats.NEWEST)))
+    ledger = ledger_size.fit_ledger(ledger, measure_ledger)
+    assert len(pack_body(Write(1, Block("n1", ledger=ledger)))) < min(SLOT_BYTES, serial_link.MAX_MESSAGE_BYTES)
+    assert all(entry.host_loss.restraint == PAUSED for entry in ledger.groups.values())
+    older = replace(ledger, format=formats.FIFTH).reduced_to_format()
+    assert not any(entry.host_loss for entry in older.groups.values())
 
 
 def test_descriptions_of_programs_give_way_but_not_the_records_that_a_start_needs():

@@ -165,7 +165,7 @@ def _find_reason_to_stay(view: LeaderView, draft: PlanDraft, group: Group, repor
     if not _applications.is_critical(group, resource):
         return msg("{resource} is not critical", resource=resource)
     if _risks_serving_part(view, draft, group, report):
-        return _host_losses.describe_stay(group.name)
+        return msg("its stop has cost a host, and other applications serve here")
     is_new_failure = report.has_served and bool(report.outage)
     has_moved = view.retries[group.name].has_moved(draft.entry(group.name))
     if has_moved and not is_new_failure and _would_interrupt(view, draft, group, report):

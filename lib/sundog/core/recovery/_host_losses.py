@@ -110,10 +110,5 @@ def _describe_outlook(entry: GroupEntry) -> str:
     return msg("Sundog interrupts no other application to recover it")
 
 
-def describe_stay(group: str) -> str:
-    """Return why an unhealthy group is not moved."""
-    return join("; ", [msg("its stop has cost a host, and other applications serve here"), describe_remedy(group)])
-
-
 def describe_remedy(group: str) -> str:
     return msg("remove the cause, then run 'sundog group clear {name}'", name=group)
