@@ -3,7 +3,7 @@
 import asyncio
 
 from simulation.checks import exemptions
-from sundog.core.ledger.ledger import OFFLINE
+from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED
 
 _POLL_S = 0.5
 #: By this time all nodes must also be members, and have the same configuration.
@@ -38,6 +38,7 @@ class RecoveryJudge:
         self._storm = storm
         self._cluster = storm.cluster
         self._faults = storm.faults
+        self._cleared = set()
         self._ended_at = self._now  # when the last fault or operator's order ended
 
     @property
@@ -58,11 +59,26 @@ class RecoveryJudge:
             if outages or disagreements:
                 troubled_at = self._now
             if outages and self._now > self._ended_at + exemptions.SERVICE_LIMIT_S:
+                await self._clear_costly_groups()
+            if outages and self._now > self._ended_at + exemptions.SERVICE_LIMIT_S:
                 assert self._faults.maintenance_until > self._ended_at, f"liveness: {'; '.join(outages)}"
                 self._storm.exemptions[exemptions.MAINTENANCE.name] += 1
                 self._ended_at = self._faults.maintenance_until
             if self._now > self._ended_at + _AGREEMENT_S:
                 assert not disagreements, f"agreement: {'; '.join(disagreements)}"
+
+    async def _clear_costly_groups(self):
+        """Clear, once, each group that is held for the hosts that it has cost, if so many have really gone down."""
+        lost_hosts = sum(machine._power_cuts for machine in self._cluster.machines)
+        members = [one for one in self._cluster.machines if _is_member(one)]
+        for name, entry in self._cluster.invariants.latest.groups.items():
+            loss = entry.host_loss
+            is_held = loss is not None and (loss.restraint or entry.state == STOP_FAILED) and loss.count <= lost_hosts
+            if is_held and members and name not in self._cleared:
+                self._cleared.add(name)
+                await self._faults.run_command(members[0], f"group clear {name}")
+                self._storm.exemptions[exemptions.COSTLY_GROUP.name] += 1
+                self._ended_at = self._now
 
     async def _end_requested_stops(self):
         """Undo the orders of injected operators to take a group offline, each only once."""

@@ -200,8 +200,8 @@ MUTATIONS: tuple[Mutation, ...] = (
         ("return join.WAIT if unfenced else None", "return None"),
         ("and not join.is_restored(node, beat.boot_id, beat.incarnation, ledger)", ""),
         ("if member.joined:\n    _plan_for_member", "if False:\n    _plan_for_member"),
-        ("if group in stopping:", "if False:"),
-        ("elif has_ended or view.have_earlier_leases_expired(draft.ledger, node):", "else:"),
+        ("owned.items() if group not in stopping}", "owned.items()}"),
+        ("elif lost and (has_ended or view.have_earlier_leases_expired(draft.ledger, node)):", "else:"),
         ("if join.is_report_pending(view.now, node, draft.ledger, view.peers, timing):", "if False:"),
         (
             "if waits is not None and beat is not None and _is_same_or_later_boot(",
