@@ -104,7 +104,7 @@ MUTATIONS: tuple[Mutation, ...] = (
             "if fencing.is_own_boot",
             "equivalent but for the journal: a node that is already evicted would be evicted again",
         ),
-        ("and entry.boot_id != beat.boot_id:", ":"),
+        ("and entry.boot_id != beat.boot_id}", "}"),
         (
             "view.now > view.peers.last_frame_at(node, beat.boot_id) + join.SILENT_BEATS * beat_s",
             "False",
