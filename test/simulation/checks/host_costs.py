@@ -1,13 +1,14 @@
 """Counts the hosts that each group has cost, and checks invariant R8.
 
 R8: Once a group's stop has cost a host, no stable host that has long run a healthy group is reset for that group within
-`recovery.window`, unless an operator has cleared it.
+`recovery.window`, unless an operator has cleared it, or a failed preflight has passed again.
 """
 
 from collections import Counter
 from typing import TYPE_CHECKING
 
 from sundog.core.cause import codes
+from sundog.core.ledger import failure_causes
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.kinds import RESET
 
@@ -34,6 +35,8 @@ class CostChecker:
             old = before.groups.get(name, NEW_ENTRY)
             if old.state != STOPPING == new.state:
                 self._stopping_since[name] = self._world.now
+            if _list_unfit_nodes(old) - _list_unfit_nodes(new):
+                self._lost_by_stop_at.pop(name, None)
             has_left = new.force and (new.state == OFFLINE or new.epoch != old.epoch)
             if has_left and old.state not in (OFFLINE, ONLINE) and self._has_lost_owner(old):
                 self._losses[name] += 1
@@ -77,6 +80,10 @@ class CostChecker:
         cleared_at = world.recovery_checker.cleared_at.get(name, _NEVER) + _CLEAR_DELAY_S
         since = max(cleared_at, world.now - _SHORTEST_WINDOW * world.cluster.recovery.window_s)
         return name in world.cluster.groups and self._lost_by_stop_at.get(name, _NEVER) > since
+
+
+def _list_unfit_nodes(entry: GroupEntry) -> set[str]:
+    return {failure.node for failure in entry.failures if failure.cause == failure_causes.PREFLIGHT}
 
 
 def _awaits_reset(entry: GroupEntry) -> bool:

@@ -23,7 +23,7 @@ from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger
 from sundog.core.messages.effects import JournalMessage
-from sundog.core.recovery import failure_records
+from sundog.core.recovery import _host_losses, failure_records
 from sundog.messages import msg
 
 _SECOND_REPAIR_S = 30.0
@@ -171,6 +171,9 @@ def _with_cause(
 
 def _clear_failure(view: LeaderView, draft: PlanDraft, group: str, failure: Failure, reason: str, repairs: int) -> None:
     entry = failure_records.clear_failures(draft.entry(group), failure.node)
+    if failure.cause == failure_causes.PREFLIGHT or not repairs:
+        # A preflight that had failed passes, or the configuration is new. Other evidence may be only the reset itself.
+        entry = _host_losses.after_repair(entry, failure.node)
     draft.put(group, replace(entry, repairs={**entry.repairs, failure.node: repairs}) if repairs else entry)
     draft.effects.append(
         JournalMessage(

@@ -13,6 +13,7 @@ This module answers from the ledger alone. The leader writes the record, and tim
 (core/lead/_host_loss_records.py).
 """
 
+from dataclasses import replace
 from typing import Optional
 
 from sundog.config.model import Group
@@ -44,6 +45,12 @@ def must_spare_owner(group: Group, ledger: Ledger) -> bool:
 def is_reset_withheld(entry: GroupEntry) -> bool:
     """Return whether the leader has decided that this failed stop resets no host."""
     return entry.state == STOP_FAILED and has_lost_host_by_stop(entry) and entry.cause.code != codes.STOP_FAILED_RESET
+
+
+def after_repair(entry: GroupEntry, node: str) -> GroupEntry:
+    """Return the entry without the loss of this node. A blocked group keeps it, or its owner would be fenced."""
+    is_ended = entry.host_loss is not None and entry.host_loss.node == node and entry.state != STOP_FAILED
+    return replace(entry, host_loss=None) if is_ended else entry
 
 
 def start_objection(group: Group, node: str, ledger: Ledger) -> Optional[str]:
