@@ -447,7 +447,7 @@ class GroupExecutor:
             self.poller.follow_outcome()
         elif self._is_group_unit_changing(track, unit, method):
             self.poller.begin_fast_polls()
-        return method != "stop" or track.may_retry_stop(unit)
+        return method != "stop" or track._may_retry_stop(unit)
 
     def _is_group_unit_changing(self, track: GroupStateMachine, unit: Unit, method: str) -> bool:
         """Return whether the group's unit may change its state after this method, without an outcome that says so."""

@@ -375,7 +375,7 @@ class GroupStateMachine(PartialGroup):
             return self._pass_on(StartResult(True))
         return []
 
-    def may_retry_stop(self, unit: Unit) -> bool:
+    def _may_retry_stop(self, unit: Unit) -> bool:
         """Return whether the service manager should repeat a stop method that has failed."""
         step = self._stop_step
         return step is None or not (self.is_stopping_gracefully or step.ladder.takes_over_retries(unit))
