@@ -28,9 +28,8 @@ def describe_findings(group: str, node: str, findings: Sequence[Finding], ledger
         if found[_MAX_FINDINGS:] or not remedies:
             remedies.append(msg("see 'sundog preflight {group}'", group=group))
         is_suspended = maintenance.find_suspension(ledger.maintenance, group) is not None
-        yield Problem(
-            # An earlier release would show an unknown code as a missing report.
-            "next-start-at-risk" if supports(ledger.format, Feature.OWNER_CHECKS) else "check-warning",
+        problem = Problem(
+            "next-start-at-risk",
             name,
             node,
             msg("the next start of {name} is at risk: {text}", name=name, text=text),
@@ -38,3 +37,5 @@ def describe_findings(group: str, node: str, findings: Sequence[Finding], ledger
             group,
             planned=is_suspended or resource in maintenance.suspended_parts(ledger.maintenance, group),
         )
+        # An earlier release would show an unknown code as a missing report.
+        yield problem if supports(ledger.format, Feature.OWNER_CHECKS) else problem._replace(code="check-warning")

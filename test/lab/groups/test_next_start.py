@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from lab.groups.zone_site import zone_site
 from lab.site import Site, layout
 from sunlab.lab import Lab
 
@@ -119,3 +120,17 @@ def test_a_received_backup_is_named_and_a_move_mounts_the_dataset_that_was_in_us
     assert move_shop(site, "n1") == "old"
     site.sh("n1", "zfs set canmount=noauto store/shop")
     assert read_findings(site, "shop") == {}
+
+
+def test_a_healthy_owner_on_solaris_has_no_findings():
+    with zone_site("no", "solaris11.4") as single:
+        single.run("zfs create tank/logs")
+        single.configure(
+            "logs: {type: dataset, dataset: tank/logs, needs: [data]}",
+            "job: {type: exec, oneshot: true, start: /usr/bin/true, zone: web1, needs: [zone]}",
+        )
+        single.wait_online()
+        (row,) = json.loads(single.run("sundog preflight --json"))["preflight"]
+        assert (row["state"], row["findings"]) == ("active", [])
+        single.run("mv /tank/www /tank/www2")
+        assert "zone web1 uses /tank/www," in single.run("sundog preflight")

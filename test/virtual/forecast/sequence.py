@@ -264,9 +264,8 @@ class ForecastSequence:
         if words[0] == "site":
             return {} if ran.status else {row["group"]: row["target"] for row in ran.json()["groups"]}
         rows = [row for first in ran.json()["groups"] if not first["refusal"] for row in (first, *first["others"])]
-        if not any(name == "hanging_on_owner" for name, _ in self._on_owner):
-            warned = {row["group"] for row in rows if any(text.startswith("app: ") for text in row["warnings"])}
-            assert warned == self._list_at_risk() & {row["group"] for row in rows}, f"wrong warning: {rows}"
+        warned = {row["group"] for row in rows if any(text.startswith("app: ") for text in row["warnings"])}
+        assert warned == self._list_at_risk() & {row["group"] for row in rows}, f"wrong warning: {rows}"
         return {row["group"]: row["to"] for row in rows}
 
     async def fail_back(self):

@@ -8,7 +8,7 @@ from sundog.daemon.config_changes.preflight import PreflightContext, check_node
 from sundog.messages import msg
 
 #: Together with the check of the target and the search for blocking processes, this must fit into a client's timeout.
-_TIMEOUT_S = 6.0
+_TIMEOUT_S = 7.0
 
 
 async def add_warnings(

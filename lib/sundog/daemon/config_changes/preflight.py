@@ -31,7 +31,10 @@ NIGHTLY_HOUR = 3
 _POLL_S = 30.0
 #: With multihost, the check of a target may take a minute, and wait as long for a periodic check.
 TARGET_TIMEOUT_S = 150.0
-_OWNER_TIMEOUT_S = 20.0
+#: An owner whose check hangs must reply with its earlier findings before the asking node gives up. A preview, which
+#: accepts recent results, waits less than a preflight.
+_OWNER_TIMEOUT_S = 15.0
+_OWNER_PREVIEW_TIMEOUT_S = 5.0
 
 ResultRow = dict[str, Any]
 
@@ -69,7 +72,7 @@ async def run_local_preflight(
         check = daemon.readiness.check_now(local, reuses_recent)
         found, of_owner = await asyncio.gather(
             limit_check_time(daemon.name, check, within_s, None if tests_fencing else TARGET_TIMEOUT_S),
-            daemon.readiness.of_owner.check_now(local, min(_OWNER_TIMEOUT_S, within_s or _OWNER_TIMEOUT_S)),
+            daemon.readiness.of_owner.check_now(local, _OWNER_PREVIEW_TIMEOUT_S if reuses_recent else _OWNER_TIMEOUT_S),
         )
     except SundogError as error:
         return [_make_unchecked_row(name, daemon.name, str(error)) for name in local]
