@@ -45,7 +45,7 @@ def test_move_fails_only_for_an_application_that_it_has_stopped(tmp_path, node):
             machine.resource("web", "wiki").start_error = "no licence"
         moved = await cluster[node].sundog("group", "move", "web", "--node", "n2")
         assert moved.status == 1
-        assert "runs only in part on n2" in moved.err and "still serving: shop, blog" in moved.err
+        assert "runs only in part on n2" in moved.err and "wiki: no licence" in moved.err
         await sleep(15)
         assert (await cluster[node].sundog("group", "move", "web", "--node", "n1")).status == 0
 

@@ -180,11 +180,12 @@ class ContainmentSequence:
         self._broken_on.clear()
         for machine in self.cluster.machines:
             self._set_stop(machine, STOPS)
-        if any(one.resets for one in self.cluster.machines):
-            self.exemptions["cleared after a reset"] += 1
-            await self._find_running().sundog("group", "clear", self.faulty.group)
         limit_s = _RETURN_S + (_SLOW_FAILURE_S if self.fault == SLOW_FAILURE else 0)
         await asyncio.sleep(limit_s)
+        if any(one.resets for one in self.cluster.machines) and not self.clients.is_served(self.faulty):
+            self.exemptions["cleared after a reset"] += 1
+            await self._find_running().sundog("group", "clear", self.faulty.group)
+            await asyncio.sleep(limit_s)
         return [
             f"kept down: {one} does not serve {limit_s:g} s after the repair"
             for one in self.applications
