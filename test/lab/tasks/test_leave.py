@@ -1,6 +1,7 @@
 """Two zones on one pool enter and leave the cluster, and neither a rollback nor a neighbour's monitor stops them."""
 
 import json
+import re
 from functools import partial
 
 import pytest
@@ -22,6 +23,10 @@ WEB = """  web:
       web1: {type: zone, zone: web1, config: web1.cfg, needs: [data]}
 """
 WIKI = "      wiki: {type: zone, zone: wiki, config: wiki.cfg, needs: [data]}\n"
+NETWORK = """      ip: {type: floating-ip, address: 10.0.0.103/24, zone: web1, needs: [web1]}
+      vip: {type: floating-ip, address: 10.0.0.104/24}
+      link: {type: vnic, vnic: spare0, over: net0}
+"""
 WEB1_MONITOR = "    monitors:\n      page: {type: tcp, host: 10.0.0.101, port: 7000, every: 1s, start_wait: 1s}\n"
 #: It listens until the file /end appears in its zone.
 SERVER = """import os, socket
@@ -105,7 +110,7 @@ def test_rollbacks_and_the_monitor_of_a_neighbour_leave_a_zone_running():
 
 def test_the_page_leads_to_a_host_that_boots_its_zones_by_itself():
     with installed_hosts("illumos") as site:
-        grouped = prepare(site) + "groups:\n" + WEB + WIKI
+        grouped = prepare(site) + "groups:\n" + WEB + WIKI + NETWORK
         before = zone_ids(site)
         assert apply(site, grouped)["ok"]
         until_serving(site, "web")
@@ -122,7 +127,11 @@ def test_the_page_leads_to_a_host_that_boots_its_zones_by_itself():
         # A shell in the pool would block a real stop.
         with site.lab.popen("n1", ["/bin/sh", "-c", "cd /shopweb && cat"], stdin=-1):
             for host, line in commands(blocks(PAGE, "Release a group")[0]):
-                run(site, host, f"{line} --yes")
+                output = run(site, host, f"{line} --yes 2>&1")
+        remaining = re.findall(r"(?m)^n1: .*to keep it: (.*)$", output)
+        assert len(remaining) == 2 and "dladm create-vnic -l net0 spare0" in output, output
+        for line in remaining:
+            run(site, "n1", line)
         assert zone_ids(site) == before
         assert run(site, "n2", "zoneadm list -c").split() == ["global"]
         for host in HOSTS:
@@ -142,6 +151,6 @@ def test_the_page_leads_to_a_host_that_boots_its_zones_by_itself():
         for host in HOSTS:
             site.lab.wait_booted(host, WITHIN_S)
         site.until("both zones have booted", lambda: set(zone_ids(site)) == set(ADDRESSES), WITHIN_S)
-        for address in ADDRESSES.values():
+        for address in (*ADDRESSES.values(), "10.0.0.103", "10.0.0.104"):
             run(site, "client", f"ping -c 1 -w 60 {address}")
         assert "shopweb" not in run(site, "n2", "zpool list -H -o name")

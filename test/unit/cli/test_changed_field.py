@@ -98,6 +98,8 @@ STEPS = [
     ("apply {file}", False),
     ("rollback --dry-run", False),
     ("rollback", True),
+    ("group remove web --dry-run", False),
+    ("group remove web --yes", True),
 ]
 #: These need hosts, devices or users that the three coordinators lack.
 NOT_IN_STEPS = {

@@ -131,8 +131,10 @@ class HandBack:
         if params.zone:
             net = f"add net; set physical={interface}; set address={params.address}; end"
             return [_describe_temporary(one, f"zonecfg -z {params.zone} '{net}'")]
+        label = "".join(filter(str.isalnum, one.name))[:32]  # as the name of an address object allows
         delete = f"ipadm delete-addr {name} && " if name else ""
-        return [_describe_temporary(one, f"{delete}ipadm create-addr -T static -a {params.address} {interface}/own")]
+        create = f"ipadm create-addr -T static -a {params.address} {interface}/{label}"
+        return [_describe_temporary(one, delete + create)]
 
 
 def _attempt(step: Callable[[Resource], list[str]], one: Resource) -> list[str]:
