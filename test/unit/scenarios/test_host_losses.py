@@ -39,9 +39,9 @@ def watch_losses(shop):
     return lost
 
 
-def break_stops(shop, *nodes, error="device busy", resource="app"):
+def break_stops(shop, *nodes, resource="data"):
     for node in nodes or ("n1", "n2"):
-        shop.cluster[node].resource("web", resource).stop_error = error
+        shop.cluster[node].resource("web", resource).stop_error = "device busy"
 
 
 def panic_at_starts(shop, group="web", resource="data"):
@@ -134,11 +134,11 @@ def test_pause_outlasts_the_reset_of_all_nodes_and_doubles(tmp_path):
     play(tmp_path, 2, scene)
 
 
-@pytest.mark.parametrize("fault", [NO_START, NO_ANSWER])
-def test_other_application_of_the_group_is_interrupted_once(tmp_path, fault):
+@pytest.mark.parametrize("fault, unstoppable", [(NO_START, "data"), (NO_ANSWER, "app")])
+def test_other_application_of_the_group_is_interrupted_once(tmp_path, fault, unstoppable):
     async def scene(shop):
         lost = watch_losses(shop)
-        break_stops(shop)
+        break_stops(shop, resource=unstoppable)
         shop.break_on(fault)
         await sleep(400)
         assert lost == ["n1"]
