@@ -9,6 +9,7 @@ import pytest
 from sundog.core.recovery import _host_losses
 from sundog.kinds import RESET
 from sundog.monitord.health_state import BAD, ProbeResult
+from virtual.alerts import ALERTS
 from virtual.cluster import run_cluster
 from virtual.retry_scenes import NO_ANSWER, NO_START, SIDECAR, Shop, build_source, play
 
@@ -91,6 +92,16 @@ def test_failing_start_and_stop_spare_the_host_of_another_group(tmp_path):
         assert lost == ["n1"]
 
     play(tmp_path, 2, scene, MAIL)
+
+
+def test_alert_names_the_cause_and_how_to_try_again(tmp_path):
+    async def scene(shop):
+        await block_beside_mail(shop)
+        texts = [" ".join(mail.message.text.split()) for mail in shop.cluster.mailbox]
+        wanted = ("has cost a host", "device busy", "sundog group clear web")
+        assert any(all(words in text for words in wanted) for text in texts), texts
+
+    play(tmp_path, 2, scene, MAIL + ALERTS)
 
 
 def test_clear_tries_again_at_once(tmp_path):
