@@ -5,7 +5,8 @@ from typing import AbstractSet, Callable, Collection, Mapping, NamedTuple, Optio
 from sundog.config.model import Group
 from sundog.core.messages.events import Activated
 from sundog.daemon.groups._phases import ACTIVE, DEACTIVATING, RESTARTING
-from sundog.units import FAILED, Unit, UnitStates, UnitStatus
+from sundog.daemon.groups.state_machine_types import with_dependents
+from sundog.units import FAILED, WAITING, Unit, UnitStates, UnitStatus
 
 
 class GroupSnapshot(NamedTuple):
@@ -40,6 +41,15 @@ class GroupSnapshot(NamedTuple):
     @property
     def has_failed_unit(self) -> bool:
         return UnitStatus(FAILED) in self.states.values()
+
+    def list_held_back(self) -> set[str]:
+        """Return the resources that cannot start because one that they need has failed. They are not to blame."""
+        dependents = {name for failed in self.failures for name in with_dependents(self.group, failed)}
+        return {
+            name
+            for unit, name in self.names.items()
+            if name in dependents and self.states.get(unit) == UnitStatus(WAITING)
+        }
 
     def find_phase(self, resource: str) -> str:
         """Return the phase of the operation that concerns the resource, or ACTIVE if the resource should just run."""

@@ -168,7 +168,8 @@ class GroupStateMachine(PartialGroup):
         )
 
     def _describe_error(self, unit: Unit, errors: Mapping[Unit, str]) -> str:
-        return self.describe_failure(unit, {} if self.outcomes.leftover_codes.get(unit) == METHOD_FAILED else errors)
+        is_known = errors.get(unit) and self.outcomes.leftover_codes.get(unit) != METHOD_FAILED
+        return errors[unit] if is_known else self.describe_failure(unit, {})
 
     def list_awaited_services(self) -> list[HostServiceProblem]:
         """Return the pending services of the host that delay the start in progress."""

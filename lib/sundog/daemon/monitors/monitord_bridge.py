@@ -193,7 +193,7 @@ class HealthTracker:
 
     def _update_pauses(self, snapshot: GroupSnapshot) -> None:
         online = self._online[snapshot.group.name]
-        starting = (*snapshot.restarting, *snapshot.late_starts)
+        starting = (*snapshot.restarting, *snapshot.late_starts, *snapshot.list_held_back())
         paused = frozenset(name for resource in starting for name in affected_checks(online.group, resource))
         if snapshot.restarting:
             paused |= online.paused  # with the disturbed checks

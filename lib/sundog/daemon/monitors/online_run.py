@@ -20,7 +20,7 @@ class OnlineRun(NamedTuple):
     reset_at: Mapping[str, float] = {}  # by resource or monitor: when its check was last added, changed or restarted
     previous_run: int = 0  # unused; a released field
     continued: frozenset[str] = frozenset()  # unused; a released field
-    paused: frozenset[str] = frozenset()  # the resources and monitors that are not checked until a restart has ended
+    paused: frozenset[str] = frozenset()  # the resources and monitors whose checks await a start
 
     def with_reset_checks(self, names: Iterable[str], now: float) -> "OnlineRun":
         return self._replace(reset_at={**self.reset_at, **dict.fromkeys(names, now)})

@@ -117,14 +117,17 @@ def test_neighbour_is_checked_and_restarted_while_a_restart_hangs(tmp_path, erro
     run_cluster(tmp_path, SOURCE, scene)
 
 
-def test_group_stops_after_a_hanging_restart(tmp_path):
+def test_neighbours_serve_until_a_hanging_restart_lets_the_group_stop(tmp_path):
     async def scene(cluster):
         owner = await settle(cluster)
         owner.resource("web", "shop").start_s = 40
         fail_once(owner, "shop")
         await cluster.until(lambda: list_runs(owner, "shop").count("start") == 2)
         await asyncio.sleep(10)
-        assert (await owner.sundog("group", "offline", "web")).status == 0
+        offline = asyncio.ensure_future(owner.sundog("group", "offline", "web"))
+        await asyncio.sleep(20)
+        assert owner.resource("web", "wiki").has_started
+        assert (await offline).status == 0
         assert not owner.active_groups()
 
     run_cluster(tmp_path, SOURCE, scene)
@@ -138,6 +141,8 @@ def test_first_start_runs_everything_whose_needs_are_met(tmp_path):
         owner.resource("web", "wiki").start_s = 8
         await asyncio.sleep(40)
         assert await read_applications(owner) == {"shop": "down", "wiki": "serving", "mail": "down", "spam": "down"}
+        status = (await owner.sundog("status")).out
+        assert "injected" in status and "mail: mail" not in status and "shop: shop" not in status, status
         owner.kill()
         await asyncio.sleep(20)
         owner.resource("web", "mail").start_error = ""

@@ -78,7 +78,8 @@ def test_refused_start_leaves_nothing_when_the_stop_is_retried(track: GroupState
     refuse(track)
     track.deactivate(3)
     track.record_outcome(DATA, "stop", False, "pool is busy")
-    assert not track.handle_poll(1, states("maintenance", "disabled", "disabled"))[0].ok  # type: ignore[union-attr]
+    track.handle_poll(1, states("maintenance", "disabled", "disabled"))
+    assert not track.finish_direct_stop(False, "pool is busy")[0].ok  # type: ignore[union-attr]
     track.deactivate(3)
     assert directly_stopped(track) == []
 

@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from sundog.core.messages.events import Activated, Deactivated, GroupFailed, OperatorDisabled, Restarted
+from sundog.daemon.groups._stop_ladder import ForcedStop
 from sundog.daemon.groups.layered_stop import MAX_REPEATED_ORDERS, STUCK_S
 from sundog.daemon.groups.state_machine import ACTIVE, HELD, GroupStateMachine
 from sundog.daemon.groups.state_machine_types import DirectStop, Disable, Enable
@@ -193,6 +194,11 @@ def test_successful_graceful_stop_stops_the_group(track: GroupStateMachine) -> N
     assert track.handle_poll(1, DOWN) == [Deactivated("web", 3, True)]
 
 
+def fail_forced_stop(track: GroupStateMachine, seen: Any) -> list[Any]:
+    assert [type(one) for one in track.handle_poll(1, seen)] == [ForcedStop]
+    return track.finish_direct_stop(False, "ip: status 1")
+
+
 def test_command_that_did_not_stop_is_killed_before_it_starts_again() -> None:
     """SMF has forgotten the command's processes, and would start a second copy beside them."""
     track = GroupStateMachine(COMMAND)
@@ -200,7 +206,7 @@ def test_command_that_did_not_stop_is_killed_before_it_starts_again() -> None:
     track.deactivate(3, gentle=True)
     app = COMMAND.resources[1].unit("web")
     track.record_outcome(app, "stop", False, "status 1")
-    assert track.handle_poll(1, app_states("online", "maintenance", "disabled")) == [Disable((app,), "")]
+    assert fail_forced_stop(track, app_states("online", "maintenance", "disabled")) == [Disable((app,), "")]
     assert track.handle_poll(2, app_states("online", "disabled", "disabled")) == [DirectStop("web", 3, ("ip",))]
     assert track.handle_poll(3, app_states("online", "disabled", "disabled")) == []
     assert track.finish_direct_stop(False, "ip: status 1") == [Enable((DATA, app, GROUP))]
@@ -212,7 +218,7 @@ def test_command_is_not_started_beside_a_process_that_does_not_exit() -> None:
     track.restart(3, "ip")
     app = COMMAND.resources[1].unit("web")
     track.record_outcome(app, "stop", False, "status 1")
-    track.handle_poll(1, app_states("online", "maintenance", "offline"))
+    fail_forced_stop(track, app_states("online", "maintenance", "offline"))
     track.handle_poll(2, app_states("online", "disabled", "offline"))
     found = track.finish_direct_stop(False, "process 7 does not end", final=True)
     assert found == [Restarted("web", 3, "ip", False, "ip: status 1")]
@@ -253,7 +259,7 @@ def test_killed_command_is_restarted_without_its_dependencies(resource: str, rea
     track.adopt(app_states("online", "online", "online"))
     track.restart(3, resource)
     track.record_outcome(COMMAND.resources[1].unit("web"), "stop", False, "status 1")
-    track.handle_poll(1, app_states("online", "maintenance", "offline"))
+    fail_forced_stop(track, app_states("online", "maintenance", "offline"))
     track.handle_poll(2, app_states("online", "disabled", "offline"))
     track.finish_direct_stop(False, "ip: status 1")
     assert track.record_outcome(GROUP, "start", True, "") == [Restarted("web", 3, resource, not reason, reason)]
