@@ -5,7 +5,7 @@ Times are seconds on the leader's clock.
 
 from typing import Iterable
 
-from sundog.core.lead._doubling_pause import DoublingPause
+from sundog.core.recovery._doubling_pause import DoublingPause
 
 _FIRST_S = 600.0
 

@@ -6,9 +6,9 @@ They accept the released calls, and answer by today's rules.
 from typing import Mapping, Optional, Sequence
 
 from sundog.config.model import Group
-from sundog.core.lead._doubling_pause import DoublingPause
 from sundog.core.ledger.ledger import GroupEntry, Member
 from sundog.core.recovery._applications import list_optional_resources
+from sundog.core.recovery._doubling_pause import DoublingPause
 from sundog.core.recovery._resource_history import ResourceHistory
 from sundog.core.recovery._rounds import DisplacingRounds, Rounds
 from sundog.core.recovery.retries import LONGEST_PAUSE_S, NEVER, has_working_part
