@@ -206,7 +206,7 @@ def add_zfs_commands(image: Path) -> None:
     for name, module in modules.items():
         write_script(folder / name, LAUNCHER.format(python=SYSTEM_PYTHON, name=module))
     # The first library is loaded into the commands, and the second into the daemon.
-    for name, parts in (("shim", ["shim"]), ("memory", ["memory", "mounts", "closes"])):
+    for name, parts in (("shim", ["shim"]), ("memory", ["memory", "mounts", "closes", "streams"])):
         sources = [str(HERE / f"storage/zfs_fuse_{part}.c") for part in parts]
         library = str(folder / f"{name}.so")
         subprocess.run(["gcc", "-shared", "-fPIC", "-Wall", "-o", library, *sources, "-ldl"], check=True)

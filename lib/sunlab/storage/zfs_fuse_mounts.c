@@ -17,8 +17,9 @@
 #define WRITES_OF_AN_ANNOUNCEMENT 2
 
 extern int __close(int descriptor);
-extern ssize_t __write(int descriptor, const void *data, size_t length);
 extern void close_remaining_files(void *session, void *channel); /* zfs_fuse_closes.c */
+extern ssize_t write_unless_abandoned(int descriptor, const char *data, size_t length); /* zfs_fuse_streams.c */
+extern void forget_stream(int descriptor);
 
 static pthread_mutex_t announcing = PTHREAD_MUTEX_INITIALIZER;
 static __thread int writes_left;
@@ -50,7 +51,7 @@ void fuse_session_add_chan(void *session, void *channel)
 
 ssize_t write(int descriptor, const void *data, size_t length)
 {
-	ssize_t written = __write(descriptor, data, length);
+	ssize_t written = write_unless_abandoned(descriptor, data, length);
 
 	if (writes_left > 0 && --writes_left == 0)
 		pthread_mutex_unlock(&announcing);
@@ -76,5 +77,6 @@ int close(int descriptor)
 	int is_repeated = descriptor >= 0 && descriptor == closed_descriptor;
 
 	closed_descriptor = -1;
+	forget_stream(descriptor);
 	return is_repeated ? 0 : __close(descriptor);
 }

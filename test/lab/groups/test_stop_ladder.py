@@ -91,11 +91,14 @@ def test_send_refuses_a_switchover_and_is_ended_with_the_other_holders_at_a_shut
     site.fit("shop", other)
     site.sh(here, "zonecfg -z guest -f /etc/sundog/guest.cfg && zoneadm -z guest attach && zoneadm -z guest boot")
     zones = site.sh(here, "zoneadm list -p")
-    with running(site, here, f"{SEND} | sleep 600", "zfs send") as pid:
+    site.sh(here, f"zfs send {SNAPSHOT}2 > /var/tmp/stream")
+    receive = "(head -c 500000 /var/tmp/stream; sleep 600) | zfs receive shop/copy"
+    with running(site, here, f"{SEND} | sleep 600", "zfs send") as pid, running(site, here, receive, "zfs receive"):
         for options in (["--dry-run"], []):
             done = move(site, other, *options)
             said = " ".join((done.stdout + done.stderr).split())
             assert done.returncode != 0 and f"process {pid} (zfs send" in said and "zone guest" in said, said
+            assert "(zfs receive shop/copy)" in said
         assert site.sh(here, "zoneadm list -p") == zones
         site.sh(here, "init 5", check=False)
         site.until("the host is off", lambda: here not in site.lab.init_pids(), 200)

@@ -132,10 +132,10 @@ def test_other_applications_stop_cleanly_before_the_reset_for_a_one_shot(play):
         for name in ("app", "db", "batch", "neighbour"):
             owner.resource("web", name).stop_s = 8
         await cluster["n2"].sundog("group", "move", "web", "--no-wait", "--force")
-        await cluster.until(lambda: "STOP-FAILED" in owner.codes(), 60)
-        active = {name for (group, name), one in owner.resources.items() if group == "web" and one.is_active}
-        assert active == {"data"} and count_stops(owner, "db") == 1
-        await cluster.until(lambda: owner.resets and cluster.is_online("web", "n2"), 60)
+        await cluster.until(lambda: owner.resets and cluster.is_online("web", "n2"), 90)
+        for name in ("app", "db", "batch", "neighbour"):
+            assert any(line.endswith(f"n1: stop method of web.{name} exits with 0") for line in cluster.trace)
+        assert not count_stops(owner, "data")
 
     play(scene)
 
