@@ -14,6 +14,7 @@ from simulation.checks.excused_waits import find_need_for_operator, find_require
 from simulation.checks.exemptions import SERVICE_LIMIT_S, Exemption
 from simulation.checks.placement_rules import allowed_nodes
 from simulation.world import World
+from sundog.core.ledger.ledger import STOP_FAILED
 from sundog.core.messages.requests import EndMaintenance, LeaderRequest, OnlineGroup, ResetTimeouts
 
 _POLL_S = 0.5
@@ -156,6 +157,8 @@ class RecoveryJudge:
             world.ask("clear", group)
         elif need == exemptions.COSTLY_GROUP:
             for name in list_held_groups(world, group):
+                if world.entry(name).state == STOP_FAILED:
+                    world.smf(world.entry(name).owner or "").clean_up_by_hand(name)
                 world.ask("clear", name)
         elif need == exemptions.UNKNOWN_NEWEST_COPY:
             self._choose_copy(group)

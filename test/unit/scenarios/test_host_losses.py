@@ -107,6 +107,9 @@ def test_alert_names_the_cause_and_how_to_try_again(tmp_path):
 def test_clear_tries_again_at_once(tmp_path):
     async def scene(shop):
         lost = await block_beside_mail(shop)
+        await run(shop, "group", "clear", "web")
+        await sleep(20)
+        assert lost == ["n1"], "a clear before the repair costs no host"
         repair(shop)
         assert (await run(shop, "group", "clear", "web")).status == 0
         await shop.expect_service(within_s=20)

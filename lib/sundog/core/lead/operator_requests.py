@@ -46,7 +46,7 @@ from sundog.core.placement import (
     state_transitions,
 )
 from sundog.core.placement.constraints import only_awaits_reports
-from sundog.core.recovery import failure_records
+from sundog.core.recovery import _host_losses, failure_records
 from sundog.core.vote import voter_changes, voters
 from sundog.messages import join, msg
 from sundog.records import dataclass
@@ -524,7 +524,7 @@ def _clear_failures(
 ) -> RequestOutcome:
     new = failure_records.clear_failures(entry, request.node)
     if entry.host_loss is not None and request.node in ("", entry.host_loss.node):
-        new = replace(new, host_loss=None)
+        new = _host_losses.after_repair(new, entry.host_loss.node)
     if entry.state == STOP_FAILED:
         new = replace(new, state=STOPPING, graceful=False).with_causes(Cause(codes.STOP_RETRIED))
     elif entry.state in (STARTING, ONLINE) and state_change_causes.is_cause_cleared(new, entry.owner or ""):

@@ -139,5 +139,6 @@ def _record_stop(entry: GroupEntry, report: GroupReport) -> GroupEntry:
     if entry.state in (STARTING, ONLINE):
         return replace(_record_failure(entry, report, entry.state == ONLINE), state=OFFLINE)
     if entry.state in (STOPPING, STOP_FAILED):
-        return replace(entry, state=OFFLINE).with_causes(*state_change_causes.causes_after_stop(entry))
+        loss = None if entry.cause.code == codes.STOP_RETRIED else entry.host_loss  # an operator has cleared it
+        return replace(entry, state=OFFLINE, host_loss=loss).with_causes(*state_change_causes.causes_after_stop(entry))
     return entry
