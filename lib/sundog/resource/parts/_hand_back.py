@@ -15,7 +15,6 @@ from sundog.config.model import Cluster, Group, Resource
 from sundog.config.sections import scsi_fencing
 from sundog.errors import SundogError
 from sundog.messages import msg
-from sundog.resource import zone
 from sundog.resource.parts import manual_zonecfg_edits, zone_address, zone_vnic_cleanup
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
@@ -107,9 +106,9 @@ class HandBack:
 
     def _forget_zone(self, one: Resource) -> list[str]:
         name = str(one.params.zone)
-        with zone.zone_lock(name, wait=True):
+        with resource.module("zone").zone_lock(name, wait=True):
             existing = zones.list_zones(self._host.run).get(name)
-            is_from_cluster = os.path.exists(os.path.join(zone.CONFIG_COPIES_DIR, name))
+            is_from_cluster = os.path.exists(os.path.join(resource.module("zone").CONFIG_COPIES_DIR, name))
             if existing is not None and not (is_from_cluster and existing.state == "configured"):
                 command = f"zonecfg -z {name} delete -F"
                 return [
@@ -147,7 +146,7 @@ def _attempt(step: Callable[[Resource], list[str]], one: Resource) -> list[str]:
 
 def _delete_copies(name: str) -> None:
     """Without its copy, the zone counts as configured by hand, and a later group can adopt it as it is."""
-    copy = os.path.join(zone.CONFIG_COPIES_DIR, name)
+    copy = os.path.join(resource.module("zone").CONFIG_COPIES_DIR, name)
     manual_zonecfg_edits.delete_baseline(copy)
     with contextlib.suppress(FileNotFoundError):
         os.unlink(copy)
