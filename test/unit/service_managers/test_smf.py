@@ -75,7 +75,13 @@ def test_start_record_comes_from_the_restarter() -> None:
     }
     listed = "".join(f"{APP}/:properties/restarter/{name} astring {value}\n" for name, value in properties.items())
     assert make_manager(svcprop=listed)[0].read_starts([APP, "svc:/absent:default"]) == {
-        APP: StartRecord(UnitStatus(WAITING, in_transition=True), "312", "1700000000.5", is_operators_request=True)
+        APP: StartRecord(
+            UnitStatus(WAITING, in_transition=True),
+            "312",
+            "1700000000.5",
+            is_operators_request=True,
+            stop_command="restart",
+        )
     }
 
 

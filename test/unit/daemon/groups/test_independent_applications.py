@@ -166,3 +166,18 @@ def test_group_is_online_during_a_hanging_start_unless_the_resource_is_critical(
         assert not {"RESOURCE-ILL", "STARTED-AGAIN"}.intersection(owner.codes())
 
     run_cluster(tmp_path, SOURCE.replace("/opt/shop,", f"/opt/shop, critical: {critical},"), scene)
+
+
+def test_new_coordinator_recovers_a_neighbour_of_a_hanging_start(tmp_path):
+    async def scene(cluster):
+        owner = await settle(cluster)
+        owner.resource("web", "shop").start_s = HANG_S
+        owner.smf.end_processes("web", "shop")
+        await asyncio.sleep(2)
+        owner.kill()
+        await asyncio.sleep(15)
+        fail_once(owner, "wiki")
+        await cluster.until(lambda: list_runs(owner, "wiki") == ["start", "stop", "start"], 30)
+        assert list_runs(owner, "mail") == ["start"]
+
+    run_cluster(tmp_path, SOURCE, scene)
