@@ -583,6 +583,7 @@ class DaemonRun:
         daemon.execution.confirmation = daemon.confirmer.after_stop
         daemon._releases = Releases(daemon, self.host, self.paths.run)
         daemon.execution._without_released = daemon._releases.without_released
+        daemon.execution.snapshots.listeners.append(daemon._releases.follow_step)
         daemon.confirmer._report_released = daemon._releases.report_strays
 
     # ---- in a thread

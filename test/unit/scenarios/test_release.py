@@ -163,3 +163,17 @@ def test_release_is_refused_if_the_owner_runs_an_earlier_release(tmp_path, monke
     assert "upgrade" in ann.types("group remove files --keep-running --yes")["remedy"]
     ann.sees_online("n2")
     assert ann.stopped() == []
+
+
+@scenario
+def test_pool_whose_stop_was_skipped_is_not_started_elsewhere_if_a_command_ends_the_release(tmp_path):
+    def has_pool_unit_stopped():
+        return ann.site.status("n2")["groups"]["files"]["resources"]["data"] == "disabled"
+
+    ann = Operator(tmp_path)
+    ann.applies(FILES + APP.replace(", needs: [data]", ""))
+    ann.resource("app").stop_s = 5
+    with ann.site.control("n3").open(op="rollback", stop=True):
+        ann.site.until("the pool's unit has stopped", has_pool_unit_stopped)
+        ann.types("group online files --node n1")
+    assert "data" not in ann.stopped() and not ann.resource("data", "n1").runs

@@ -27,6 +27,7 @@ from sundog.daemon.config_changes._kept_resources import list_missing, names_in_
 from sundog.daemon.config_changes.node_checks import CHECK_TIMEOUT_S, limit_check_time
 from sundog.daemon.config_changes.plan import ChangePlan
 from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups._snapshots import Step
 from sundog.daemon.groups.host_operations import HostOperations
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.tasks import in_thread
@@ -68,6 +69,7 @@ class Releases:
         self._host = host
         self._hint_path = os.path.join(run_directory, RELEASE_HINT_FILE)
         self._order: Optional[ReleaseOrder] = None
+        self._skipped: set[tuple[str, str]] = set()  # by group and resource: the last stop method did nothing
 
     # ---- on the node that applies the change
 
@@ -191,6 +193,18 @@ class Releases:
         # The owner of a group that stays online stops single units after the change.
         return ledger.config_digest == order.digest and entry.state == ONLINE
 
+    def skip_stop(self, group: str, resource: str) -> bool:
+        """Answer a stop method like `is_released`. The answer is kept, because the order may end before the stop."""
+        is_released = self.is_released(group, resource)
+        if is_released:
+            self._skipped.add((group, resource))
+        return is_released
+
+    def follow_step(self, step: Step) -> None:
+        """Forget a skipped stop when the resource starts again."""
+        if step.report is not None and step.report.method == "start" and not step.report.refused:
+            self._skipped.discard((step.snapshot.group.name, step.report.resource))
+
     def without_released(self, group: Group) -> Group:
         """Return the group with only the resources that a stop would really stop."""
         resources = tuple(one for one in group.resources if not self.is_released(group.name, one.name))
@@ -198,7 +212,11 @@ class Releases:
 
     def report_strays(self, group: Group) -> None:
         """Tell the leader, before it learns of the group's stop, that no other node may start the group."""
-        released = [one.name for one in group.resources if self.is_released(group.name, one.name)]
+        released = [
+            one.name
+            for one in group.resources
+            if (group.name, one.name) in self._skipped or self.is_released(group.name, one.name)
+        ]
         if released:
             self._daemon.strays.expect_adoptions({group.name: released})
 

@@ -265,7 +265,7 @@ async def _finish_release(call: ClientCall, owners: dict[str, str], boots: bool)
 
 
 async def _is_released(call: ClientCall, group: str, resource: str) -> Answer:
-    return {"ok": True, "released": call.daemon._releases.is_released(group, resource)}
+    return {"ok": True, "released": call.daemon._releases.skip_stop(group, resource)}
 
 
 HANDLERS = {
