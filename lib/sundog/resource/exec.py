@@ -456,12 +456,18 @@ def end(host: Host, params: Params, fmri: str) -> None:
 
 
 def is_stopped(host: Host, params: Params) -> bool:
-    """The effect of a one-shot outlasts its processes. So does that of a server whose probe command still succeeds."""
+    """The effect of a one-shot outlasts its processes. A probe command must say that the server is down.
+
+    One that hangs or cannot run proves nothing: a hung server outside the unit would fail both it and the stop.
+    """
     if params.stop is None:  # its stop does nothing but end the processes
         return True
     if is_oneshot(params):
         return False
-    return params.probe is None or _run_probe(host, params, params.probe).rc != 0
+    if params.probe is None:
+        return True
+    result = _run_probe(host, params, params.probe)
+    return not (result.timed_out or result.flooded) and error_class_for(result.rc) is CommandRefused
 
 
 def has_ended(host: Host, params: Params) -> bool:

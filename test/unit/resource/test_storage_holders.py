@@ -5,9 +5,9 @@ import zlib
 
 import pytest
 
-from sundog.config.fields import PoolName
+from sundog.config.fields import PoolName, ZoneName
 from sundog.resource import exec as exec_type
-from sundog.resource import zpool
+from sundog.resource import zone, zpool
 from sundog.resource.parts import _storage_holders
 from sundog.solaris.storage import _kernel_users, _zfs_transfers, comstar
 from sundog.system.run import CommandResult
@@ -104,6 +104,35 @@ def test_daemons_zones_and_mounts_of_the_cluster_are_spared(signals):
     assert changes == ["zoneadm -z wiki shutdown", "zoneadm -z wiki halt", "umount /a"]
 
 
+def list_searched_paths(script):
+    return {path for line in script.asked if line.startswith("fuser -cu") for path in line.split()[2:]}
+
+
+def test_zone_that_cannot_halt_does_not_choose_the_processes_to_end(signals):
+    """Its root may have renamed a parent of a mount point, and put a link to the host's / in that place."""
+    here, script = make_host(
+        "tank/wiki - /tank/wiki zfs - no rw\ntank/wiki/ROOT/zbe - /tank/wiki/root zfs - no rw\n"
+        "tank/wiki/ROOT/zbe/a - /tank/wiki/root/a/link zfs - no rw,zone=wiki\n"
+        "tank/b - /tank/wiki/root/b/link zfs - no rw\n/tank/c - /tank/wiki/root/c/link lofs - no rw\n",
+        zoneadm_list=(0, "2:wiki:down:/tank/wiki:u:sparse:shared\n", ""),
+    )
+    list(zone.end_holders(here, zone.Params(ZoneName("wiki"), "wiki.cfg")))
+    assert list_searched_paths(script) == {"/tank/wiki", "/tank/wiki/root"}
+    list(zpool.end_holders(here, POOL))
+    assert not [line for line in script.asked if "link" in line]
+
+
+def test_path_that_a_halt_has_unmounted_is_not_searched(signals):
+    pool = "tank - /tank zfs - no rw\n"
+    up, halted = (f"2:wiki:{state}:/tank/wiki:u:sparse:shared\n" for state in ("running", "installed"))
+    here, script = make_host("tank/b - /tank/wiki/root/b/link zfs - no rw\n", zoneadm_list=(0, up, ""))
+    holders = zpool.end_holders(here, POOL)
+    assert "zone wiki" in next(holders)
+    script.answers.update({"mount": (0, pool, ""), "zoneadm list": (0, halted, "")})
+    list(holders)
+    assert list_searched_paths(script) == {"/tank"}
+
+
 def test_users_of_volumes_are_named_and_released_but_the_dump_device_stays(signals, tmp_path):
     (tmp_path / "lofiadm").touch()
     (tmp_path / "zvol").mkdir()
@@ -136,6 +165,8 @@ def test_users_of_volumes_are_named_and_released_but_the_dump_device_stays(signa
         ({"stop": "/down"}, 0, True),
         ({"stop": "/down", "probe": "/ask"}, 1, True),
         ({"stop": "/down", "probe": "/ask"}, 0, False),
+        ({"stop": "/down", "probe": "/ask"}, 127, False),
+        ({"stop": "/down", "probe": "/ask"}, -signal.SIGKILL, False),
         ({"probe": "/ask"}, 0, True),
         ({"stop": "/down", "probe": "/ask", "oneshot": "true"}, 1, False),
     ],

@@ -65,7 +65,8 @@ def end_mount_holders(host: Host, mountpoints: Sequence[str], tree: str = "") ->
     for zone in _find_foreign_zones(host, mountpoints, tree):
         yield _describe_zone(zone)
         _take_down_zone(host, zone)
-    nested = search.find_nested_mounts(host, mountpoints, tree, everybody=False)
+    trusted = _list_trusted_mountpoints(host)
+    nested = [one for one in search.find_nested_mounts(host, mountpoints, tree, False) if one.place in trusted]
     yield from end_file_users(host, [*mountpoints, *(mount.place for mount in nested if mount.kind == "lofs")])
     for mount in reversed(nested):
         yield search.describe_mount(mount)
@@ -76,7 +77,9 @@ def end_mount_holders(host: Host, mountpoints: Sequence[str], tree: str = "") ->
 
 
 def end_file_users(host: Host, mountpoints: Sequence[str]) -> Iterator[str]:
-    users = {user.pid: user for user in fuser.find_processes(host.run, mountpoints)}
+    trusted = _list_trusted_mountpoints(host)
+    places = [place for place in mountpoints if place in trusted]
+    users = {user.pid: user for user in fuser.find_processes(host.run, places)}
     pids = sorted(_select_expendable(host, set(users)))
     names = fuser.command_names(host.run, pids)
     yield from _end_processes({pid: search.describe_process(users[pid], names) for pid in pids})
@@ -157,6 +160,17 @@ def _find_foreign_zones(host: Host, mountpoints: Sequence[str], tree: str) -> li
         if name not in managed
         and (places.covers(zone.path) or any(is_below(place, f"{zone.path}/root") for place in borrowed))
     ]
+
+
+def _list_trusted_mountpoints(host: Host) -> set[str]:
+    """Return the present mount points, except those inside the root of a zone that is up.
+
+    The zone's root can rename a parent of such a mount point, and put a link to the host's / in its place. The halt
+    then fails, and fuser(8) would follow the link (utssys.c, uts_fusers) and list every process of the host.
+    """
+    up = [zone for zone in zones.list_zones(host.run).values() if zone.state in search.UP_STATES]
+    roots = tuple(f"{zone.path}/root/" for zone in up)
+    return {mount.place for mount in mnttab.list_mounts(host.run) if not mount.place.startswith(roots)}
 
 
 def _describe_zone(zone: str) -> str:
