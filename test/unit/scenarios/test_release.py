@@ -6,7 +6,7 @@ import json
 import pytest
 
 from sundog.control.operation_table import OPERATIONS
-from sundog.daemon.config_changes import apply
+from sundog.daemon.config_changes import _release, apply
 from sundog.errors import SundogError
 from sundog.kinds import Activity
 from virtual.host_operations import InMemoryHost
@@ -109,6 +109,9 @@ def test_group_is_released_only_after_confirmation_and_also_while_suspended(tmp_
     assert "files" not in ann.site.status("n2")["groups"]
     assert ann.stopped() == [] and not ann.resource("data", "n1").runs
     ann.site.until("the cluster is healthy", lambda: not ann.site.status("n1")["problems"])
+    ann.site.lab.cut("n2")
+    ann.site.until("n2 is down", lambda: ann.site.said("NODE-DOWN", "n1", "n3"))
+    assert not ann.site["n2"].resets
 
 
 @scenario
@@ -153,6 +156,24 @@ def test_group_is_adopted_where_it_runs_if_the_applying_node_dies_during_a_relea
     ann.site.lab.kill("n3")
     ann.sees_online("n2")
     assert ann.stopped() == [] and not ann.resource("data", "n1").runs
+
+
+@pytest.mark.parametrize("is_stop_reported", [False, True])
+@scenario
+def test_owner_that_is_cut_off_during_a_release_is_reset_before_the_failover(tmp_path, monkeypatch, is_stop_reported):
+    holder, name = (apply, "submit") if is_stop_reported else (_release.Releases, "is_released")
+    step = getattr(holder, name)
+
+    def cut_off_first(*arguments, **options):
+        ann.site.lab.cut("n2")
+        return step(*arguments, **options)
+
+    ann = Operator(tmp_path)
+    ann.applies(FILES)
+    monkeypatch.setattr(holder, name, cut_off_first)
+    with ann.site.control("n2").open(op="apply", source=ann.text, keep_running=["files.data", "files.ip"]):
+        ann.site.until("n1 has the pool", lambda: ann.resource("data", "n1").is_active, 60)
+    assert ann.site["n2"].resets
 
 
 @scenario

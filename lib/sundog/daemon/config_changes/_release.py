@@ -6,7 +6,8 @@ applying node gives each node a release order. The stop method of a resource in 
 
 A stop that does nothing must never count for a move. An order is therefore kept only in memory, and is valid only while
 the ledger shows its own change. If it is lost, the resources really stop. If the change fails after their units have
-stopped, they are strays, and their group adopts them again.
+stopped, they are strays, and their group adopts them again. Until one or the other has happened, their host resets
+itself if it loses its lease, because the leader would start the group elsewhere.
 """
 
 import asyncio
@@ -218,7 +219,7 @@ class Releases:
             if (group.name, one.name) in self._skipped or self.is_released(group.name, one.name)
         ]
         if released:
-            self._daemon.strays.expect_adoptions({group.name: released})
+            self._daemon.strays._report_spared(group.name, released)
 
     async def finish(self, owners: Mapping[str, str], boots: bool) -> list[str]:
         """Give the released resources back to this host, or forget those of other hosts. Return notes for the operator.

@@ -65,9 +65,10 @@ class StrayScanner:
         self.changed: Callable[[], None] = lambda: None
         #: Resources of groups that are active here, whose restart was refused because they run already.
         self.refused: set[Key] = set()
-        self._reported: Optional[tuple[StrayReport, ...]] = None
+        self._reported: Optional[StraysFound] = None
         self._found: tuple[StrayReport, ...] = ()  # the reports without those made in advance
         self._expected_at: dict[Key, float] = {}  # when a resource of a proposed group was found to be adoptable
+        self._spared: set[str] = set()  # groups whose strays are left from a stop for a release
         self._is_started = False
         self._states: dict[str, tuple[str, int, int]] = {}  # group -> state, epoch, first tick with them
         self._began_at: dict[Key, float] = {}  # start time of the newest check
@@ -120,9 +121,11 @@ class StrayScanner:
         found = self.register.reports(groups)
         expected = sorted(self._expected_groups() - self.register.groups())
         reports = (*found, *(StrayReport(group, True, "") for group in expected))
-        if reports != self._reported:
-            self._reported = reports
-            self._daemon.submit(StraysFound(reports))
+        self._spared.intersection_update(groups, (report.group for report in reports))
+        event = StraysFound(reports, bool(self._spared))
+        if event != self._reported:
+            self._reported = event
+            self._daemon.submit(event)
         if found != self._found:
             self._found = found
             self.changed()
@@ -133,6 +136,11 @@ class StrayScanner:
         self._expected_at = {key: at for key, at in self._expected_at.items() if key[0] not in adoptable}
         self._expected_at.update({(group, name): now for group, names in adoptable.items() for name in names})
         self.report()
+
+    def _report_spared(self, group: str, names: Collection[str]) -> None:
+        """Report the resources that a stop has left running, and keep failfast armed while the group has them."""
+        self._spared.add(group)
+        self.expect_adoptions({group: names})
 
     def _expected_groups(self) -> set[str]:
         return {group for group, _ in self._expected_at}
