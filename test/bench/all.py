@@ -20,6 +20,7 @@ BENCHMARKS = {
     "pools": "test/bench/compare/pools.py",
     "floor": "test/bench/floor.py --groups 1 --profile",
     "floor-20": "test/bench/floor.py --groups 20 --rounds 2",
+    "many-zones": "test/bench/many_zones.py",
     "idle": "test/bench/idle.py --timeout 1s",
     "memory": "test/bench/memory.py",
     "idle-floor": "test/bench/idle_floor.py",

@@ -109,6 +109,8 @@ def test_the_readme_leads_from_a_running_zone_to_a_switchover(platform, brand, n
         type_commands(site, lines[-1:])
         assert_serves(site, "n2")
         written = yaml.safe_load(run(site, "n2", "sundog export"))
+        if network == ANET:  # a lab host cannot reach a VNIC on its own link, so the check runs in the zone
+            assert written["groups"]["web"]["monitors"]["zone-ping"].pop("zone") == "web1"
         assert written == yaml.safe_load(CONFIGURATION)
         assert [entry for host in HOSTS for entry in site.errors(host)] == []
 
