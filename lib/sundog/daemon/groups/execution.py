@@ -586,7 +586,8 @@ class GroupExecutor:
                 self._confirm_stop(track, finding)
             else:
                 self.submit(finding)
-        if findings and self._progress is not None and not self._progress.done():
+        # An operation is detached without any finding.
+        if self._progress is not None and not self._progress.done():
             self._progress.set_result(None)
 
     def _confirm_stop(self, track: GroupStateMachine, stopped: Deactivated) -> None:

@@ -117,6 +117,23 @@ def test_neighbour_is_checked_and_restarted_while_a_restart_hangs(tmp_path, erro
     run_cluster(tmp_path, SOURCE, scene)
 
 
+def test_retry_that_is_queued_behind_a_restart_does_not_wait_for_its_hanging_start(tmp_path):
+    async def scene(cluster):
+        owner = await settle(cluster)
+        shop, wiki = owner.resource("web", "shop"), owner.resource("web", "wiki")
+        wiki.start_error = "injected"
+        owner.smf.end_processes("web", "wiki")
+        await asyncio.sleep(20)
+        shop.stop_s = 45  # longer than any pause between retries
+        shop.start_s = HANG_S
+        fail_once(owner, "shop")
+        await cluster.until(lambda: "stop" in list_runs(owner, "shop"))
+        wiki.start_error = ""
+        await cluster.until(lambda: wiki.has_started, 60)
+
+    run_cluster(tmp_path, SOURCE, scene)
+
+
 def test_neighbours_serve_until_a_hanging_restart_lets_the_group_stop(tmp_path):
     async def scene(cluster):
         owner = await settle(cluster)
