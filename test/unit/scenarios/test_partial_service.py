@@ -1,5 +1,6 @@
 """The commands and alerts of a group in which one application is down while the others serve."""
 
+import json
 from asyncio import sleep
 
 import pytest
@@ -72,3 +73,40 @@ def test_further_failures_are_alerted_while_one_application_stays_down(tmp_path)
         assert cluster["n2"].resource("web", "shop").has_started
 
     run_cluster(tmp_path, SOURCE, scene)
+
+
+def test_reports_name_the_application_that_is_still_down_with_its_error(tmp_path):
+    async def read_service(cluster):
+        return json.loads((await cluster["n2"].sundog("status", "--json")).out)["groups"]["web"]["service"]
+
+    async def scene(cluster):
+        await cluster.until(cluster.is_online, 60)
+        await sleep(15)
+        break_application(cluster, "wiki")
+        await sleep(3)
+        assert "wiki: no licence" in (await read_service(cluster))["reason"]
+        break_application(cluster, "blog")
+        await sleep(1)
+        cluster["n1"].resource("web", "wiki").start_error = ""
+        await sleep(20)
+        service = await read_service(cluster)
+        assert (service["applications"]["wiki"], service["resource"]) == ("serving", "blog")
+
+    run_cluster(tmp_path, SOURCE, scene)
+
+
+@pytest.mark.parametrize("repaired, owner", [(("n1", "n2"), "n2"), (("n1",), "n1")])
+def test_clear_moves_the_group_only_if_its_owner_is_not_repaired(tmp_path, repaired, owner):
+    async def scene(cluster):
+        await cluster.until(cluster.is_online, 60)
+        await sleep(15)
+        break_application(cluster, "wiki")
+        await sleep(72)
+        assert cluster["n2"].resource("web", "shop").has_started
+        for node in repaired:
+            cluster[node].resource("web", "wiki").start_error = ""
+        await cluster["n1"].sundog("group", "clear", "web")
+        await sleep(55)
+        assert cluster[owner].resource("web", "wiki").has_started
+
+    run_cluster(tmp_path, SOURCE.replace(", critical: false", ""), scene)

@@ -122,7 +122,7 @@ def _decide_recovery(
         return entry  # the owner has not learned yet that the other group is serving again
     steps = failure_records.recovery_settings(group, finding.resource, finding.monitor)
     is_own_failure = not host_fault and action != RESET
-    reason = _find_reason_to_stay(view, draft, group, report) if is_own_failure else ""
+    reason = _find_reason_to_stay(view, draft, group, report, steps) if is_own_failure else ""
     may_move = not reason
     if may_move:
         moving, reason = _plan_move(view, draft, group, nodes, report, steps)
@@ -159,7 +159,7 @@ def _decide_recovery(
     return entry.with_causes(*state_change_causes.unhealthy_causes(entry.owner, finding, reason))
 
 
-def _find_reason_to_stay(view: LeaderView, draft: PlanDraft, group: Group, report: GroupReport) -> str:
+def _find_reason_to_stay(view: LeaderView, draft: PlanDraft, group: Group, report: GroupReport, steps: Steps) -> str:
     """Return why a resource's own failure does not move the group, whatever its limits allow, or ""."""
     resource = report.finding.resource
     if not _applications.is_critical(group, resource):
@@ -170,6 +170,9 @@ def _find_reason_to_stay(view: LeaderView, draft: PlanDraft, group: Group, repor
     has_moved = view.retries[group.name].has_moved(draft.entry(group.name))
     if has_moved and not is_new_failure and _would_interrupt(view, draft, group, report):
         return msg("it has moved once already, and other applications serve")
+    may_be_repaired = view.retries[group.name].is_just_cleared(view.now) and retries.can_retry_restart(steps)
+    if may_be_repaired and _would_interrupt(view, draft, group, report):
+        return msg("its failures were just cleared, and other applications serve")
     return ""
 
 

@@ -24,6 +24,7 @@ from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.recovery import _host_losses, failure_records
+from sundog.core.recovery._rounds import Rounds
 from sundog.messages import msg
 
 _SECOND_REPAIR_S = 30.0
@@ -48,7 +49,7 @@ def update_failures(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
 def end_backoffs(groups: tuple[str, ...], view: LeaderView) -> None:
     """End the backoffs that the groups' failures have caused, because an operator clears those failures."""
     for name in groups:
-        view.retries.pop(name, None)
+        view.retries[name] = Rounds(cleared_at=view.now)
 
 
 def required_evidence_s(repairs: int) -> float:

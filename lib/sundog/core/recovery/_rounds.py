@@ -8,7 +8,7 @@ from typing import Optional, Sequence
 from sundog.core.ledger import failure_causes
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.core.recovery._pauses import Pauses
-from sundog.core.recovery.retries import LONGEST_PAUSE_S, NEVER, STABLE_S, sort_by_oldest_failure
+from sundog.core.recovery.retries import FIRST_PAUSE_S, LONGEST_PAUSE_S, NEVER, STABLE_S, sort_by_oldest_failure
 
 _DAY_S = 86400.0
 #: A group forgets its move after this long without a reported failure. A start that hangs reports none for minutes.
@@ -57,9 +57,10 @@ class DisplacingRounds:
 
 
 class Rounds:
-    """The leader's memory of one group's attempts."""
+    """The leader's memory of one group's attempts, since an operator last cleared its failures."""
 
-    def __init__(self) -> None:
+    def __init__(self, cleared_at: float = NEVER) -> None:
+        self._cleared_at = cleared_at
         self.disruptive = DisplacingRounds()
         self._pauses = Pauses()
         self._first_epoch = 0  # of the current round
@@ -73,6 +74,10 @@ class Rounds:
     def has_moved(self, entry: GroupEntry) -> bool:
         """Return whether the group has left another node for a failure of its own, and has not recovered since."""
         return bool(self._left - {entry.owner})
+
+    def is_just_cleared(self, now: float) -> bool:
+        """Return whether the owner may not have begun a retry since the failures were cleared."""
+        return now < self._cleared_at + LONGEST_PAUSE_S + FIRST_PAUSE_S
 
     def record_online(self, now: float, entry: GroupEntry) -> None:
         """Record a report without a failure."""
