@@ -112,6 +112,9 @@ class ServiceVerdicts:
         elif method == "start" and ok:
             assignment.units.record_start(self._daemon.loop.time(), resource)
         elif method == "start" and assignment.recorder.is_open and not (refused and snapshot.phase == DEACTIVATING):
+            known = assignment.assessment.stoppage
+            if known is not None and known.resource == resource and not refused:
+                assignment.assessment = assignment.assessment._replace(stoppage=None)  # the newer error replaces it
             self.examine(group, failure=stoppages.describe_failure(resource, error))
         elif method == "stop" and self._is_expected_to_run(group, resource):
             assignment.units.stopped_at.setdefault(resource, self._daemon.loop.time())

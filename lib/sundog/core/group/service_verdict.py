@@ -118,9 +118,7 @@ def assess_service(
         if one.name in before.warming_up or (one.is_starting and one.was_last_bad and one.name not in excused)
     }
     stopped = [one.cause for one in stoppages if not one.is_suspended or one.cause.resource in before.stopped]
-    stoppage = _find_worst(stopped) if stopped else None
-    if stopped and before.stoppage is not None and before.stoppage.code == codes.RESOURCE_FAILED:
-        stoppage = before.stoppage
+    stoppage = _choose_stoppage(before.stoppage, stopped) if stopped else None
 
     unsettled = {one.cause.resource for one in stoppages}
     unsettled.update(
@@ -142,6 +140,15 @@ def assess_service(
         unsettled=frozenset(unsettled),
         resource_states=_assess_resources(stoppages, doubted, failures),
     )
+
+
+def _choose_stoppage(before: Optional[Cause], stopped: Sequence[Cause]) -> Cause:
+    """Return why not all resources run. A failure remains the reason, unless its resource runs and another fails."""
+    worst = _find_worst(stopped)
+    if before is None or before.code != codes.RESOURCE_FAILED:
+        return worst
+    runs_again = all(one.resource not in ("", before.resource) for one in stopped)
+    return worst if runs_again and worst.code == codes.RESOURCE_FAILED else before
 
 
 def _assess_resources(
