@@ -105,3 +105,12 @@ def test_crashing_server_makes_few_messages_and_the_last_is_true(tmp_path, monke
     assert [message.resolved for _, message in site.sent] == [False, True, False]
     site.until(1000 + FLAP_QUIET_S, step=5)
     assert [message.resolved for _, message in site.sent] == [False, True, False, True]
+
+
+def test_forced_stops_are_left_out_with_their_restarts():
+    recorder = Recorder()
+    for _ in range(20):
+        recorder.log("RESTARTING")
+        recorder.log("STOP-FORCED")
+        recorder.log("RESTART-FAILED", 40)
+    assert recorder.written.count("STOP-FORCED") == recorder.written.count("RESTARTING") < 20
