@@ -166,7 +166,9 @@ def has_progressed(before: Optional[GroupStatus], now: Optional[GroupStatus]) ->
 def advise_after_aborted_stop(command: str) -> str:
     """`command` forces the stop, which does not help if the cause is on the target."""
     return msg(
-        "try again when that cause is gone; to skip the check for blocking processes, run: {command}", command=command
+        "try again when that cause is gone; to force the stop, which ends blocking processes and may reset the host, "
+        "run: {command}",
+        command=command,
     )
 
 

@@ -205,8 +205,8 @@ def drain_remedy(status: ClusterStatus, node: str, remaining: Mapping[str, Remai
     """Return the remedy for a drain that has left groups behind."""
     if any(group.is_in_use for group in remaining.values()):
         advice = msg(
-            "'sundog group move GROUP --force' skips the check for blocking processes; 'sundog node resume {node}' "
-            "ends the drain",
+            "'sundog group move GROUP --force' ends blocking processes and may reset the host; "
+            "'sundog node resume {node}' ends the drain",
             node=node,
         )
     else:
