@@ -127,6 +127,8 @@ def _decide_recovery(
     if may_move:
         moving, reason = _plan_move(view, draft, group, nodes, report, steps)
         if moving is not None:
+            if is_own_failure:
+                view.retries[group.name].record_move(entry.owner)
             return moving
     if may_move and entry.replica is not None and _lacks_only_consent(view, draft, group, nodes, action):
         reason = join(

@@ -79,6 +79,10 @@ class Rounds:
         """Return whether the owner may not have begun a retry since the failures were cleared."""
         return now < self._cleared_at + LONGEST_PAUSE_S + FIRST_PAUSE_S
 
+    def record_move(self, source: str) -> None:
+        """Record a move for the group's own failure, which may expire before the next node reports one."""
+        self._left.add(source)
+
     def record_online(self, now: float, entry: GroupEntry) -> None:
         """Record a report without a failure."""
         self.disruptive.record_online(now, entry.epoch)
