@@ -280,7 +280,8 @@ def test_group_whose_other_application_serves_moves_once_although_its_failures_e
     assert site.run(130.0).nodes_with_effect(Activate) == ["n1", "n2"]
     assert site.web.is_unhealthy and not site.web.failures
     site.submit("n3", events.Requested("n3:1", parse_command("clear", "web", "")))
-    assert site.run(2.0).web.owner == "n1"
+    assert site.run(40.0).web.owner == "n2"  # the owner retries first
+    assert site.run(7.0).web.owner == "n1"
 
 
 def test_only_a_fault_of_the_host_moves_a_resource_that_is_not_critical() -> None:
