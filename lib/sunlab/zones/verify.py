@@ -79,7 +79,13 @@ def verify_zonepath(entry: IndexEntry, path: str, verb: str) -> bool:
         return False
     if verb not in ("boot", "reboot", "ready") and not verify_no_overlap(entry, path):
         return False
-    passed = verify_permissions(path, MODES) and verify_permissions(os.path.dirname(path), PARENT_MODES)
+    passed = verify_permissions(path, MODES)
+    if not passed and verb != "verify":  # zoneadm.c, validate_zonepath
+        print_error(f"{path}: changing permissions to 0700.")
+        os.chown(path, 0, -1)
+        os.chmod(path, 0o700)
+        passed = True
+    passed = verify_permissions(os.path.dirname(path), PARENT_MODES) and passed
     return not is_occupied(entry, path, verb) and passed
 
 

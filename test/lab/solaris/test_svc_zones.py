@@ -107,10 +107,10 @@ def test_a_zone_that_halts_itself_has_a_disabled_instance_and_one_that_reboots_a
 
 
 def test_a_boot_that_fails_is_maintenance_which_a_disable_does_not_leave(node: Node) -> None:
-    node.sh(f"chmod 755 /tank/one; svcadm enable {ONE}")
+    node.sh(f"chmod 757 /tank; svcadm enable {ONE}")
     node.reaches("maintenance")
-    assert "must not be world readable" in node.sh("cat /var/log/zones/one.messages")
-    node.sh(f"svcadm disable {ONE}; chmod 700 /tank/one")
+    assert "must not be world writable" in node.sh("cat /var/log/zones/one.messages")
+    node.sh(f"svcadm disable {ONE}; chmod 755 /tank")
     node.sh("zoneadm -z one list")
     assert node.instance() == "maintenance"
     node.sh(f"svcadm enable {ONE}; svcadm clear {ONE}")

@@ -19,6 +19,10 @@ class GuestFile(NamedTuple):
     attribute: str
     path: str
 
+    @property
+    def is_password(self) -> bool:
+        return self.attribute in ("vnc", "password")
+
 
 def list_guest_files(resources: Iterable[tuple[str, Mapping[str, str]]]) -> list[GuestFile]:
     """Return the absolute paths in the attributes among a guest's zonecfg resources."""
@@ -62,4 +66,4 @@ def _read_checksum(file: GuestFile) -> str:
             contents = opened.read(_MAX_BYTES).strip()
     except OSError:
         return ""
-    return hashlib.sha256(contents).hexdigest()[: 2 if file.attribute in ("vnc", "password") else 6]
+    return hashlib.sha256(contents).hexdigest()[: 2 if file.is_password else 6]

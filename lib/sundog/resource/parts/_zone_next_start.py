@@ -9,6 +9,7 @@ from sundog.kinds import Problem
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import zone_file, zone_requirements
+from sundog.resource.parts._guest_files import list_guest_files
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs
 from sundog.solaris.storage._listing import read_listing
@@ -27,7 +28,7 @@ def find_problems(host: Host, zone: str, text: str, known: Mapping[str, str], ma
     problems = [*_check_paths(host.run, zone, text), *_check_datasets(host.run, zone, text)]
     existing = zones.list_zones(host.run).get(zone)
     if existing is not None and get_brand(existing.brand).files:
-        problems += _check_modes(zone, existing.path)
+        problems += _check_parent(zone, existing.path)
         problems += filter(None, [zone_requirements.parent_problem(host, zone, known, text)])
     if _AUTOBOOT.search(zones.read_config_xml(zone)):
         what = msg("zone {zone} has autoboot=true, so the host would boot it on its own", zone=zone)
@@ -42,10 +43,14 @@ def _check_paths(run: Run, zone: str, text: str) -> Iterator[Problem]:
     paths = zone_file.host_paths(text)
     if not paths:
         return
-    result = run(["/bin/sh", "-c", _LIST_MISSING, "sh", *paths], timeout_s=_PATH_TIMEOUT_S)
+    # A guest's password may be the value itself. It counts as a file only in an existing directory other than "/".
+    guest_files = list_guest_files(zone_file.zone_resources(text))
+    directories = {one.path: os.path.dirname(one.path) for one in guest_files if one.is_password}
+    result = run(["/bin/sh", "-c", _LIST_MISSING, "sh", *paths, *directories.values()], timeout_s=_PATH_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
-    for path in result.out.splitlines():
+    missing = result.out.splitlines()
+    for path in (path for path in paths if path in missing and directories.get(path) not in ("/", *missing)):
         what = msg("zone {zone} uses {path}, which does not exist", zone=zone, path=path)
         yield CodedProblem("file-missing", what, _describe_remedy())
 
@@ -70,14 +75,13 @@ def _list_datasets(run: Run, pool: str) -> Sequence[str]:
     return listing.values
 
 
-def _check_modes(zone: str, zonepath: str) -> Iterator[Problem]:
-    """Apply the rules of zoneadm.c, validate_zonepath. The hook `check_start` reports a missing zonepath."""
-    parent = os.path.dirname(os.path.normpath(zonepath))
-    for path, forbidden, mode in ((zonepath, 0o077, "700"), (parent, 0o022, "go-w")):
-        try:
-            status = os.stat(path)
-        except FileNotFoundError:
-            return
-        if status.st_uid or stat.S_IMODE(status.st_mode) & (stat.S_IRWXU | forbidden) != stat.S_IRWXU:
-            what = msg("zoneadm would refuse zone {zone} because of the owner or mode of {path}", zone=zone, path=path)
-            yield CodedProblem("zone-unusable", what, f"chown root {path}; chmod {mode} {path}")
+def _check_parent(zone: str, zonepath: str) -> Iterator[Problem]:
+    """Apply the rules of zoneadm.c, validate_zonepath. A boot corrects the owner and mode of the zonepath itself."""
+    path = os.path.dirname(os.path.normpath(zonepath))
+    try:
+        status = os.stat(path)
+    except FileNotFoundError:
+        return  # the hook `check_start` reports a missing zonepath
+    if status.st_uid or stat.S_IMODE(status.st_mode) & 0o722 != stat.S_IRWXU:
+        what = msg("zoneadm would refuse zone {zone} because of the owner or mode of {path}", zone=zone, path=path)
+        yield CodedProblem("zone-unusable", what, f"chown root {path}; chmod u+rwx,go-w {path}")
