@@ -230,7 +230,6 @@ def test_key_file_that_is_gone_wrong_or_locked_in_is_a_warning(owner):
         (lambda owner: (owner.folder / "media").rmdir(), "file-missing"),
         (lambda owner: owner.datasets.pop("tank/given"), "storage-missing"),
         (lambda owner: owner.datasets.pop("tank/disk"), "storage-missing"),
-        (lambda owner: (owner.folder / "tank/www").chmod(0o750), "zone-unusable"),
         (lambda owner: (owner.folder / "tank").chmod(0o775), "zone-unusable"),
         (lambda owner: (owner.folder / "www.xml").write_text('<zone name="www" autoboot="true">'), None),
     ],
@@ -248,6 +247,30 @@ def test_change_around_a_running_zone(owner, change, code):
     assert owner.check(www) == []
     change(owner)
     assert list_codes(owner.check(www)) == [("www", code or "starts-outside-cluster")]
+
+
+def test_mode_of_a_zonepath_is_no_risk_because_zoneadm_corrects_it(owner):
+    www = owner.add_zone("www", "set brand=lx\n")
+    (owner.folder / "tank/www").chmod(0o755)
+    assert owner.check(www) == []
+
+
+def test_password_that_begins_with_a_slash_is_not_reported_as_a_missing_file(owner):
+    def list_texts(value):
+        attribute = f'add attr; set name=vnc; set type=string; set value="on,password={value}"; end\n'
+        (owner.folder / "vm.cfg").write_text(f"create -t bhyve\nset zonepath={owner.zones['vm']}\n{attribute}")
+        return [one.text for one in owner.check(guest) if one.code == "file-missing"]
+
+    guest = owner.add_zone("vm")
+    assert list_texts("/x7Qp0aZ") == list_texts("/x7Q/p0aZ") == []
+    assert list_texts(f"{owner.folder}/vnc") == [f"zone vm uses {owner.folder}/vnc, which does not exist"]
+
+
+def test_marks_that_a_zone_sets_on_its_datasets_cost_the_owner_no_command(with_backup):
+    for number in range(3):
+        with_backup.create(f"tank/given{number}", "given", is_mounted=False, zoned="on", **{MARK: "none"})
+    with_backup.check()
+    assert not any(" inherit " in line for line in with_backup.asked)
 
 
 def test_source_of_a_lofs_mount_that_no_start_would_mount(owner):

@@ -71,7 +71,7 @@ def _update_marks(run: Run, top: str, systems: Sequence[ZfsFileSystem], blocked:
     marks = _read_marks(run, top)
     wanted = {one.name for one in blocked}
     rivalries = _find_rivalries(systems)
-    for one in systems:
+    for one in (one for one in systems if one.mountpoint.startswith("/")):  # a zone can mark its own datasets
         is_marked = marks.get(one.name) == one.mountpoint
         if is_marked and one.wanted and not one.mounted and one.mountpoint in rivalries:
             continue  # a stop may just have unmounted its rival
