@@ -149,6 +149,13 @@ def test_lower_link_of_a_vnic_that_the_brand_or_the_group_creates_is_compared():
     assert vnic.preflight(make_host(TWO_PORTS), params, known) == []
 
 
+def test_vnic_with_the_address_of_its_host_keeps_its_own_mac_address_and_protection():
+    text = "create -b\nset ip-type=shared\nadd net; set physical=mail0; set address=10.9.0.9/24; end\n"
+    owner = with_vnic(BARE, "net0", mac=MAC, address=PUBLIC, protection="ip-nospoof")
+    assert compare(owner, with_vnic(BARE, "net0", mac="2:8:20:4:5:6", address="10.0.0.2/24"), text) == []
+    assert [problem.remedy for problem in compare(owner, BARE, text)] == ["dladm create-vnic -l net0 mail0"]
+
+
 def test_address_of_the_zone_acquits_a_standby_if_the_owner_is_wrong():
     text = ZONE % "set allowed-address=10.0.0.9/24;"
     assert compare(with_vnic(TWO_PORTS, "net1"), with_vnic(TWO_PORTS, "net0"), text) == []

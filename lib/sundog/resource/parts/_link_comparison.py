@@ -61,6 +61,8 @@ def _read_record(layout: LinkLayout, name: str) -> LinkRecord:
     carrier, vid = layout.find_attachment(name)
     found = {(subnet, one.vid) for subnet, places in layout.subnets.items() for one in places if one.carrier == carrier}
     subnets = sorted(found, key=lambda entry: (entry[1] != vid, entry))[:_MAX_SUBNETS]
+    # The MAC address and protection of a link with the host's own address must not be copied to another host.
+    is_of_zone = link.link_class == "vnic" and name not in dict(layout.addresses)
     return LinkRecord(
         name,
         link.link_class,
@@ -69,13 +71,15 @@ def _read_record(layout: LinkLayout, name: str) -> LinkRecord:
         layout.get_class(carrier),
         vid,
         ",".join(map("@".join, subnets)),
-        layout.find_fixed_mac(name),
-        layout.read_protection(name) if link.link_class == "vnic" else "",
+        layout.find_fixed_mac(name) if is_of_zone else "",
+        layout.read_protection(name) if is_of_zone else "",
         "+".join(layout.read_aggregation_options(name)) if link.link_class == "aggr" else "",
     )
 
 
-def compare_link(layout: LinkLayout, owner: LinkRecord, user: str, addresses: Collection[str] = ()) -> Iterator[CodedProblem]:
+def compare_link(
+    layout: LinkLayout, owner: LinkRecord, user: str, addresses: Collection[str] = ()
+) -> Iterator[CodedProblem]:
     """Yield a problem if this host's link differs from the owner's.
 
     `user` names the zone or VNIC that needs the link, and `addresses` are those that it is known to have there.
@@ -101,7 +105,9 @@ def _compare(layout: LinkLayout, owner: LinkRecord, user: str, addresses: Collec
     is_isolated = not is_proven and _is_isolated(owner) != _is_isolated(local)
     is_misplaced = expected != place or is_isolated
     if is_isolated:
-        what = msg("it is on a link of class {local}, not {owner}", local=local.carrier_class, owner=owner.carrier_class)
+        what = msg(
+            "it is on a link of class {local}, not {owner}", local=local.carrier_class, owner=owner.carrier_class
+        )
         differences.insert(0, what)
     if not differences:
         return
@@ -139,7 +145,9 @@ def _list_differences(owner: LinkRecord, local: LinkRecord) -> Iterator[str]:
         yield msg("its MAC address is not {owner}", owner=owner.mac)
     if owner.protection != local.protection:
         none = msg("none")
-        yield msg("its protection is {local}, not {owner}", local=local.protection or none, owner=owner.protection or none)
+        yield msg(
+            "its protection is {local}, not {owner}", local=local.protection or none, owner=owner.protection or none
+        )
 
 
 def _find_expected(layout: LinkLayout, owner: LinkRecord, local: LinkRecord) -> tuple[Attachment, bool]:

@@ -51,15 +51,22 @@ class LinkLayout:
         return {name: vid for name, vid in self._query("show-vlan", "link,vid")}
 
     @cached_property
+    def addresses(self) -> list[tuple[str, str]]:
+        """The link and the CIDR of each of this host's addresses."""
+        members = ipadm.ipmp_members(self._run)
+        return [
+            (name, f"{entry.address}/{entry.prefix}")
+            for entry in ipadm.list_addresses(self._run)
+            for name in members.get(entry.interface, [entry.interface])
+        ]
+
+    @cached_property
     def subnets(self) -> dict[str, set[Attachment]]:
         """The places at which this host has an address of each subnet."""
-        members = ipadm.ipmp_members(self._run)
         subnets: dict[str, set[Attachment]] = {}
-        for entry in ipadm.list_addresses(self._run):
-            subnet = find_subnet(f"{entry.address}/{entry.prefix}")
-            for name in members.get(entry.interface, [entry.interface]):
-                if subnet and name in self.links:
-                    subnets.setdefault(subnet, set()).add(self.find_attachment(name))
+        for name, cidr in self.addresses:
+            if name in self.links and (subnet := find_subnet(cidr)):
+                subnets.setdefault(subnet, set()).add(self.find_attachment(name))
         return subnets
 
     def find_attachment(self, name: str) -> Attachment:
