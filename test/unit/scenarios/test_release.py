@@ -176,6 +176,35 @@ def test_owner_that_is_cut_off_during_a_release_is_reset_before_the_failover(tmp
     assert ann.site["n2"].resets
 
 
+def restart_owner_after(ann, monkeypatch, holder, name):
+    step = getattr(holder, name)
+
+    async def restart_owner(*arguments, **options):
+        result = await step(*arguments, **options)
+        ann.site["n2"].kill()
+        await asyncio.sleep(3)
+        return result
+
+    monkeypatch.setattr(holder, name, restart_owner)
+
+
+@scenario
+def test_group_stays_in_the_cluster_if_its_owner_has_lost_the_order(tmp_path, monkeypatch):
+    ann = Operator(tmp_path)
+    ann.applies(FILES)
+    restart_owner_after(ann, monkeypatch, _release.Releases, "send_order")
+    assert "nothing was applied" in ann.types("group remove files --keep-running --yes")["error"]
+    ann.sees_online("n2")
+
+
+@scenario
+def test_release_that_its_owner_does_not_confirm_is_no_success(tmp_path, monkeypatch):
+    ann = Operator(tmp_path)
+    ann.applies(FILES)
+    restart_owner_after(ann, monkeypatch, apply, "submit")
+    assert "may have stopped" in ann.types("group remove files --keep-running --yes")["error"]
+
+
 @scenario
 def test_release_is_refused_if_the_owner_runs_an_earlier_release(tmp_path, monkeypatch):
     ann = Operator(tmp_path)

@@ -123,20 +123,45 @@ class Releases:
                 )
         return owners
 
+    def check_owners(self, plan: ChangePlan, owners: Mapping[str, str]) -> None:
+        """Raise SundogError if an owner has lost its order, so that the change removes no resource that has stopped."""
+        for name, node in owners.items():
+            if self._daemon.node.ledger.members.get(node) != plan.ledger.members.get(node):
+                raise SundogError(
+                    msg(
+                        "nothing was applied: {node} cannot leave the resources of group {name} running: {reason}",
+                        node=node,
+                        name=name,
+                        reason=msg("its coordinator has ended"),
+                    ),
+                    msg("see 'sundog status'"),
+                )
+
     async def cancel_order(self) -> None:
         daemon = self._daemon
         self.receive_order([], daemon.name, 0, "")
         await daemon.peers.ask_all({"op": "release", "sender": daemon.name}, daemon.peers.up())
 
-    async def finish_everywhere(self, plan: ChangePlan, owners: Mapping[str, str], boots: bool) -> dict[str, list[str]]:
-        """Have each node hand back or forget the released resources. Return the nodes' notes for the operator."""
+    async def finish_everywhere(self, plan: ChangePlan, owners: Mapping[str, str], boots: bool) -> Answer:
+        """Have each node hand back or forget the released resources. Return the fields of the change's reply."""
         daemon = self._daemon
         request = {"op": "release-finish", "owners": dict(owners), "boots": boots}
-        notes = {daemon.name: await self.finish(owners, boots)}
+        finished = {}
+        with contextlib.suppress(SundogError):
+            finished[daemon.name] = await self.finish(owners, boots)
         replies = await daemon.peers.ask_all(request, daemon.peers.up(), host_speed.scale(2 * CHECK_TIMEOUT_S))
-        for node in dict.fromkeys(node for name in owners for node in plan.old.groups[name].nodes):
-            notes.setdefault(node, replies.get(node, {}).get("notes", [_describe_unfinished()]))
-        return {node: texts for node, texts in sorted(notes.items()) if texts}
+        finished.update({node: reply["notes"] for node, reply in replies.items() if reply.get("ok")})
+        nodes = sorted({node for name in owners for node in plan.old.groups[name].nodes})
+        failed = {
+            name: msg("{node} has not confirmed the release, so the resources may have stopped", node=node)
+            for name, node in owners.items()
+            if node not in finished
+        }
+        return {
+            "kept_running": [path for path in plan._resources.kept if path.partition(".")[0] not in failed],
+            "notes": {node: texts for node in nodes if (texts := finished.get(node, [_describe_unfinished()]))},
+            "failed": failed,
+        }
 
     # ---- on every node
 
@@ -224,11 +249,13 @@ class Releases:
     async def finish(self, owners: Mapping[str, str], boots: bool) -> list[str]:
         """Give the released resources back to this host, or forget those of other hosts. Return notes for the operator.
 
-        `boots` lets the host boot released zones by itself.
+        `boots` lets the host boot released zones by itself. Raises SundogError if an owner has lost its order.
         """
         daemon = self._daemon
         order = self._order
         if order is None or daemon.rollout.cluster.digest != order.digest:
+            if daemon.name in owners.values():
+                raise SundogError(_describe_unfinished())
             return [_describe_unfinished()]
         self._drop_order()
         daemon.strays.expect_adoptions(dict.fromkeys(owners, ()))

@@ -118,6 +118,7 @@ class ConfigChange:
                 self._release_owners = await daemon._releases.send_order(self.plan)
             await self.verification.begin(self.plan.base or 0)
             await restart.stop()
+            daemon._releases.check_owners(self.plan, self._release_owners)
             reply = await submit(
                 daemon.rollout,
                 self.plan,
@@ -161,13 +162,12 @@ class ConfigChange:
             self._failures[name] &= config_change_probation.failure_keys(self.daemon.node.ledger.groups[name])
         return await self._start_and_verify(version)
 
-    async def _finish_release(self, version: int, boots: bool) -> Answer:
-        """Give the kept resources to their hosts, after `finish`. Return the fields of the reply that report this."""
-        if not self.plan._resources.kept or self.unhealthy:
-            return {}
-        await self.daemon.layouts.wait_for_nodes(version)
-        notes = await self.daemon._releases.finish_everywhere(self.plan, self._release_owners, boots)
-        return {"kept_running": list(self.plan._resources.kept), "notes": notes}
+    async def _finish_release(self, reply: Answer, boots: bool) -> None:
+        """Give the kept resources to their hosts, and report that in the reply. Call this after `finish`."""
+        if self.plan._resources.kept and not self.unhealthy:
+            await self.daemon.layouts.wait_for_nodes(reply["version"])
+            result = await self.daemon._releases.finish_everywhere(self.plan, self._release_owners, boots)
+            reply.update(result, failed={**result["failed"], **reply["failed"]})
 
     async def abandon(self) -> None:
         """Hand the unhealthy groups over to normal recovery. Call this if no rollback follows."""

@@ -82,7 +82,8 @@ async def _apply_previous(change: ConfigChange, version: int, origin: ChangeOrig
             if attempts == _ATTEMPTS:
                 raise
     reply.update(await rollback.finish(reply["version"]))
-    reply.update(await rollback._finish_release(reply["version"], boots=False), stopped=list(plan._resources.stopped))
+    await rollback._finish_release(reply, boots=False)
+    reply["stopped"] = list(plan._resources.stopped)
     if rollback.unhealthy:
         await rollback.abandon()
     return reply

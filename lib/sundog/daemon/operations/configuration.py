@@ -235,7 +235,7 @@ async def _execute_plan(
     if reply.get("leaving"):
         return reply
     reply.update(await change.finish(reply["version"]), rolled_back=None)
-    reply.update(await change._finish_release(reply["version"], boots=not is_rollback))
+    await change._finish_release(reply, boots=not is_rollback)
     if is_rollback:
         reply["stopped"] = list(plan._resources.stopped)
     reply["text"] = join("; ", [reply["text"], *describe_effects(reply)])

@@ -151,7 +151,7 @@ def _list_differences(owner: LinkRecord, local: LinkRecord) -> Iterator[str]:
 
 
 def _find_expected(layout: LinkLayout, owner: LinkRecord, local: LinkRecord) -> tuple[Attachment, bool]:
-    """Return the place on this host that corresponds to the owner's, and whether `local` is wrong if it is elsewhere."""
+    """Return this host's place that corresponds to the owner's, and whether `local` is wrong if it is elsewhere."""
     place = Attachment(local.carrier, local.vid)
     candidates = _find_by_subnets(layout, owner)
     if local.link_class not in VIRTUAL_CLASSES:  # the VLAN of a VNIC over this link is in the configuration

@@ -145,7 +145,9 @@ def parent_problem(host: Host, name: str, known: Mapping[str, str], text: str) -
     )
 
 
-def missing_link_problems(host: Host, name: str, wanted: Sequence[str], _known: Mapping[str, str] = {}) -> Iterator[Problem]:
+def missing_link_problems(
+    host: Host, name: str, wanted: Sequence[str], _known: Mapping[str, str] = {}
+) -> Iterator[Problem]:
     """Yield a problem for each of these datalinks that is missing. Raises CommandFailed.
 
     Interfaces count too, because an IPMP group has no datalink.
@@ -163,7 +165,8 @@ def missing_link_problems(host: Host, name: str, wanted: Sequence[str], _known: 
                     name=name,
                     link_name=link_name,
                 ),
-                command or msg(
+                command
+                or msg(
                     "list the links with 'dladm show-link'; if it is a VNIC: dladm create-vnic -l LINK {link_name}",
                     link_name=link_name,
                 ),

@@ -48,7 +48,7 @@ class LinkLayout:
 
     @cached_property
     def _vlan_ids(self) -> dict[str, str]:
-        return {name: vid for name, vid in self._query("show-vlan", "link,vid")}
+        return {row[0]: row[1] for row in self._query("show-vlan", "link,vid")}
 
     @cached_property
     def addresses(self) -> list[tuple[str, str]]:
