@@ -52,7 +52,10 @@ def build_source(shape, applications, timeout_s):
     """Return the configuration. Each group prefers another node, so that groups run on several."""
     size, quorum, has_fencing = SHAPES[shape]
     nodes = [f"n{number}" for number in range(1, size + 1)]
-    lines = [shapes.build_nodes(size, quorum, has_fencing, timeout_s), "groups:"]
+    with_one_link = re.sub(
+        r"198\.51\.100\.\d, |  private: .*\n", "", shapes.build_nodes(size, quorum, has_fencing, timeout_s)
+    )
+    lines = [with_one_link, "groups:"]
     for position, group in enumerate(dict.fromkeys(one.group for one in applications)):
         first = position % size
         members = [one for one in applications if one.group == group]
@@ -74,14 +77,14 @@ def build_source(shape, applications, timeout_s):
 
 
 def slow_down_checks(source, faulty):
-    """Return the configuration with a minute between the checks of all resources but the faulty one."""
+    """Return the configuration with five minutes between the checks of all resources but the faulty one."""
     lines = source.splitlines(keepends=True)
     group = ""
     for number, line in enumerate(lines):
         if found := re.fullmatch(r"  (\w+):\n", line):
             group = found[1]
         elif line.startswith("      ") and not (group == faulty.group and line.strip().startswith(faulty.name)):
-            every = "every: 60s" if "type: command" in line else "watch: {every: 60s}"
+            every = "every: 300s" if "type: command" in line else "watch: {every: 300s}"
             lines[number] = line.replace("}\n", f", {every}}}\n")
     return "".join(lines)
 

@@ -45,16 +45,17 @@ _RETURN_S = 60.0
 #: has this `timing.timeout`, these intervals, fewer checks and no alerts. Recovery keeps its limits and pauses.
 _SLOW_TIMEOUT_S = 60.0
 _SLOW_INTERVALS = {
-    "sundog.daemon.groups.state_poller.POLL_INTERVAL_S": 4.0,
-    "sundog.daemon.health_reports.exchange._ASSESS_INTERVAL_S": 10.0,
-    "sundog.daemon.health_reports.exchange.REFRESH_S": 60.0,
-    "sundog.daemon.health_reports.aggregator.REPORT_LIFETIME_S": 210.0,
+    "sundog.daemon.groups.state_poller.POLL_INTERVAL_S": 15.0,
+    "sundog.daemon.health_reports.exchange._ASSESS_INTERVAL_S": 30.0,
+    "sundog.daemon.health_reports.exchange.REFRESH_S": 120.0,
+    "sundog.daemon.health_reports.aggregator.REPORT_LIFETIME_S": 420.0,
     "sundog.daemon.standby_readiness.PREFLIGHT_INTERVAL_S": 120.0,
     "sundog.daemon.protection.failfast_settings.POLL_INTERVAL_S": 20.0,
-    "sundog.daemon.standby_readiness._REPORT_INTERVAL_S": 10.0,
-    "sundog.daemon.strays.local_scan.TICK_S": 10.0,
-    "sundog.monitord.loop.TICK_S": 4.0,
-    "sundog.monitord.loop.KEEPALIVE_INTERVAL_S": 4.0,
+    "sundog.daemon.standby_readiness._REPORT_INTERVAL_S": 20.0,
+    "sundog.daemon.strays.local_scan.TICK_S": 30.0,
+    "sundog.daemon.monitors.monitord_liveness.SILENT_AFTER_S": 150.0,
+    "sundog.monitord.loop.KEEPALIVE_INTERVAL_S": 30.0,
+    "sundog.monitord.loop.TIMINGS_INTERVAL_S": 300.0,
 }
 
 
