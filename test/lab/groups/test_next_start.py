@@ -38,7 +38,6 @@ zpool export tank; zpool export store
 #: By resource and code: the change, its repair, and a part of the finding.
 CHANGES = {
     ("zone", "file-missing"): ("mv /tank/www /tank/www2", "mv /tank/www2 /tank/www", "/tank/www,"),
-    ("zone", "zone-unusable"): ("chmod 775 /tank", "chmod 755 /tank", "go-w /tank"),
     ("zone", "zone-edited"): ("zonecfg -z web1 set bootargs=-v", "zonecfg -z web1 clear bootargs", "web1.cfg"),
     ("job", "software-missing"): ("mv /tank/flush /tank/f", "mv /tank/f /tank/flush", "/tank/flush"),
     ("data", "zone-unmanaged"): (
@@ -46,6 +45,7 @@ CHANGES = {
         "zoneadm -z wiki uninstall -F && zonecfg -z wiki delete -F",
         "sundog group add web --zone wiki",
     ),
+    ("zone", "zone-unusable"): ("chmod 775 /tank", "chmod 755 /tank", "go-w /tank"),
 }
 
 
