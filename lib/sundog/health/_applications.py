@@ -3,6 +3,7 @@
 from typing import Mapping
 
 from sundog.config.model import Group, Resource
+from sundog.core.cause.codes import Cause
 from sundog.core.group.service_verdict import FAILED, INTERRUPTED, SERVING, UNVERIFIED
 from sundog.core.recovery.retries import transitive_dependencies
 from sundog.health._application_sentence import DOWN
@@ -25,6 +26,13 @@ def assess_applications(group: Group, resource_states: Mapping[str, str]) -> dic
         else:
             states[application.name] = DOWN
     return states
+
+
+def is_blame_uncertain(group: Group, failure: Cause) -> bool:
+    """Return whether the failure is that of a monitor which restarts nothing, because it may check any application."""
+    return any(
+        one.name == failure.monitor and one.is_resource_guessed and not one.steps.restarts for one in group.monitors
+    )
 
 
 def _has_clients(resource: Resource) -> bool:

@@ -8,6 +8,7 @@ from sundog.core.lead import cluster_stop
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry
 from sundog.core.placement import manual_standbys
 from sundog.health import service_state
+from sundog.health._applications import is_blame_uncertain
 from sundog.health.evidence import Evidence, NodeReport
 from sundog.health.problem import NextStep, Problem
 from sundog.health.votes import VoteCount
@@ -110,7 +111,8 @@ def _choose_group_step(root: Problem, consequences: Sequence[Problem], evidence:
         return {"action": "clear", "group": group}
     if root.code == "group-unhealthy" and entry.is_unhealthy:  # before that, the owner restarts it by itself
         failure = service_state.find_failure(group, evidence)
-        if failure.resource and failure.code != codes.CLIENTS_BLOCKED:
+        is_guess = group in evidence.cluster.groups and is_blame_uncertain(evidence.cluster.groups[group], failure)
+        if failure.resource and failure.code != codes.CLIENTS_BLOCKED and not is_guess:
             return {"action": "restart", "group": group, "resource": failure.resource}
     if root.code == "wan-dependent":
         return {"action": "move-votes", "site": root.name}

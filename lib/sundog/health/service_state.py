@@ -13,7 +13,7 @@ from sundog.core.lead import config_change_probation
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry, Ledger
 from sundog.health._application_sentence import describe_applications
-from sundog.health._applications import assess_applications
+from sundog.health._applications import assess_applications, is_blame_uncertain
 from sundog.health._legacy_reports import derive_verdict
 from sundog.health.evidence import Evidence, NodeReport
 from sundog.messages import join, msg
@@ -76,6 +76,8 @@ def read_with_quorum(group: str, evidence: Evidence) -> ServiceState:
     service = _read_online_group(group, entry, evidence)
     verdict = _find_verdict(group, entry, evidence)
     if verdict is None or service.state in (SERVING, UNKNOWN) or group not in evidence.cluster.groups:
+        return service
+    if is_blame_uncertain(evidence.cluster.groups[group], verdict.cause):
         return service
     applications = assess_applications(evidence.cluster.groups[group], verdict.resource_states)
     reason = join("; ", filter(None, (service.reason, describe_applications(applications))))

@@ -2,9 +2,11 @@
 
 import json
 from asyncio import sleep
+from functools import partial
 
 import pytest
 
+from sundog.monitord.health_state import BAD, ProbeResult
 from virtual.alerts import ALERTS
 from virtual.cluster import run_cluster
 from virtual.shapes import DISK, build_nodes
@@ -110,3 +112,19 @@ def test_clear_moves_the_group_only_if_its_owner_is_not_repaired(tmp_path, repai
         assert cluster[owner].resource("web", "wiki").has_started
 
     run_cluster(tmp_path, SOURCE.replace(", critical: false", ""), scene)
+
+
+def test_monitor_of_an_unknown_application_blames_none(tmp_path):
+    def run_check(run_other_check, order):
+        return ProbeResult(BAD, "refused") if order.spec.is_monitor else run_other_check(order)
+
+    async def scene(cluster):
+        await cluster.until(cluster.is_online, 60)
+        await sleep(5)
+        cluster["n1"].run_check = partial(run_check, cluster["n1"].run_check)
+        await sleep(30)
+        text = (await cluster["n2"].sundog("status")).out
+        assert "monitor page: refused" in text
+        assert "still serving" not in text and "resource restart" not in text
+
+    run_cluster(tmp_path, SOURCE + "    monitors: {page: {type: http, url: 'http://127.0.0.1/'}}\n", scene)
