@@ -18,6 +18,7 @@ from sundog.core.ledger._host_loss import ALONE, IDLE_HOST, PAUSED, UNRESTRAINED
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, Failure, GroupEntry
 from sundog.core.placement import constraints, state_transitions
 from sundog.core.recovery import _host_losses
+from sundog.messages import msg
 
 _MAX_DETAIL_LENGTH = 100
 
@@ -60,11 +61,14 @@ def _is_suspect(entry: GroupEntry) -> bool:
 
 
 def _describe_error(entry: GroupEntry) -> str:
-    """Return the error of the failed stop, or else that of the failure which has led to the stop."""
+    """Return the error of the failed stop, or else that of the failure which has led to the stop.
+
+    A leader may reset itself before the other voters have stored its failed stop.
+    """
     if entry.cause.code in (codes.STOP_FAILED, codes.STOP_FAILED_RESET):
         return entry.cause.detail
     failure = _find_failure(entry)
-    return "" if failure is None else failure.reason
+    return "" if failure is None else msg("it was being stopped after this failure: {reason}", reason=failure.reason)
 
 
 def _add_loss(entry: GroupEntry, restraint: str) -> HostLoss:
