@@ -374,6 +374,8 @@ def clear(session: Session, groups: Sequence[str], node: str) -> None:
     This is like 'pcs resource cleanup'. The group may then run again on the nodes where it failed. GROUP is a name or a
     shell pattern.
 
+    Repair the cause first. A group that still fails may move again, and a stop that fails again may reset a host.
+
     \b
     Examples:
       sundog group clear web --node n1

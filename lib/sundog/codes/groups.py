@@ -172,7 +172,8 @@ GROUPS: dict[str, JournalCode] = {
         36,
         ERROR,
         "owner",
-        "a group failed to start, or started only in part; it is stopped on this node and fails over",
+        "a group failed as a whole, as when its pool or all its applications fail to start; it is stopped on this node "
+        "and fails over",
         msg("run 'sundog explain {group}' to see the log of the failed start", group="GROUP"),
     ),
     "RESOURCE-ILL": JournalCode(
