@@ -156,6 +156,14 @@ def test_vnic_with_the_address_of_its_host_keeps_its_own_mac_address_and_protect
     assert [problem.remedy for problem in compare(owner, BARE, text)] == ["dladm create-vnic -l net0 mail0"]
 
 
+@pytest.mark.parametrize("owner", [TWO_PORTS, BARE])
+@pytest.mark.parametrize("address", [{}, {"address": PUBLIC}])
+def test_port_of_an_aggregation_takes_no_vnic(owner, address):
+    standby = {**BARE, "aggr0": {"class": "aggr", "over": "net0,net1", **address}}
+    (problem,) = compare(owner, standby, ZONE % "set global-nic=net0;")
+    assert judge([problem]) == ["error"] and "aggr0" in problem.what
+
+
 def test_address_of_the_zone_acquits_a_standby_if_the_owner_is_wrong():
     text = ZONE % "set allowed-address=10.0.0.9/24;"
     assert compare(with_vnic(TWO_PORTS, "net1"), with_vnic(TWO_PORTS, "net0"), text) == []

@@ -19,6 +19,9 @@ _ETHERSTUB = "etherstub"
 #: The records are stored in the ledger.
 _MAX_LINKS = 8
 _MAX_SUBNETS = 3
+_RENAME_REMEDY = msg(
+    "give the right link that name with 'dladm rename-link', or use a VNIC that each host creates over its own link"
+)
 
 
 class LinkRecord(NamedTuple):
@@ -85,7 +88,11 @@ def compare_link(
     `user` names the zone or VNIC that needs the link, and `addresses` are those that it is known to have there.
     """
     with contextlib.suppress(SundogError):
-        if owner.name in layout.links:
+        if aggregation := layout.find_aggregation(owner.name):  # it holds its ports exclusively (aggr_port.c)
+            what = msg("{user} uses link {link}, which is a port of {aggregation} on this host")
+            text = what.format(user=user, link=owner.name, aggregation=aggregation)
+            yield CodedProblem("network-unusable", text, _RENAME_REMEDY)
+        elif owner.name in layout.links:
             yield from _compare(layout, owner, user, addresses)
 
 
@@ -121,10 +128,7 @@ def _compare(layout: LinkLayout, owner: LinkRecord, user: str, addresses: Collec
         delete = f"dladm delete-{local.link_class} {local.name}"
         remedy = " && ".join([delete, *_list_commands(layout, owner, local.link_class, expected)])
     elif is_misplaced:
-        remedy = msg(
-            "give the right link that name with 'dladm rename-link', or use a VNIC that each host creates over its own "
-            "link"
-        )
+        remedy = _RENAME_REMEDY
     else:
         remedy = f"dladm set-linkprop -p mtu={owner.mtu} {owner.name}"
     is_unusable = is_certain and is_misplaced
