@@ -32,6 +32,7 @@ class Owner:
         self.datasets = {}
         self.mounts = []
         self.zones = {}
+        self.halted = set()
         self.asked = []
         self.import_order = []
         self.is_imported = True
@@ -78,7 +79,8 @@ class Owner:
         return [f"{name} - {self.datasets[name]['mountpoint']} zfs - no rw" for name in self.mounts]
 
     def zoneadm(self, *_):
-        return [f"1:{name}:running:{path}:u:lx:excl" for name, path in self.zones.items()]
+        states = {name: "installed" if name in self.halted else "running" for name in self.zones}
+        return [f"1:{name}:{states[name]}:{path}:u:lx:excl" for name, path in self.zones.items()]
 
     def zpool(self, verb, *words):
         self.is_imported |= verb == "import"
@@ -293,6 +295,54 @@ def test_zones_of_no_group_are_named_with_the_command_that_adds_them(owner):
         owner.add_zone(name, parent=parent)
     (finding,) = owner.check(www, others=[other])
     assert (finding.code, finding.remedy) == ("zone-unmanaged", "sundog group add web --zone git --zone wiki")
+
+
+@pytest.mark.parametrize(
+    "element, is_found",
+    [
+        ('<device match="/dev/zvol/rdsk/tank/vm/root"/>', True),
+        ('<device match="/dev/zvol/*dsk/tank/vm/*"/>', True),
+        ('<dataset name="tank/given"/>', True),
+        ('<filesystem special="tank/given" directory="/data" type="zfs"/>', True),
+        ('<filesystem special="{folder}/tank/media" directory="/media" type="lofs"/>', True),
+        ('<dataset name="tanker/given"/><attr name="tank" type="string" value="tank/vm"/>', False),
+    ],
+)
+def test_zone_on_the_root_pool_is_found_by_its_disk_on_the_groups_pool(owner, element, is_found):
+    owner.add_zone("vm", parent="rpool")
+    (owner.folder / "vm.xml").write_text(f'<zone name="vm">{element.format(folder=owner.folder)}</zone>')
+    assert list_codes(owner.check()) == [("data", "zone-unmanaged")] * is_found
+
+
+def test_halted_zone_is_kept_out_of_the_command_that_would_refuse_it(owner):
+    for name in ("git", "template"):
+        owner.add_zone(name)
+    owner.halted.add("template")
+    running, halted = owner.check()
+    assert running.remedy == "sundog group add web --zone git"
+    assert "boot it" in halted.remedy and "zoneadm -z template detach" in halted.remedy
+
+
+@pytest.mark.parametrize("is_checked", [True, False])
+@pytest.mark.parametrize("is_imported", [True, False])
+def test_copy_of_a_detached_root_is_not_mounted_in_place_of_the_zones_own(owner, is_checked, is_imported):
+    for name in ("tank/www", "tank/copy"):
+        owner.create(name, name)
+        owner.create(f"{name}/ROOT", "", is_mounted=False, mountpoint="legacy")
+    owner.create("tank/www/ROOT/zbe", "", is_mounted=False, mountpoint="legacy", canmount="noauto")
+    owner.create("tank/copy/ROOT/zbe", "tank/www/root", is_mounted=False)
+    if is_checked:
+        owner.datasets["tank/copy/ROOT/zbe"][MARK] = f"{owner.folder}/tank/www/root"
+    assert owner.move("tank/www", "tank/copy", *["tank/copy/ROOT/zbe"] * is_imported) == ["tank/www", "tank/copy"]
+
+
+def test_detached_root_is_mounted_although_a_backup_has_its_zonepath(owner):
+    for name in ("tank/www", "tank/copy"):
+        owner.create(name, "tank/www", is_mounted=name == "tank/www")
+        owner.create(f"{name}/ROOT", "", is_mounted=False, mountpoint="legacy")
+    owner.create("tank/copy/ROOT/zbe", "", is_mounted=False, mountpoint="legacy", canmount="noauto")
+    owner.create("tank/www/ROOT/zbe", "tank/www/root")
+    assert owner.move("tank/copy", "tank/www/ROOT/zbe") == ["tank/www", "tank/www/ROOT/zbe"]
 
 
 def test_program_on_the_pool_and_a_removed_user_are_found(owner):

@@ -122,12 +122,13 @@ def set_aside(run: Run, systems: Sequence[ZfsFileSystem]) -> list[ZfsFileSystem]
     If the import has mounted one of them, it is unmounted with everything below it. Raises CommandFailed.
     """
     rivalries = _find_rivalries(systems)
-    if not rivalries and all(one.mounted for one in systems if one.wanted):
+    if not rivalries and all(one.mounted for one in systems if one.wanted) and not _find_copied_roots(systems, ()):
         return list(systems)
     marks = _read_marks(run, systems[0].name)
     marked = {one.name for one in systems if marks.get(one.name) == one.mountpoint}
     losers = _choose_losers(run, rivalries, marked)
     losers.update(one.name for one in systems if one.name in marked and _is_still_blocked(one, systems, rivalries))
+    losers.update(_find_copied_roots(systems, losers))
     for name in sorted(losers):
         log(f"sundog: {name} is left unmounted, because its mount point is taken: zfs set canmount=noauto {name}")
     wrong = PathSet(one.mountpoint for one in systems if one.name in losers and one.mounted)
@@ -150,6 +151,23 @@ def _find_rivalries(systems: Sequence[ZfsFileSystem]) -> dict[str, list[ZfsFileS
             is_wanted = one.wanted and not skipped.covers(one.name)
             by_place.setdefault(one.mountpoint, []).append(one._replace(wanted=is_wanted))
     return {place: rivals for place, rivals in by_place.items() if rivals[1:] and any(one.wanted for one in rivals)}
+
+
+def _find_copied_roots(systems: Sequence[ZfsFileSystem], losers: Collection[str]) -> list[str]:
+    """Return the file systems that would be mounted as the root of an illumos zone to which they do not belong.
+
+    The copy of a detached root keeps its mount point. After a crash, the original is a legacy mount, and so no rival.
+    """
+    names = {one.name for one in systems}
+    zonepaths: dict[str, list[str]] = {}
+    for one in systems:
+        if f"{one.name}/ROOT" in names and one.name not in losers:
+            zonepaths.setdefault(f"{one.mountpoint}/root", []).append(one.name)
+    return [
+        one.name
+        for one in systems
+        if one.wanted and one.mountpoint in zonepaths and not PathSet(zonepaths[one.mountpoint]).covers(one.name)
+    ]
 
 
 def _choose_losers(run: Run, rivalries: Mapping[str, Sequence[ZfsFileSystem]], marked: Collection[str]) -> set[str]:

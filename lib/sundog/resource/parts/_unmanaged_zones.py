@@ -1,13 +1,14 @@
-"""Finds the zones that are installed on a group's storage, and that no group manages.
+"""Finds the installed zones that use a group's storage, and that no group manages.
 
 Such a zone blocks a switchover while it runs, and nothing boots it after a failover.
 """
 
+import re
 from typing import Iterator, Sequence
 
 from sundog.config.model import Group
 from sundog.core.group.readiness import WARNING, Finding
-from sundog.messages import msg_plural
+from sundog.messages import msg, msg_plural
 from sundog.replication.store import store_name
 from sundog.resource.parts._blocked_mounts import find_holder
 from sundog.solaris.storage import mnttab
@@ -16,6 +17,10 @@ from sundog.solaris.zone import zones
 from sundog.system.run import Run
 
 _STORAGE_KINDS = ("pool", "dataset", "mountpoint")
+#: A delegated dataset, a volume or the source of a mount, in a zone's XML file. An export would cost a command.
+_GIVEN_STORAGE = re.compile(
+    r'<(?:dataset [^>]*?\bname="|device [^>]*?\bmatch="/dev/zvol/[^/"]+/|filesystem [^>]*?\bspecial=")([^"]+)'
+)
 
 
 def has_storage(group: Group) -> bool:
@@ -39,19 +44,29 @@ def find_unmanaged(run: Run, group: Group, all_groups: Sequence[Group]) -> Itera
     # The store of a replica has the zones of drills.
     claims.update({store_name(other.replica.dataset): ("", "") for other in groups if other.replica is not None})
     mounts = mnttab.list_mounts(run)
-    by_resource: dict[str, list[str]] = {}
+    by_resource: dict[tuple[str, bool], list[str]] = {}
     for name in sorted(installed.keys() - managed):
-        holder = find_holder(mounts, installed[name].path)
-        keys = list_enclosing(holder.source) if holder.kind == "zfs" else [holder.place]
-        group_name, resource = next((claims[key] for key in keys if key in claims), ("", ""))
-        if group_name == group.name:
-            by_resource.setdefault(resource, []).append(name)
-    for resource, names in by_resource.items():
+        uses = (installed[name].path, *_GIVEN_STORAGE.findall(zones.read_config_xml(name)))
+        users = (next((claims[key] for key in _list_keys(mounts, use) if key in claims), ("", "")) for use in uses)
+        if resource := next((resource for group_name, resource in users if group_name == group.name), ""):
+            by_resource.setdefault((resource, installed[name].state == "running"), []).append(name)
+    for (resource, is_running), names in by_resource.items():
         text = msg_plural(
             "zone {names} is on this storage but in no group, so a failover would leave it down",
             "zones {names} are on this storage but in no group, so a failover would leave them down",
             len(names),
             names=", ".join(names),
         )
-        command = f"sundog group add {group.name}" + "".join(f" --zone {name}" for name in names)
-        yield Finding("zone-unmanaged", resource, WARNING, text, command)
+        remedy = f"sundog group add {group.name}" + "".join(f" --zone {name}" for name in names)
+        if not is_running:
+            detach = "; ".join(f"zoneadm -z {name} detach" for name in names)
+            remedy = msg("to protect a zone, boot it and run '{add}'; otherwise: {detach}", add=remedy, detach=detach)
+        yield Finding("zone-unmanaged", resource, WARNING, text, remedy)
+
+
+def _list_keys(mounts: Sequence[mnttab.Mount], use: str) -> list[str]:
+    """Return the names under which a resource could hold this path or dataset, nearest first."""
+    if not use.startswith("/"):
+        return list_enclosing(use)
+    holder = find_holder(mounts, use)
+    return list_enclosing(holder.source) if holder.kind == "zfs" else [holder.place]
