@@ -153,7 +153,7 @@ def _adopt_config(host: Host, params: Params) -> None:
     copy = os.path.join(CONFIG_COPIES_DIR, params.zone)
     with contextlib.suppress(SundogError, OSError):
         text = read_config(params)
-        if text and not os.path.exists(copy) and has_same_meaning(zones.export_config(host.run, params.zone), text):
+        if text and has_same_meaning(zones.export_config(host.run, params.zone), text):
             _save_copy(copy, text)
             manual_zonecfg_edits.save_baseline(host, params.zone, copy)
 
@@ -519,6 +519,10 @@ def manual_edit_warning(host: Host, params: Params) -> str:
     copy = os.path.join(CONFIG_COPIES_DIR, params.zone)
     if not manual_zonecfg_edits.is_edited(host, params.zone, copy):
         return ""
+    with contextlib.suppress(SundogError):  # the operator may have added the change, and left it for the next boot
+        text = read_config(params) or ""
+        if _has_file_changed(params) and has_same_meaning(zones.export_config(host.run, params.zone), text):
+            return ""
     return msg(
         "zone {zone} was changed with zonecfg on this host, and would move without the change: add it to "
         "{config} and run 'sundog apply', or undo it; 'zonecfg -z {zone} export | diff "

@@ -3,13 +3,16 @@
 import os
 import shutil
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any, Sequence
 
 import pytest
 
 from sundog.config.fields import ZoneName
+from sundog.config.model import Group, Resource
 from sundog.kinds import Condition, Permit
 from sundog.resource import zone
+from sundog.resource.parts._hand_back import HandBack
 from sundog.resource.parts.zone_file import ZoneFile
 from sundog.solaris.host import Host
 from sundog.solaris.zone import zones
@@ -127,6 +130,29 @@ def test_the_warning_outlasts_a_start_until_the_clusters_file_has_changed(owner:
     (owner.folder / "web1.cfg").write_text(FILE + MORE)
     owner.start()
     assert owner.warnings() == []
+
+
+def test_the_warning_ends_when_the_change_is_in_the_file_and_waits_for_the_next_boot(owner: Owner) -> None:
+    owner.save(FILE + MORE)
+    (owner.folder / "web1.cfg").write_text(FILE + MORE)
+    assert owner.warnings() == []
+    owner.save(FILE + MORE + "set cpu-shares=5\n")
+    assert owner.warnings()
+
+
+def test_zone_that_is_protected_again_is_not_compared_with_its_earlier_file(owner: Owner) -> None:
+    owner.save(FILE + MORE)
+    (owner.folder / "web1.cfg").write_text(FILE + MORE)
+    zone.start(Host(owner), ZONE, Permit(5, False, "adoption"))
+    assert not zone.probe(Host(owner), ZONE).warning
+
+
+@pytest.mark.parametrize("text", [FILE, FILE + MORE])
+def test_release_names_a_change_that_still_waits_for_the_next_boot(owner: Owner, text: str) -> None:
+    group = Group("web", ("n1",), (Resource("zone", "zone", (), ZONE),))
+    cluster: Any = SimpleNamespace(files={"web1.cfg": text}, groups={})
+    notes = HandBack(Host(owner), cluster, cluster, group, ["zone"]).give_to_host(boots=False)
+    assert any("web1.cfg has a change" in note for note in notes) == (text != FILE)
 
 
 def test_change_made_by_a_boot_is_not_a_manual_change(owner: Owner) -> None:

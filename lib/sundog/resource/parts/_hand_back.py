@@ -10,12 +10,13 @@ import shlex
 from typing import Any, Callable, Sequence
 
 from sundog import resource
+from sundog.config._zone_file_meaning import has_same_meaning
 from sundog.config.implied_dependencies import implied_uses
 from sundog.config.model import Cluster, Group, Resource
 from sundog.config.sections import scsi_fencing
 from sundog.errors import SundogError
 from sundog.messages import msg
-from sundog.resource.parts import manual_zonecfg_edits, zone_address, zone_vnic_cleanup
+from sundog.resource.parts import manual_zonecfg_edits, zone_address, zone_file, zone_vnic_cleanup
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.storage import zpool
@@ -38,7 +39,7 @@ class HandBack:
     def give_to_host(self, boots: bool) -> list[str]:
         steps: dict[str, Callable[[Resource], list[str]]] = {
             "zpool": self._cache_pool,
-            "zone": lambda one: self._give_zone(one, boots),
+            "zone": lambda one: [*self._describe_dropped_change(one), *self._give_zone(one, boots)],
             "floating-ip": self._describe_address,
         }
         return [note for one in self._released for note in _attempt(steps.get(one.type, _describe_other), one)]
@@ -69,6 +70,14 @@ class HandBack:
                 )
             )
         return notes
+
+    def _describe_dropped_change(self, one: Resource) -> list[str]:
+        name = str(one.params.zone)
+        copy = zone_file.read_text(os.path.join(resource.module("zone").CONFIG_COPIES_DIR, name))
+        if copy is None or has_same_meaning(copy, self._old.files[one.params.config]):
+            return []
+        text = msg("{file} has a change that zone {zone} has not booted with; if you need it, make it with zonecfg")
+        return [text.format(file=one.params.config, zone=name)]
 
     def _give_zone(self, one: Resource, boots: bool) -> list[str]:
         name = str(one.params.zone)
