@@ -85,7 +85,9 @@ def _add_file_systems(run: Run, pool: HostPool, mounts: Sequence[mnttab.Mount]) 
     # The pool may have been exported or suspended in the meantime, which says nothing about the other pools.
     with suppress(SundogError):
         systems = zfs.list_file_systems(run, pool["name"])
-        wanted = sorted((system for system in systems if system.wanted), key=lambda system: system.name.count("/"))
+        taken = {mount.place for mount in mounts if not mount.in_zone}  # a received backup has its original's place
+        wanted = [system for system in systems if system.wanted and (system.mounted or system.mountpoint not in taken)]
+        wanted.sort(key=lambda system: system.name.count("/"))
         pool["file_systems"] = {system.name: system.mountpoint for system in wanted[:MAX_FILE_SYSTEMS]}
         pool["unmounted"] = [system.name for system in zfs.find_unmounted(run, systems)[:MAX_FILE_SYSTEMS]]
         if not pool["is_root"]:

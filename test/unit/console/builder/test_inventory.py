@@ -102,6 +102,15 @@ def test_keys_that_a_start_cannot_or_must_load_are_listed(monkeypatch):
     assert (pool["prompt_keys"], pool["unloaded_keys"]) == (["available prompt"], ["unavailable file:///key"])
 
 
+def test_a_received_backup_is_not_taken_for_the_dataset_that_is_mounted_at_its_mount_point(monkeypatch):
+    rows = "t\tyes\ton\toff\t/t\nt/copy\tno\ton\toff\t/zones/web\nt/new\tno\ton\toff\t/t/new\n"
+    monkeypatch.setitem(OUTPUTS, "zpool list", "t\tONLINE\t11\n")
+    monkeypatch.setitem(OUTPUTS, "zfs list", rows)
+    monkeypatch.setitem(OUTPUTS, "mount -p", "t - /t zfs - no rw\nshop/web - /zones/web zfs - no rw\n")
+    pool = take()["pools"][0]
+    assert (pool["file_systems"], pool["unmounted"]) == ({"t": "/t", "t/new": "/t/new"}, ["t/copy", "t/new"])
+
+
 def test_mounts_that_an_import_would_not_repeat_are_listed(monkeypatch):
     systems = {"t": "on\toff\t/t", "t/a": "on\toff\tlegacy", "t/b": "noauto\toff\t/t/b", "t/b/c": "on\toff\t/t/b/c"}
     monkeypatch.setitem(OUTPUTS, "zpool list", "t\tONLINE\t11\n")
