@@ -1,5 +1,6 @@
 """What stops with a zone, the order of stops at a host's shutdown, and requests that a zone loses."""
 
+import contextlib
 import threading
 
 import pytest
@@ -10,6 +11,7 @@ from sundog.config.model import Group, Resource
 from sundog.method_args import build_params, format_param
 from sundog.resource import zone
 from sundog.resource.parts import host_dependencies, smf_instances, zone_shutdown_retry
+from sundog.solaris.zone.zones import ZoneFailed
 from sunlab.smf.configd.fmri import is_valid_name
 from unit.scripted import contract, host
 
@@ -129,3 +131,15 @@ def test_process_that_exits_before_its_owner_is_known_blocks_no_stop():
     module = resource.module("zpool")
     blockers = module.holders(here, build_params(module.Params, {"pool": "tank"}))
     assert [line for line in blockers if line.startswith("process")] == ["process 312 (sh) of ann sits in /tank/z"]
+
+
+@pytest.mark.parametrize("place, is_stopped", [("spool", True), ("root/mnt", False)])
+def test_dataset_beside_the_zones_root_does_not_fail_its_stop(place, is_stopped, tmp_path, monkeypatch):
+    (tmp_path / "root").mkdir()
+    monkeypatch.setattr(zone, "BUSY_RETRY_DELAYS_S", ())
+    refusal = f"These file systems are mounted on subdirectories of /z/mail.\nzoneadm: zone 'mail':   /z/mail/{place}\n"
+    here, script = host(zoneadm=(0, f"-:mail:installed:{tmp_path}:u:lx:excl\n", ""), mount=NOTHING, pgrep=(1, "", ""))
+    script.answers["zoneadm -z mail detach"] = (1, "", refusal)
+    with contextlib.nullcontext() if is_stopped else pytest.raises(ZoneFailed):
+        zone.stop(here, build_params(zone.Params, {"zone": "mail", "config": "mail.cfg"}))
+    assert any("mark -F configured" in line for line in script.asked) == is_stopped

@@ -29,16 +29,13 @@ class ZoneFailed(SundogError):
     def is_busy(self) -> bool:
         """Whether the zone's files are in use, or another zoneadm is working on it (vplat.c, unmount_filesystems;
         zoneadm.c).
+
+        A detach also refuses a dataset below the zonepath but outside the root, which stays mounted with its pool.
         """
-        return any(
-            phrase in (self.said or "")
-            for phrase in (
-                "busy",
-                "unable to unmount",
-                "mounted on subdirectories",
-                "operation in progress",
-            )
-        )
+        said = self.said or ""
+        if "mounted on subdirectories" in said:
+            return "/root/" in said
+        return any(phrase in said for phrase in ("busy", "unable to unmount", "operation in progress"))
 
     @property
     def is_shutting_down(self) -> bool:
