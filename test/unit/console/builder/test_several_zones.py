@@ -167,3 +167,11 @@ def test_a_zone_joins_the_group_that_replicates_its_dataset():
 def test_a_group_on_another_node_is_not_extended():
     groups = "groups: {web: {nodes: [n1, n2], resources: {data: {type: zpool, pool: other}}}}\n"
     assert codes(extend(site("wiki"), groups)[1]) == ["group-elsewhere"]
+
+
+@pytest.mark.parametrize("state, warnings", [("installed", ["halted-zone"]), ("incomplete", []), ("configured", [])])
+def test_only_a_zone_that_can_be_booted_or_detached_gets_that_advice(state, warnings):
+    inventory = site("web1", halted=["old"])
+    inventory["nodes"]["n2"]["zones"][1]["state"] = state
+    result = plan(inventory)
+    assert result["files"] and codes(result, "warning") == warnings

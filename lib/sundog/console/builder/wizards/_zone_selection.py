@@ -117,7 +117,7 @@ class ZoneSelection:
         selected = {zone.name for zone in self.zones}
         for pool in (self._offers.pools[name] for zone in self.zones for name in self._list_movable_pools(zone)):
             for zone in (self._offers.zones[name] for name in pool.zones if name not in selected):
-                if zone.group:
+                if zone.group or zone.state == "incomplete":
                     continue
                 if not zone.running_on:
                     command = f"zoneadm -z {zone.name} detach"
