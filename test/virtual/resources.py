@@ -31,7 +31,7 @@ class VirtualResource:
     has_started: bool = False  # from the end of a good start until the next stop or start begins
     permit: object = None  # of the last start
     runs: list = field(default_factory=list)  # "start" or "stop", each with the variables of its command
-    _killed: object = None  # the event for which a hung stop waits
+    _killed: object = None  # the event for which a hung method waits
 
     def start(self, variables):
         self.runs.append(("start", variables))
@@ -49,12 +49,15 @@ class VirtualResource:
         self.during_stop()
         threads.sleep(self.stop_s)
         if self.stop_hangs:
-            self._killed = threads.Event()
-            self._killed.wait()
+            self.wait_for_kill()
             raise SundogError("the stop method was killed")
         if self.stop_error or self.holders:
             raise SundogError(self.stop_error or f"it is busy ({', '.join(self.holders)})")
         self.is_active = False
+
+    def wait_for_kill(self, timeout_s=None):
+        self._killed = threads.Event()
+        self._killed.wait(timeout_s)
 
     def kill(self):
         if self._killed is not None:

@@ -15,7 +15,6 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.pending_operator_requests import GIVE_UP_AFTER_S
 from sundog.core.messages.effects import Activate, Deactivate, Restart
 from sundog.core.messages.events import Activated, Deactivated, Event, OperatorDisabled, OperatorEnabled, Restarted
-from sundog.core.recovery.retries import has_working_part
 from sundog.daemon.groups import recovery_script
 from sundog.daemon.groups._forced_stops import ForcedStopper
 from sundog.daemon.groups._resource_commands import ResourceCommands
@@ -68,13 +67,11 @@ from sundog.scripts.variables import (
 )
 from sundog.system import host_speed
 from sundog.system.async_wait import wait_for
-from sundog.units import STOPPED, WAITING, Unit, UnitStates, UnitStatus
+from sundog.units import STOPPED, Unit, UnitStates, UnitStatus
 
 LogFunction = Callable[..., None]
 
 _FAILURE_POLL_S = 1.0
-#: A graceful stop waits at most this long for a start that hangs.
-_LATE_START_S = 600.0
 #: A request waits at most this long for a poll that shows earlier commands to the service manager.
 _COMMANDS_S = 2.0
 _COMMANDS_POLL_S = 0.01
@@ -316,16 +313,7 @@ class GroupExecutor:
         elif obstacles.holders:
             self._handle_findings(track, track.abort_stop(order.epoch, join(", ", obstacles.holders)))
         else:
-            if order.graceful:
-                await wait_until_async(lambda: not self._must_await_start(order.group), _LATE_START_S, _FAILURE_POLL_S)
             self._stop(track, order)
-
-    def _must_await_start(self, group: str) -> bool:
-        """A stop cannot end before a start method that hangs, so the other applications serve until that has ended."""
-        snapshot = self.snapshots.latest[group]
-        starting = {unit.resource for unit, status in snapshot.states.items() if status == UnitStatus(WAITING, True)}
-        is_held_up = not starting.isdisjoint(snapshot.late_starts) and not self.shutting_down.is_set()
-        return is_held_up and has_working_part(snapshot.group, snapshot.late_starts)
 
     async def _find_target_obstacles(self, group: Group) -> StopObstacles:
         objection = await self.check_target(group) if self.check_target else ""
@@ -459,7 +447,7 @@ class GroupExecutor:
             self.poller.follow_outcome()
         elif self._is_group_unit_changing(track, unit, method):
             self.poller.begin_fast_polls()
-        return method != "stop" or track._may_retry_stop(unit)
+        return track._may_retry_stop(unit) if method == "stop" else not track.has_disabled(unit)
 
     def _is_group_unit_changing(self, track: GroupStateMachine, unit: Unit, method: str) -> bool:
         """Return whether the group's unit may change its state after this method, without an outcome that says so."""

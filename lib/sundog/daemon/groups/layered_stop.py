@@ -8,8 +8,12 @@ cannot be stopped are untouched. daemon/groups/_stop_ladder.py decides what foll
 
 A dependent that is only waiting does not count as down, because it may start between a poll and the next order. The
 group's own unit holds no resource, and is part of the first layer.
+
+A stop cannot finish before a start, or the stop of an earlier restart, has ended, and those may hang for minutes.
+Whatever runs keeps serving until then.
 """
 
+import math
 from typing import NamedTuple, Optional, Union
 
 from sundog.daemon.groups._stop_ladder import StopLadder
@@ -19,7 +23,7 @@ from sundog.daemon.groups.method_outcomes import MethodOutcomes
 from sundog.daemon.groups.state_machine_types import DirectStop, Disable, stop_order
 from sundog.daemon.groups.unit_states import GroupUnits
 from sundog.messages import msg
-from sundog.units import FAILED, STOPPED, WAITING, Unit, UnitStatus
+from sundog.units import FAILED, RUNNING, STOPPED, WAITING, Unit, UnitStatus
 
 #: A group counts as stuck if it is not in its target state and no method has run for this long.
 STUCK_S = 5.0
@@ -30,6 +34,8 @@ MAX_REPEATED_ORDERS = 12
 SETTLE_S = 1.0
 #: If a request or a stop command cannot be made, it is retried for this long before the stop counts as failed.
 RETRY_PERIOD_S = 30.0
+_STARTING = UnitStatus(WAITING, in_transition=True)
+_STOPPING = UnitStatus(RUNNING, in_transition=True)
 
 
 class Leftovers(NamedTuple):
@@ -68,10 +74,11 @@ class LayeredStop:
         self._requests_failed_since: Optional[float] = None
         self._order_again = False
         self._repeated_orders = 0
+        self._stopping_before = [unit for unit in scope if unit in units.names and units.states.get(unit) == _STOPPING]
 
     def first_layer(self) -> tuple[Unit, ...]:
         """Return the units without dependents. The polled states are not used, because they may be a second old."""
-        return self._order([unit for unit in self._scope if not self._dependents[unit]]).units
+        return self._order(self._without_spared([unit for unit in self._scope if not self._dependents[unit]])).units
 
     def record_request_failure(self, now: float) -> bool:
         """Record a failed request to stop, and return whether requests have failed for too long.
@@ -95,7 +102,7 @@ class LayeredStop:
                 self._ladder.record_failure(unit, StopResult(False, units.describe_failure(unit, errors)))
         self._ladder.record_hung_stops(now)
         left = self._outcomes.leftovers()
-        stoppable = self._stoppable(set(left))
+        stoppable = self._without_spared(self._stoppable(set(left)))
         is_rest_down = all(self._is_down(unit) and not (unit in left and unit in units.names) for unit in stoppable)
         escalation = self._ladder.choose_step(now, is_rest_down)
         if escalation is not None:
@@ -115,14 +122,20 @@ class LayeredStop:
             return StopResult(True)
         return self._handle_failed(now, stoppable) or self._repeat_order(now, stoppable)
 
+    def _without_spared(self, stoppable: list[Unit]) -> list[Unit]:
+        """Leave out the running resources while an earlier method runs, unless a reset of the host may come first."""
+        units = self._units
+        states = {unit: units.states.get(unit) for unit in self._scope if unit in units.names}
+        may_reset = units.zone_stop_limit_s < math.inf or any(map(self._ladder.has_failed, states))
+        if may_reset or not (_STARTING in states.values() or _STOPPING in map(states.get, self._stopping_before)):
+            return stoppable
+        return [unit for unit in stoppable if unit in self.ordered or states.get(unit) != UnitStatus(RUNNING)]
+
     def _note_starts(self) -> None:
         """Mark the start methods that are running, because they may be killed at their timeout before they report."""
         leftover_codes = self._outcomes.leftover_codes
         for unit in self._units.names:
-            if (
-                self._units.states[unit] == UnitStatus(WAITING, in_transition=True)
-                and leftover_codes.get(unit) == NO_KNOWN_START
-            ):
+            if self._units.states[unit] == _STARTING and leftover_codes.get(unit) == NO_KNOWN_START:
                 leftover_codes[unit] = START_UNREPORTED
 
     def _is_down(self, unit: Unit) -> bool:

@@ -1,0 +1,118 @@
+"""Lasting faults of one application meet other troubles. Each test counts what the healthy applications lose."""
+
+from asyncio import sleep
+
+import pytest
+
+from virtual.containment.estate import FLAPS, HANGS, START_TIMEOUT_S, play
+from virtual.containment.sequence import NO_ANSWER, NO_START
+
+pytestmark = pytest.mark.slow
+full = pytest.mark.full
+
+ZONES = """
+groups:
+  web:
+    nodes: [NODES]
+    resources:
+      data: {type: zpool, pool: tank}
+      wiki: {type: zone, zone: wiki, needs: [data]}
+      wiki-http: {type: service, zone: wiki, fmri: 'svc:/network/http:apache24'}
+      shop: {type: zone, zone: shop, needs: [data]}
+      shop-http: {type: service, zone: shop, fmri: 'svc:/network/http:apache24'}
+"""
+OPTIONAL_WIKI = ZONES.replace("zone: wiki, needs", "zone: wiki, critical: false, needs")
+COMMANDS = """
+groups:
+  web:
+    nodes: [NODES]
+    resources:
+      data: {type: zpool, pool: tank}
+      db: {type: exec, start: /opt/db, probe: /opt/db ping, needs: [data]}
+      shop: {type: exec, start: /opt/shop, probe: /opt/shop ping, needs: [db]}
+"""
+WITH_WIKI = COMMANDS + "      wiki: {type: exec, start: /opt/wiki, probe: /opt/wiki ping, needs: [data]}\n"
+
+
+def test_move_awaits_one_hanging_start_before_it_stops_the_neighbours(tmp_path):
+    async def scene(estate):
+        estate.break_resource("web.wiki", HANGS, "n1")
+        await sleep(10)
+        await estate.cluster["n1"].sundog("group", "move", "web", "--node", "n2")
+        await sleep(20)
+        assert estate.longest_outage_s("web.shop-http") < 10
+        assert estate.server("web.wiki-http") == "n2"
+        assert estate.longest_outage_s("web.wiki-http") < START_TIMEOUT_S + 20
+
+    play(tmp_path, OPTIONAL_WIKI, scene)
+
+
+def test_move_awaits_a_hanging_restart_before_it_stops_the_neighbours(tmp_path):
+    async def scene(estate):
+        n1 = estate.cluster["n1"]
+        estate.find(n1, "web.wiki-http").stop_s = 100
+        estate.break_resource("web.wiki-http", NO_ANSWER, "n1")
+        await estate.cluster.until(lambda: "RESTARTING" in n1.codes(), 60)
+        await sleep(5)
+        assert (await n1.sundog("group", "move", "web", "--node", "n2")).status == 0
+        assert estate.longest_outage_s("web.shop-http") < 10
+
+    play(tmp_path, OPTIONAL_WIKI, scene)
+
+
+def test_service_that_fails_in_its_zone_costs_both_zones_one_move(tmp_path):
+    async def scene(estate):
+        estate.break_resource("web.wiki-http", NO_START)
+        await sleep(200)
+        estate.repair("web.wiki-http")
+        await estate.cluster.until(estate.all_serve, 60)
+        assert [len(estate.interruptions[name]) for name in ("web.wiki", "web.shop-http")] == [1, 1]
+
+    play(tmp_path, ZONES, scene)
+
+
+def test_database_below_a_server_returns_on_the_only_repaired_node(tmp_path):
+    async def scene(estate):
+        estate.break_resource("web.db", NO_START)
+        await sleep(150)
+        estate.repair("web.db", "n1")
+        await estate.cluster.until(lambda: estate.server("web.shop") == "n1", 60)
+
+    play(tmp_path, COMMANDS, scene)
+
+
+@full
+def test_applications_that_fail_on_different_nodes_do_not_take_turns(tmp_path):
+    async def scene(estate):
+        estate.break_resource("web.wiki", NO_START, "n1")
+        estate.break_resource("web.shop", NO_START, "n2")
+        await sleep(400)
+        assert len(estate.interruptions["web.db"]) == 1
+
+    play(tmp_path, WITH_WIKI, scene)
+
+
+@full
+def test_flapping_application_moves_its_neighbours_once(tmp_path):
+    async def scene(estate):
+        estate.break_resource("web.wiki", FLAPS)
+        await sleep(1800)
+        assert len(estate.interruptions["web.wiki"]) > 10
+        assert len(estate.interruptions["web.shop"]) == 1
+
+    play(tmp_path, WITH_WIKI, scene)
+
+
+@full
+def test_new_coordinators_and_leaders_do_not_repeat_the_move(tmp_path):
+    async def scene(estate):
+        estate.break_resource("web.wiki", NO_START)
+        for node in ("n2", "n1", "n3"):
+            await sleep(70)
+            estate.cluster[node].kill()
+        await sleep(70)
+        estate.cluster["n1"].reset()
+        await sleep(260)
+        assert len(estate.interruptions["web.shop"]) == 1
+
+    play(tmp_path, WITH_WIKI, scene, size=3)

@@ -1,0 +1,149 @@
+"""A cluster in which a test gives any resources lasting faults, and reads what that costs each resource's clients."""
+
+import asyncio
+from collections import defaultdict
+from contextlib import ExitStack
+from functools import partial
+from typing import NamedTuple, Optional
+from unittest.mock import patch
+
+from sundog import resource
+from sundog.config.fields import Name, ZoneName
+from sundog.core.recovery.retries import transitive_dependencies
+from sundog.errors import SundogError
+from sundog.monitord.health_state import BAD, GOOD, ProbeResult
+from virtual import threads
+from virtual.cluster import run_cluster
+from virtual.containment.clients import POLL_S, Interruption
+from virtual.containment.sequence import CRASHES, NO_ANSWER, NO_START
+from virtual.shapes import DISK, build_nodes
+
+HANGS = "its start hangs until its timeout, or a kill"
+FLAPS = "no answer from two minutes after each start"
+START_TIMEOUT_S = 300.0
+_WORKS_S = 120.0
+#: Routine work that no test here is about, and that takes most of the processor time.
+_SLOW_INTERVALS = {
+    "sundog.daemon.health_reports.exchange._ASSESS_INTERVAL_S": 10.0,
+    "sundog.daemon.standby_readiness._REPORT_INTERVAL_S": 10.0,
+    "sundog.daemon.strays.local_scan.TICK_S": 10.0,
+    "sundog.monitord.loop.TICK_S": 4.0,
+    "sundog.monitord.loop.KEEPALIVE_INTERVAL_S": 4.0,
+}
+
+
+class ZoneWithoutFile(NamedTuple):
+    zone: ZoneName
+    config: Optional[Name] = None
+
+
+class Estate:
+    """A resource is named GROUP.NAME."""
+
+    def __init__(self, cluster):
+        self.cluster = cluster
+        self.interruptions = defaultdict(list)
+        self._faults = {}  # by node and resource
+        self._started_at = {}
+        self._needed = {
+            f"{group.name}.{one.name}": [f"{group.name}.{name}" for name in transitive_dependencies(group, one)]
+            for group in cluster.config.groups.values()
+            for one in group.resources
+        }
+        for machine in cluster.machines:
+            machine.reboot_s = 120.0
+            machine.run_check = partial(self._run_check, machine)
+            for name in self._needed:
+                self.find(machine, name).start_s = 0.5
+                self.find(machine, name).during_start = partial(self._begin_start, machine, name)
+
+    def find(self, machine, name):
+        return machine.resource(*name.split("."))
+
+    def break_resource(self, name, fault, *nodes):
+        """Give the resource a fault on these nodes, or on all."""
+        for machine in [self.cluster[node] for node in nodes] or self.cluster.machines:
+            self._faults[machine.name, name] = fault
+            if fault not in (NO_ANSWER, FLAPS):
+                self._crash(machine, name)
+
+    def repair(self, name, *nodes):
+        for node in nodes or [one.name for one in self.cluster.machines]:
+            self._faults.pop((node, name), None)
+
+    def server(self, name):
+        """Return the node on which the resource answers, or ""."""
+        names = [name, *self._needed[name]]
+        able = (one for one in self.cluster.machines if all(self._answers(one, each) for each in names))
+        return next((one.name for one in able), "")
+
+    def all_serve(self):
+        return all(map(self.server, self._needed))
+
+    def longest_outage_s(self, name):
+        now = self.cluster.scheduler.now
+        return max(((one.ended_at or now) - one.began_at for one in self.interruptions[name]), default=0.0)
+
+    def poll(self):
+        now = self.cluster.scheduler.now
+        for name in self._needed:
+            seen = self.interruptions[name]
+            is_interrupted = bool(seen) and seen[-1].ended_at is None
+            if is_interrupted and self.server(name):
+                seen[-1].ended_at = now
+            elif not is_interrupted and not self.server(name):
+                seen.append(Interruption(now))
+        self.cluster.scheduler.call_later(POLL_S, self.poll)
+
+    def _runs(self, machine, name):
+        return self.find(machine, name).is_active and self.find(machine, name).has_started
+
+    def _answers(self, machine, name):
+        fault = self._faults.get((machine.name, name))
+        if not self._runs(machine, name) or fault in (NO_ANSWER, CRASHES):
+            return False
+        return fault != FLAPS or self.cluster.scheduler.now < self._started_at[name] + _WORKS_S
+
+    def _run_check(self, machine, order):
+        name = f"{order.group}.{order.resource.removesuffix('-page')}"
+        is_good = self._answers(machine, name) if name in self._needed else True
+        return ProbeResult(GOOD) if is_good else ProbeResult(BAD, "no answer")
+
+    def _begin_start(self, machine, name):
+        self._started_at[name] = self.cluster.scheduler.now
+        fault = self._faults.get((machine.name, name))
+        if fault == CRASHES:
+            self.cluster.scheduler.call_later(2, partial(self._crash, machine, name))
+        elif fault == HANGS:
+            self.find(machine, name).wait_for_kill(START_TIMEOUT_S)
+            raise SundogError("the start timed out")
+        elif fault == NO_START:
+            threads.sleep(0.2)
+            raise SundogError("no licence")
+
+    def _crash(self, machine, name):
+        if machine.is_on and (machine.name, name) in self._faults:
+            machine.smf.end_processes(*name.split("."))
+
+
+def play(tmp_path, groups, scene, size=2, head=""):
+    """Run `await scene(estate)` once everything has served for over a minute. In `groups`, NODES is all nodes."""
+    nodes = ", ".join(f"n{number}" for number in range(1, size + 1))
+    if size == 1:
+        source = "cluster: n1\nmode: single\n" + groups.replace("    nodes: [NODES]\n", "")
+    else:
+        source = build_nodes(size, "" if size % 2 else DISK, timeout_s=20) + groups.replace("NODES", nodes)
+
+    async def begin(cluster):
+        estate = Estate(cluster)
+        cluster.boot()
+        await cluster.until(estate.all_serve, 120)
+        estate.poll()
+        await asyncio.sleep(70)
+        await scene(estate)
+
+    with ExitStack() as patches:
+        for name, value in _SLOW_INTERVALS.items():
+            patches.enter_context(patch(name, value))
+        types = {**resource.parameters(), "zone": ZoneWithoutFile}
+        run_cluster(tmp_path, head + source, begin, types=types, boots=False, within_s=86400.0)
