@@ -103,6 +103,21 @@ def test_flapping_application_moves_its_neighbours_once(tmp_path):
     play(tmp_path, WITH_WIKI, scene)
 
 
+def test_fault_that_keeps_returning_moves_the_neighbours_once_until_it_has_been_away(tmp_path):
+    async def scene(estate):
+        for pause_s in (80, 660):
+            estate.break_resource("web.wiki", NO_START)
+            await sleep(50)
+            estate.repair("web.wiki")
+            await estate.cluster.until(estate.all_serve, 60)
+            await sleep(pause_s)
+        assert len(estate.interruptions["web.shop"]) == 1
+        estate.break_resource("web.wiki", NO_START, "n2")
+        await estate.cluster.until(lambda: estate.server("web.wiki") == "n1", 60)
+
+    play(tmp_path, WITH_WIKI, scene)
+
+
 @full
 def test_new_coordinators_and_leaders_do_not_repeat_the_move(tmp_path):
     async def scene(estate):

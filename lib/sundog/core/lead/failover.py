@@ -168,11 +168,12 @@ def _find_reason_to_stay(view: LeaderView, draft: PlanDraft, group: Group, repor
         return msg("{resource} is not critical", resource=resource)
     if _risks_serving_part(view, draft, group, report):
         return msg("its stop has cost a host, and other applications serve here")
-    is_new_failure = report.has_served and bool(report.outage)
-    has_moved = view.retries[group.name].has_moved(draft.entry(group.name))
+    rounds = view.retries[group.name]
+    is_new_failure = report.has_served and bool(report.outage) and not rounds.has_moved_in_vain(view.now, resource)
+    has_moved = rounds.has_moved(draft.entry(group.name))
     if has_moved and not is_new_failure and _would_interrupt(view, draft, group, report):
         return msg("it has moved once already, and other applications serve")
-    may_be_repaired = view.retries[group.name].is_just_cleared(view.now) and retries.can_retry_restart(steps)
+    may_be_repaired = rounds.is_just_cleared(view.now) and retries.can_retry_restart(steps)
     if may_be_repaired and _would_interrupt(view, draft, group, report):
         return msg("its failures were just cleared, and other applications serve")
     return ""

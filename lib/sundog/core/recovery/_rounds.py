@@ -67,6 +67,7 @@ class Rounds:
         self._tried: set[str] = set()
         self._left: set[str] = set()  # the nodes that the group has left for its own failures, even if those expired
         self._failed_at = NEVER  # the latest report of a failure
+        self._unhelped: dict[str, float] = {}  # the resources that a move has not helped, with their latest failure
         self._waiting_since = (0, NEVER)  # the latest epoch in which the group needed another node, and since when
         self._served_epoch = 0
         self._repeats = 0  # the further rounds of this outage that have stopped a running server
@@ -74,6 +75,10 @@ class Rounds:
     def has_moved(self, entry: GroupEntry) -> bool:
         """Return whether the group has left another node for a failure of its own, and has not recovered since."""
         return bool(self._left - {entry.owner})
+
+    def has_moved_in_vain(self, now: float, resource: str) -> bool:
+        """Return whether the resource failed on its arrival after a move, and has kept failing since."""
+        return now < self._unhelped.get(resource, NEVER) + _RECOVERED_S
 
     def is_just_cleared(self, now: float) -> bool:
         """Return whether the owner may not have begun a retry since the failures were cleared."""
@@ -99,6 +104,8 @@ class Rounds:
                 self._left.discard(failure.node)
             elif failure.was_online or failure.resource == resource:
                 self._left.add(failure.node)
+        if self.has_moved_in_vain(now, resource) or (self.has_moved(entry) and not has_served):
+            self._unhelped[resource] = now
         if has_served and self._served_epoch != entry.epoch:
             self._served_epoch = entry.epoch
             self.begin_outage(entry.epoch)
