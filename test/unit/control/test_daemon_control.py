@@ -25,6 +25,7 @@ class RecordingDaemon:
         self.known: list[Any] = []
         self.said: list[Any] = []
         self.cluster = SimpleNamespace(groups={})
+        self.execution = SimpleNamespace(pass_on_commands=lambda group: asyncio.sleep(0))
         self.again = True
         self.state = "offline"
         self.looks = 0  # the number of status calls; every age in the status grows by a second with each
@@ -473,6 +474,8 @@ def test_a_configuration_that_waits_for_a_node_to_leave_is_one_request_in_the_jo
         return {"ok": True, "text": source, "version": 2, **({"leaving": {"n3": "web"}} if source == "less" else {})}
 
     monkeypatch.setattr("sundog.daemon.operations.configuration._apply", apply)
+    monkeypatch.setattr("sundog.daemon.operations.configuration.prepare_files", lambda *_: asyncio.sleep(0, {}))
+    monkeypatch.setattr(RecordingDaemon, "rollout", None, raising=False)
 
     async def scene(call: Call, desk: RecordingDaemon, control: ControlServer, journal: JournalWriter) -> None:
         for source in ("less", "less", "less", "more", "more"):

@@ -77,7 +77,7 @@ def test_a_suspended_pool_is_neither_started_nor_exported() -> None:
 
 def test_busy_pool_is_retried_and_then_reports_blocking_processes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zpool, "BUSY_RETRY_DELAYS_S", (0.0, 0.0))
-    busy = (1, "", "cannot export 'tank': pool is busy\n")
+    busy = (1, "", "cannot unmount '/tank': Device busy\n")
     here, script = host(zpool_list=HERE, zpool_status=NOTHING, zpool_export=[busy, NOTHING])
     zpool.stop(here, POOL)
     assert script.asked.count("zpool export tank") == 2
@@ -90,6 +90,7 @@ def test_busy_pool_is_retried_and_then_reports_blocking_processes(monkeypatch: p
         ctstat=NOTHING,
         svcprop=NOTHING,
         mount=(0, "tank - /tank zfs - no rw\n", ""),
+        zoneadm=NOTHING,
     )
     with pytest.raises(PoolBusy, match=r"in use \(process 4711 \(sh\) of ann sits in /tank, process 4712 of"):
         zpool.stop(here, POOL)

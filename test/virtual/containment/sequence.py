@@ -50,7 +50,6 @@ _SLOW_INTERVALS = {
     "sundog.daemon.health_reports.exchange.REFRESH_S": 120.0,
     "sundog.daemon.health_reports.aggregator.REPORT_LIFETIME_S": 420.0,
     "sundog.daemon.standby_readiness.PREFLIGHT_INTERVAL_S": 120.0,
-    "sundog.daemon.protection.failfast_settings.POLL_INTERVAL_S": 20.0,
     "sundog.daemon.standby_readiness._REPORT_INTERVAL_S": 20.0,
     "sundog.daemon.strays.local_scan.TICK_S": 30.0,
     "sundog.daemon.monitors.monitord_liveness.SILENT_AFTER_S": 150.0,

@@ -81,7 +81,7 @@ def protect_zone(session: Session, request: ZoneRequest, dry_run: bool, yes: boo
     _apply(session, plan, comment)
     with continues_after_interrupt(request.group):
         text = _await_adoption(session, request.group, plan.node)
-    files = [keys["config"] for keys in plan.wizard["group"]["resources"].values() if keys["type"] == "zone"]
+    files = [keys["config"] for keys in plan.wizard["group"]["resources"].values() if "config" in keys]
     hint = msg("from now on, change the zone in {file} of 'sundog export DIR', not with zonecfg", file=files[0])
     if len(files) > 1:
         hint = msg("from now on, change each zone in its file below zones/ of 'sundog export DIR', not with zonecfg")

@@ -103,7 +103,7 @@ class MonitorTargets:
         host = getattr(params, "host", "") or urlsplit(str(getattr(params, "url", ""))).hostname
         hosts = {_normalise(one) for one in (host, *getattr(params, "targets", ())) if one}
         for record in self._resources.values():
-            if record.type == "hostname" and _normalise(record.params.name) in hosts:
+            if not hosts.isdisjoint(map(_normalise, record.exclusive_names("name"))):
                 address = record.params.address
                 hosts |= {_normalise(address)} if address else _list_addresses(self._with_needs(record))
         return hosts

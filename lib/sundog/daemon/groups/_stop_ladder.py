@@ -169,4 +169,4 @@ class StopLadder:
 
     def _ends_with_zone(self, resource: Resource) -> bool:
         zone = find_zone(resource)
-        return bool(zone) and any(one.type == "zone" and one.params.zone == zone for one in self._resources.values())
+        return bool(zone) and any(zone in one.exclusive_names("zone") for one in self._resources.values())
