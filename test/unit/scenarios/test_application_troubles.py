@@ -6,6 +6,7 @@ import pytest
 
 from virtual.containment.estate import FLAPS, HANGS, START_TIMEOUT_S, play
 from virtual.containment.sequence import NO_ANSWER, NO_START
+from virtual.two_sites import SOURCE, run_on_sites
 
 pytestmark = pytest.mark.slow
 full = pytest.mark.full
@@ -103,6 +104,7 @@ def test_flapping_application_moves_its_neighbours_once(tmp_path):
     play(tmp_path, WITH_WIKI, scene)
 
 
+@full
 def test_fault_that_keeps_returning_moves_the_neighbours_once_until_it_has_been_away(tmp_path):
     async def scene(estate):
         for pause_s in (80, 660):
@@ -131,3 +133,64 @@ def test_new_coordinators_and_leaders_do_not_repeat_the_move(tmp_path):
         assert len(estate.interruptions["web.shop"]) == 1
 
     play(tmp_path, WITH_WIKI, scene, size=3)
+
+
+@full
+def test_failover_for_a_neighbour_leaves_the_zones_running_until_a_hanging_start_has_ended(tmp_path):
+    async def scene(estate):
+        estate.break_resource("web.wiki", HANGS, "n1")
+        await sleep(10)
+        estate.break_resource("web.shop-http", NO_START, "n1")
+        await estate.cluster.until(estate.all_serve, START_TIMEOUT_S + 20)
+        assert estate.longest_outage_s("web.shop") < 10
+
+    play(tmp_path, OPTIONAL_WIKI, scene)
+
+
+@pytest.mark.parametrize("kind, name", [("resource", "web.wiki"), ("group", "web")])
+def test_zone_that_is_repaired_during_a_suspension_starts_where_it_is(tmp_path, kind, name):
+    async def scene(estate):
+        n1 = estate.cluster["n1"]
+        estate.break_resource("web.wiki", NO_START)
+        await sleep(10)
+        assert (await n1.sundog(kind, "suspend", name, "--for", "1h", "--reason", "repair")).status == 0
+        await sleep(60)
+        estate.repair("web.wiki")
+        assert (await n1.sundog(kind, "resume", name)).status == 0
+        await estate.cluster.until(estate.all_serve, 60)
+        assert not estate.interruptions["web.shop-http"]
+
+    play(tmp_path, ZONES, scene)
+
+
+def test_single_node_boots_the_healthy_zone_once(tmp_path):
+    async def scene(estate):
+        estate.break_resource("web.wiki", NO_START)
+        await sleep(50)
+        estate.cluster["n1"].reset()
+        await sleep(200)
+        estate.repair("web.wiki")
+        await estate.cluster.until(estate.all_serve, 60)
+        assert len(estate.interruptions["web.shop-http"]) == 1
+
+    play(tmp_path, ZONES, scene, size=1)
+
+
+def test_replicated_group_fails_over_without_its_failed_application(tmp_path):
+    servers = (
+        "shop: {type: exec, start: /opt/shop, needs: [app]}, "
+        "wiki: {type: exec, start: /opt/wiki, needs: [app], critical: false}"
+    )
+
+    async def scene(cluster):
+        for machine in cluster.machines:
+            machine.resource("db", "wiki").start_error = "no licence"
+        cluster["n1"].smf.end_processes("db", "wiki")
+        await sleep(40)
+        cluster["n1"].power_off()
+        await cluster.until(lambda: cluster.owner("web") == "n2", 60)
+        await sleep(40)
+        runs = [method for one in cluster.machines for method, _ in one.resource("db", "shop").runs]
+        assert runs == ["start", "start"] and cluster["n2"].resource("db", "shop").has_started
+
+    run_on_sites(tmp_path, scene, SOURCE.replace("max_loss: 30s}", f"max_loss: 30s}}, {servers}"))

@@ -126,7 +126,7 @@ class Estate:
             machine.smf.end_processes(*name.split("."))
 
 
-def play(tmp_path, groups, scene, size=2, head=""):
+def play(tmp_path, groups, scene, size=2):
     """Run `await scene(estate)` once everything has served for over a minute. In `groups`, NODES is all nodes."""
     nodes = ", ".join(f"n{number}" for number in range(1, size + 1))
     if size == 1:
@@ -146,4 +146,4 @@ def play(tmp_path, groups, scene, size=2, head=""):
         for name, value in _SLOW_INTERVALS.items():
             patches.enter_context(patch(name, value))
         types = {**resource.parameters(), "zone": ZoneWithoutFile}
-        run_cluster(tmp_path, head + source, begin, types=types, boots=False, within_s=86400.0)
+        run_cluster(tmp_path, source, begin, types=types, boots=False, within_s=86400.0)

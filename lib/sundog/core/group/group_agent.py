@@ -485,11 +485,14 @@ class GroupAgent:
         certain = suspect and dependencies.find_awaited(configured, ledger, self._cluster.groups, False)
         failing_dependency = suspect if self._recovery.has_only_monitor_failures(group) else certain
         self._track_external_fault(now, group, bool(host_faults or certain), bool(suspect))
+        is_suspended = find_suspension(ledger.maintenance, group) is not None
+        parts = suspended_parts(ledger.maintenance, group)
+        self._recovery._record_suspension(now, group, is_suspended, parts)
         may_restart = (
             may_start
             and entry.state == ONLINE
             and entry.is_assigned_to(self.name, self.boot_id)
-            and find_suspension(ledger.maintenance, group) is None
+            and not is_suspended
             and not entry.probation
         )
         if may_restart and failing_dependency is not None and not failing_dependency.allows_restarts:
@@ -502,7 +505,7 @@ class GroupAgent:
             configured,
             may_restart,
             entry.is_unhealthy,
-            suspended_parts(ledger.maintenance, group),
+            parts,
             keeps_pools=any(map(self._is_using_replica, configured.pool_users)),
             is_explained=failing_dependency is not None,
         )

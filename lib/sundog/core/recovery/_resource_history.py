@@ -25,6 +25,7 @@ class ResourceHistory:
         # It was unhealthy when an outside fault seemed to end. If that fault returns, restarts would only interrupt it.
         self.has_outlasted_fault = False
         self.worked_until = NEVER  # when it last ceased to work here
+        self.suspended_until = NEVER
         self._pauses = Pauses()
         self._started_at = started_at
         self._failed_at: Optional[float] = None  # None while it is healthy, or a restart may still help
@@ -56,6 +57,11 @@ class ResourceHistory:
         if self._failed_at is None and not self._restarts_in_vain:
             self.worked_until = now
             self.has_served |= now >= self._started_at + STABLE_S
+
+    def record_suspension(self, now: float) -> None:
+        """Record that it is suspended. An operator may be repairing it, so its retries begin anew."""
+        self.suspended_until = now
+        self._pauses = Pauses()
 
     def record_retry(self, now: float) -> None:
         self._pauses.record_retry(now)

@@ -180,6 +180,11 @@ class LocalRecovery:
             failures[event.resource] = replace(failures[event.resource], restart_error=event.reason)
         return True
 
+    def _record_suspension(self, now: float, group: str, is_whole: bool, parts: AbstractSet[str]) -> None:
+        for name in self._failures.get(group, {}):
+            if is_whole or name in parts:
+                self._retries_of(group, name).record_suspension(now)
+
     def end_waits(self, group: str, unsettled: AbstractSet[str]) -> None:
         """Drop the restarted resources that the verdict no longer waits for, so that they hold back no others."""
         for name, failure in list(self._failures.get(group, {}).items()):
@@ -426,12 +431,12 @@ class LocalRecovery:
         )
 
     def _delays_move(self, now: float, group: Group, resource: Resource, steps: Steps) -> bool:
-        """Return whether a resource that has just ceased to work is still retried here, to spare its neighbours."""
+        """Return whether a resource is still retried here after its failure or suspension, to spare its neighbours."""
         history = self._retries_of(group.name, resource.name)
         wait_s = min(_START_TIMEOUTS * self._patience_s, _LONGEST_START_WAIT_S)
         return (
             history.has_failed_start
-            and now < history.worked_until + wait_s
+            and now < max(history.worked_until, history.suspended_until) + wait_s
             and retries.can_retry_restart(steps)
             and retries.has_working_part(group, self._failures[group.name])
         )
