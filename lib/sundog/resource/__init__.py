@@ -42,6 +42,8 @@ These optional hooks must not change anything:
 * `missing_data(host, params) -> list[Problem]`: data that this host lacks, and that one node of the group must have.
 * `leaves(params) -> Problem`: the state that remains when the resource is removed from the configuration. `diff` and
   `apply` warn of it.
+* `after_release(params, name) -> str`: the note for the operator when the resource `name` has left the cluster while it
+  runs.
 * `brings(host, params) -> dict[str, str]`: the objects that a start would create here. The preflights of the group
   receive them in `known`.
 * `activity(host, params, known) -> Optional[Activity]`: detects a stray resource on this host.

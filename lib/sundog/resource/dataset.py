@@ -264,3 +264,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
             f"umount {mount.place}",
         )
     ]
+
+
+def after_release(params: Params, name: str) -> str:
+    command = f"zfs set canmount=on {params.dataset}"
+    return msg("{name} lasts only until the next reboot; to keep it: {command}", name=name, command=command)

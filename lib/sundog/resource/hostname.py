@@ -454,3 +454,7 @@ def _test_update(host: Host, params: Params) -> list[CodedProblem]:
         output=result.last_line,
     )
     return [CodedProblem("dns-update-refused", what, _advise_on_refusal(params), fails_switchover=must_change)]
+
+
+def after_release(params: Params, name: str) -> str:
+    return msg("the DNS record of {name} stays as it is", name=params.name)

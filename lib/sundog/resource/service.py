@@ -444,3 +444,9 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
             )
         ]
     return [] if instance.state in RUNNING_STATES else list(find_dependency_problems(host, params))
+
+
+def after_release(params: Params, name: str) -> str:
+    enable = f"systemctl enable {params.service}" if params.unit else f"svcadm enable {params.service}"
+    command = f"zlogin {params.zone} {enable}" if params.zone else enable
+    return msg("{name} lasts only until the next reboot; to keep it: {command}", name=name, command=command)

@@ -322,3 +322,9 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
         if datalinks[params.over].state == "down"
         else []
     )
+
+
+def after_release(params: Params, name: str) -> str:
+    options = [*(("-m", params.mac) if params.mac else ()), *(("-v", params.vlan) if params.vlan else ())]
+    create = " ".join(["dladm", "create-vnic", "-l", params.over, *options, params.vnic])
+    return msg("VNIC {vnic} ends with the next reboot; then run: {command}", vnic=params.vnic, command=create)

@@ -6,7 +6,6 @@ returns notes for the operator, which say what was done and what remains to do.
 
 import contextlib
 import os
-import shlex
 from typing import Any, Callable, Sequence
 
 from sundog import resource
@@ -45,7 +44,8 @@ class HandBack:
         return [note for one in self._released for note in _attempt(steps.get(one.type, _describe_other), one)]
 
     def forget(self) -> list[str]:
-        return [note for one in self._released if one.type == "zone" for note in _attempt(self._forget_zone, one)]
+        released_zones = [one for one in self._released if one.exclusive_names("zone")]
+        return [note for one in released_zones for note in _attempt(self._forget_zone, one)]
 
     def _run(self, *argv: str) -> None:
         result = self._host.run(argv, timeout_s=_COMMAND_TIMEOUT_S)
@@ -167,17 +167,9 @@ def _describe_temporary(one: Resource, command: str) -> str:
 
 def _describe_other(one: Resource) -> list[str]:
     params: Any = one.params
-    if one.type == "hostname":
-        return [msg("the DNS record of {name} stays as it is", name=params.name)]
-    if one.type == "vnic":
-        options = [*(("-m", params.mac) if params.mac else ()), *(("-v", params.vlan) if params.vlan else ())]
-        create = shlex.join(["dladm", "create-vnic", "-l", params.over, *options, params.vnic])
-        return [msg("VNIC {vnic} ends with the next reboot; then run: {command}", vnic=params.vnic, command=create)]
-    if one.type == "service":
-        enable = f"systemctl enable {params.service}" if params.unit else f"svcadm enable {params.service}"
-        return [_describe_temporary(one, f"zlogin {params.zone} {enable}" if params.zone else enable)]
-    if one.type == "dataset":
-        return [_describe_temporary(one, f"zfs set canmount=on {params.dataset}")]
+    describe = resource.hook(one.type, "after_release")
+    if describe is not None:
+        return [describe(params, one.name)]
     notes = [msg("{name} ({type}) is not started at boot; see docs/leave.md", name=one.name, type=one.type)]
     leftover = resource.by_hook(one.type, "leaves", params)
     return [*notes, str(leftover)] if leftover else notes
