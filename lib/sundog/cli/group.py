@@ -169,7 +169,7 @@ def remove(
     deleted.
 
     A zone takes along its addresses, applications and monitors, and any pool that nothing else needs. If its pool stays
-    in the group, the zone is stopped at the latest when the group moves.
+    in the group, the zone blocks a switchover, and no host boots it after a failover.
 
     The command asks before it changes anything. A script must pass --yes. You need the right 'configure'.
 

@@ -152,8 +152,8 @@ def _describe_consequences(group: Group, names: Sequence[str]) -> list[str]:
         for zone in one.exclusive_names("zone") if staying else ():
             texts.append(
                 msg(
-                    "zone {zone} needs {names} of group {group}: it is stopped at the latest when that group moves, "
-                    "and no host boots it again",
+                    "zone {zone} needs {names} of group {group}: it blocks a switchover of that group, "
+                    "and no host boots it after a failover",
                     zone=zone,
                     names=", ".join(staying),
                     group=group.name,

@@ -86,8 +86,8 @@ class HandBack:
         if user:
             return [
                 msg(
-                    "zone {zone} still uses resources of group {group}: it is stopped at the latest when that group "
-                    "moves, and no host boots it again; move it to storage of its own",
+                    "zone {zone} still uses resources of group {group}: it blocks a switchover of that group, and "
+                    "no host boots it after a failover; move it to storage of its own",
                     zone=name,
                     group=user,
                 )
