@@ -35,6 +35,7 @@ resource/parts/pending_update.py:read_reason
 resource/parts/pending_update.py:remove
 resource/parts/pending_update.py:set_reason
 resource/parts/pool_mount_check.py:_load_expected
+resource/parts/_guest_files.py:_read_checksum            named in the zone's file, and read by the brand as root
 resource/parts/_mount_record.py:list_expected
 resource/parts/smb_server_state.py:load_start_time
 resource/parts/tsig_key.py:_read_text                      the operator's secret
