@@ -1,6 +1,7 @@
 """The owner finds the changes that would harm a group's next start, and a start mounts what was mounted before."""
 
 import os
+from types import SimpleNamespace
 
 import pytest
 
@@ -11,6 +12,7 @@ from sundog.resource import dataset, zone, zpool
 from sundog.resource import exec as exec_type
 from sundog.resource.parts import _pool_next_start, pool_mounting
 from sundog.resource.parts._blocked_mounts import MARK
+from sundog.resource.parts._hand_back import HandBack
 from sundog.resource.parts.preflight import ON_OWNER, GroupCheck, cache_commands, run_check
 from sundog.resource.parts.zone_file import ZoneFile
 from sundog.solaris.host import Host
@@ -312,6 +314,22 @@ def test_zone_on_the_root_pool_is_found_by_its_disk_on_the_groups_pool(owner, el
     owner.add_zone("vm", parent="rpool")
     (owner.folder / "vm.xml").write_text(f'<zone name="vm">{element.format(folder=owner.folder)}</zone>')
     assert list_codes(owner.check()) == [("data", "zone-unmanaged")] * is_found
+
+
+def test_release_of_a_pool_names_its_running_zones_that_would_not_boot(owner):
+    group = Group("web", ("n1",), (POOL, owner.add_zone("www")))
+    for name, parent in (("wiki", "tank"), ("template", "tank"), ("guest", "tank"), ("local", "rpool")):
+        owner.add_zone(name, parent=parent)
+    owner.halted.add("template")
+    (owner.folder / "guest.xml").write_text('<zone name="guest"><dataset name="fast/given"/></zone>')
+    other = Group("other", ("n1",), (Resource("data", "zpool", (), zpool.Params(PoolName("fast"))),))
+    old = SimpleNamespace(files={"www.cfg": "create -b\n"})
+    new = SimpleNamespace(groups={"other": other}, nodes={})
+    notes = HandBack(Host(owner), old, new, group, ["data", "www"]).give_to_host(boots=True)
+    assert [note for note in notes if "zone" in note] == [
+        "zone wiki does not boot with this host until you run: zonecfg -z wiki set autoboot=true",
+        "zone www boots with this host",
+    ]
 
 
 def test_halted_zone_is_kept_out_of_the_command_that_would_refuse_it(owner):

@@ -16,6 +16,7 @@ from sundog.config.sections import scsi_fencing
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.resource.parts import manual_zonecfg_edits, zone_address, zone_file, zone_vnic_cleanup
+from sundog.resource.parts._unmanaged_zones import list_unmanaged
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.storage import zpool
@@ -69,7 +70,17 @@ class HandBack:
                     pool=pool,
                 )
             )
-        return notes
+        return [*notes, *map(_describe_manual_boot, self._list_zones_left_on(one))]
+
+    def _list_zones_left_on(self, pool: Resource) -> list[str]:
+        """Return the pool's running zones that nothing would boot, such as those that were released before it."""
+        run = self._host.run
+        groups = list(self._new.groups.values())
+        running = list_unmanaged(run, self._group, groups).get((pool.name, True), [])
+        names = {name for name in running if not zones.has_autoboot(run, name)}
+        for group in groups if names else ():  # a zone must not boot by itself on the storage of a group
+            names.difference_update(*list_unmanaged(run, group, groups).values())
+        return sorted(names)
 
     def _describe_dropped_change(self, one: Resource) -> list[str]:
         name = str(one.params.zone)
@@ -93,10 +104,7 @@ class HandBack:
                 )
             ]
         if not boots:
-            command = f"zonecfg -z {name} set autoboot=true"
-            return [
-                msg("zone {zone} does not boot with this host until you run: {command}", zone=name, command=command)
-            ]
+            return [_describe_manual_boot(name)]
         self._run(zones.ZONECFG, "-z", name, "set autoboot=true")
         return [msg("zone {zone} boots with this host", zone=name)]
 
@@ -159,6 +167,11 @@ def _delete_copies(name: str) -> None:
     manual_zonecfg_edits.delete_baseline(copy)
     with contextlib.suppress(FileNotFoundError):
         os.unlink(copy)
+
+
+def _describe_manual_boot(zone: str) -> str:
+    command = f"zonecfg -z {zone} set autoboot=true"
+    return msg("zone {zone} does not boot with this host until you run: {command}", zone=zone, command=command)
 
 
 def _describe_temporary(one: Resource, command: str) -> str:

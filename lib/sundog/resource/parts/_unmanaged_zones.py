@@ -29,12 +29,28 @@ def has_storage(group: Group) -> bool:
 
 def find_unmanaged(run: Run, group: Group, all_groups: Sequence[Group]) -> Iterator[Finding]:
     """Yield a finding for each storage resource of the group that has such zones. Raises CommandFailed."""
+    for (resource, is_running), names in list_unmanaged(run, group, all_groups).items():
+        text = msg_plural(
+            "zone {names} is on this storage but in no group, so a failover would leave it down",
+            "zones {names} are on this storage but in no group, so a failover would leave them down",
+            len(names),
+            names=", ".join(names),
+        )
+        remedy = f"sundog group add {group.name}" + "".join(f" --zone {name}" for name in names)
+        if not is_running:
+            detach = "; ".join(f"zoneadm -z {name} detach" for name in names)
+            remedy = msg("to protect a zone, boot it and run '{add}'; otherwise: {detach}", add=remedy, detach=detach)
+        yield Finding("zone-unmanaged", resource, WARNING, text, remedy)
+
+
+def list_unmanaged(run: Run, group: Group, all_groups: Sequence[Group]) -> dict[tuple[str, bool], list[str]]:
+    """Return the zones' names, by the storage resource that they use and by whether they run. Raises CommandFailed."""
     installed = {name: zone for name, zone in zones.list_zones(run).items() if zone.state in ("installed", "running")}
     groups = [group, *all_groups] if installed else []
     resources = [(other.name, one) for other in groups for one in other.resources]
     managed = {name for _, one in resources for name in one.exclusive_names("zone")}
     if installed.keys() <= managed:
-        return
+        return {}
     claims = {
         name.rstrip("/"): (group_name, one.name)
         for group_name, one in resources
@@ -50,18 +66,7 @@ def find_unmanaged(run: Run, group: Group, all_groups: Sequence[Group]) -> Itera
         users = (next((claims[key] for key in _list_keys(mounts, use) if key in claims), ("", "")) for use in uses)
         if resource := next((resource for group_name, resource in users if group_name == group.name), ""):
             by_resource.setdefault((resource, installed[name].state == "running"), []).append(name)
-    for (resource, is_running), names in by_resource.items():
-        text = msg_plural(
-            "zone {names} is on this storage but in no group, so a failover would leave it down",
-            "zones {names} are on this storage but in no group, so a failover would leave them down",
-            len(names),
-            names=", ".join(names),
-        )
-        remedy = f"sundog group add {group.name}" + "".join(f" --zone {name}" for name in names)
-        if not is_running:
-            detach = "; ".join(f"zoneadm -z {name} detach" for name in names)
-            remedy = msg("to protect a zone, boot it and run '{add}'; otherwise: {detach}", add=remedy, detach=detach)
-        yield Finding("zone-unmanaged", resource, WARNING, text, remedy)
+    return by_resource
 
 
 def _list_keys(mounts: Sequence[mnttab.Mount], use: str) -> list[str]:
