@@ -164,9 +164,9 @@ def remove(
 ) -> None:
     """Remove a group, or some of its zones, from the cluster.
 
-    The removed resources are stopped, unless you pass --keep-running. Their host then imports the pools and boots the
-    zones by itself, and the standbys forget the zones. The command lists whatever you must still do by hand. No data is
-    deleted.
+    The removed resources are stopped, unless you pass --keep-running. With that option, their host imports the pools
+    and boots the zones by itself from then on, and the standbys forget the zones. The command lists whatever you must
+    still do by hand. No data is deleted.
 
     A zone takes along its addresses, applications and monitors, and any pool that nothing else needs. If its pool stays
     in the group, the zone blocks a switchover, and no host boots it after a failover.
