@@ -61,7 +61,8 @@ def api_operations() -> dict[str, Operation]:
 
 
 def build_description() -> Plain:
-    rights = {**build_components([UserRights])[UserRights.__name__], "required": list(UserRights.__annotations__)}
+    rights = build_components([UserRights])[UserRights.__name__]
+    rights["required"] = ["read", "manage", "configure", "groups"]
     replies = [REPLY_TYPES.get(name, Reply) for name in api_operations()]
     refusal = {**build_components([ErrorReply])[ErrorReply.__name__], "required": ["ok", "error", "remedy"]}
     health = {

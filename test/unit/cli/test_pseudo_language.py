@@ -167,6 +167,8 @@ REFUSALS = """
 1 drill g1
 1 rollback 9
 2 group add g9
+1 group remove g9
+0 group remove g1 --dry-run
 2 simulate --fail n9
 3 --control absent9 group list
 """

@@ -208,6 +208,8 @@ async def block_clients(cluster):
 def test_retry_pauses_are_kept_until_the_group_serves(tmp_path, monkeypatch, script):
     async def scene(cluster):
         await script(cluster)
+        leader = cluster[cluster["n2"].run.node.leader].run.node
+        leader._state.leadership._retries.setdefault("web", Rounds())  # as after an earlier failure
         resets = []
         monkeypatch.setattr(Rounds, "record_online", lambda *arguments: resets.append(arguments))
         await asyncio.sleep(5)
