@@ -31,12 +31,22 @@ def sum_outages(totals, outages):
     return {group: sum_spans(spans)[2:] for group, spans in ended.items()}, lasting
 
 
-def describe(incidents):
+def describe(incidents, read_end=parse_timestamp):
     return {
-        one.id: (one.began, one.ended, one.nodes, [(group.group, group.state, group.away_s) for group in one.groups])
+        one.id: (
+            one.began,
+            read_end(one.ended),
+            one.nodes,
+            [(group.group, group.state, group.away_s) for group in one.groups],
+        )
         for one in incidents
         if not one.asked
     }
+
+
+def read_roughly(time):
+    """Two nodes record a reset, a message's delay apart. Either record may end an incident."""
+    return pytest.approx(parse_timestamp(time), rel=0, abs=0.005)
 
 
 def find_differences(lines, cuts=8):
@@ -61,7 +71,7 @@ def find_differences(lines, cuts=8):
         if (found := sum_outages(checkpoint.totals, recent.find_outages(0))) != totals:
             yield f"with a checkpoint at {cut}, the outages are {found} instead of {totals}"
         found = describe(filter(recent.is_complete, build_incidents(recent.records, 0, True, recent.continue_ids())))
-        expected = describe(one for one in incidents if one.is_open or recent.is_complete(one))
+        expected = describe((one for one in incidents if one.is_open or recent.is_complete(one)), read_roughly)
         for name in found.keys() | expected.keys():
             if found.get(name) != expected.get(name):
                 yield f"with a checkpoint at {cut}, incident {name} is {found.get(name)}, not {expected.get(name)}"
