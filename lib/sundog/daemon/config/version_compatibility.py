@@ -52,12 +52,16 @@ def check_notation_is_kept(new: Cluster, ledger: Ledger, active: Cluster) -> Non
             pairs = pair_zone_files(resource, next(one for one in after if one.name == resource.name))
             if any(file != other or active.files[file] != new.files[file] for file, other in pairs):
                 raise ConfigProblem(
-                    msg("{key}: a node with an earlier version would restart the zone for any edit of its file", key=key),
+                    msg(
+                        "{key}: a node with an earlier version would restart the zone for any edit of its file", key=key
+                    ),
                     msg("keep the file until every node has joined with the new version, or take the group offline"),
                 )
             if resource not in after and not supports(ledger.format, Feature.EQUIVALENT_NOTATION):
                 raise ConfigProblem(
-                    msg("{key}: only its notation changes, but a node with an earlier version would restart it", key=key),
+                    msg(
+                        "{key}: only its notation changes, but a node with an earlier version would restart it", key=key
+                    ),
                     msg("keep the present notation until every node has joined with the new version"),
                 )
 

@@ -5,9 +5,9 @@ from typing import Collection, Iterator, Mapping, NamedTuple, Optional
 
 from sundog.config._next_boot import pair_zone_files
 from sundog.config._zone_file_meaning import has_same_meaning
-from sundog.config.zone_config_field import ZoneDescription
 from sundog.config.diff import ConfigDiff, resources_to_stop
 from sundog.config.model import Cluster, Group, Resource
+from sundog.config.zone_config_field import ZoneDescription
 from sundog.core.lead import cluster_stop, failback, maintenance
 from sundog.core.ledger._node_readiness import (
     decode_by_node,
