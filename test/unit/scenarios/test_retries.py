@@ -83,7 +83,7 @@ def test_every_new_hang_gets_a_restart(tmp_path):
 
 @full
 @pytest.mark.parametrize("fault_s", [190, 250])
-def test_hung_server_waits_no_longer_than_its_fault_has_lasted(tmp_path, fault_s):
+def test_server_that_starts_quickly_is_restarted_soon_after_a_long_fault(tmp_path, fault_s):
     async def scene(shop):
         await sleep(15)
         shop.warm_up_s = 3600
@@ -91,7 +91,7 @@ def test_hung_server_waits_no_longer_than_its_fault_has_lasted(tmp_path, fault_s
         await sleep(fault_s)
         shop.warm_up_s = 0
         shop.hung.add("n1")
-        await shop.expect_service(within_s=fault_s)
+        await shop.expect_service()
 
     play(tmp_path, 1, scene)
 

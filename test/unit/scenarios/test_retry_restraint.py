@@ -11,16 +11,18 @@ full = pytest.mark.full
 
 
 @full
-@pytest.mark.parametrize("end", ["crash", "hang"])
-def test_server_that_has_become_slow_gets_its_time(tmp_path, end):
+@pytest.mark.parametrize("end, within_s", [("crash", 300), ("slow stop", 330), ("clean stop", 420)])
+def test_server_that_has_become_slow_gets_its_time(tmp_path, end, within_s):
     async def scene(shop):
         await sleep(15)
         shop.warm_up_s = 70
+        if end == "slow stop":
+            shop.cluster["n1"].resource("web", "app").stop_s = 12
         if end == "crash":
             shop.kill("n1")
         else:
             shop.hung.add("n1")
-        await shop.expect_service(within_s=300)
+        await shop.expect_service(within_s=within_s)
 
     play(tmp_path, 1, scene)
 

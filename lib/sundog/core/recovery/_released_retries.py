@@ -1,4 +1,4 @@
-"""The names that core/recovery/retries.py and start_speed.py had in 0.4.0. Only aliases.txt refers to this module.
+"""The names that core/recovery/retries.py had in 0.4.0. Only aliases.txt refers to this module.
 
 They accept the released calls, and answer by today's rules.
 """
@@ -9,9 +9,8 @@ from sundog.config.model import Group
 from sundog.core.ledger.ledger import GroupEntry, Member
 from sundog.core.recovery._applications import list_optional_resources
 from sundog.core.recovery._doubling_pause import DoublingPause
-from sundog.core.recovery._resource_history import ResourceHistory
 from sundog.core.recovery._rounds import DisplacingRounds, Rounds
-from sundog.core.recovery.retries import LONGEST_PAUSE_S, NEVER, has_working_part
+from sundog.core.recovery.retries import LONGEST_PAUSE_S, has_working_part
 
 
 def list_dispensable(group: Group, entry: GroupEntry, node: str) -> tuple[str, ...]:
@@ -20,31 +19,6 @@ def list_dispensable(group: Group, entry: GroupEntry, node: str) -> tuple[str, .
 
 def first_round_pause_s(group: Group, failed: str, has_working_follower: bool) -> float:
     return float("inf") if has_working_follower or has_working_part(group, [failed]) else LONGEST_PAUSE_S
-
-
-class StartSpeed:
-    """No start is presumed to be quick any more, so this class keeps no evidence."""
-
-    def __init__(self, has_seen_start: bool, quick_until: float = NEVER) -> None:
-        self.quick_until = quick_until
-
-    def record_first_failure(self, now: float, has_passed: bool) -> None:
-        self.record_crash()
-
-    def record_restart(self, took_s: float) -> None:
-        self.record_crash()
-
-    def record_first_pass(self, is_in_time: bool) -> None:
-        self.record_crash()
-
-    def record_crash(self) -> None:
-        self.quick_until = NEVER
-
-
-class ResourceRetries(ResourceHistory):
-    def __init__(self, started_at: float = NEVER, has_returned: bool = False, quick_until: float = NEVER) -> None:
-        super().__init__(started_at, has_returned)
-        self.speed = StartSpeed(started_at != NEVER, quick_until)
 
 
 class DisruptiveRounds(DisplacingRounds):

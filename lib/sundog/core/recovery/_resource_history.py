@@ -4,7 +4,8 @@ from typing import Optional
 
 from sundog.config.model import Steps
 from sundog.core.recovery._pauses import Pauses
-from sundog.core.recovery.retries import NEVER, STABLE_S, can_retry_restart, pause_s
+from sundog.core.recovery.retries import LONGEST_PAUSE_S, NEVER, STABLE_S, can_retry_restart, pause_s
+from sundog.core.recovery.start_speed import StartSpeed
 
 #: A failure that no restart addresses must last this long before it moves a group beyond its limit.
 _LASTING_S = 20.0
@@ -17,7 +18,8 @@ class ResourceHistory:
     the group's last stay on this node.
     """
 
-    def __init__(self, started_at: float = NEVER, has_returned: bool = False) -> None:
+    def __init__(self, started_at: float = NEVER, has_returned: bool = False, quick_until: float = NEVER) -> None:
+        self.speed = StartSpeed(started_at != NEVER, quick_until)
         self.is_stopped = False  # it is known not to run
         self.has_served = False  # it has worked here, so failures on other nodes belong to an earlier outage
         self.has_never_started = False  # the group went online without it
@@ -43,6 +45,10 @@ class ResourceHistory:
         """Record that the resource is unhealthy. `has_passed` means that the failed check was once good here."""
         if has_passed:
             self._has_returned = False
+        if self.is_stopped:
+            self.speed.record_crash()
+        elif self._failed_at is None and not self._restarts_in_vain:
+            self.speed.record_first_failure(now, has_passed)
         if self._failed_at is None:
             if (has_passed or self.is_stopped) and not self.has_failed_start:
                 self._end_work(now)
@@ -76,6 +82,7 @@ class ResourceHistory:
         self._end_work(now)
         self._started_at = now
         self.record_healthy()
+        self.speed.record_crash()
 
     def record_unit_failure(self, now: float, at_start: bool) -> None:
         """Record that the service manager has given up. The time that it has spent on starts was no service."""
@@ -95,6 +102,8 @@ class ResourceHistory:
         self._has_returned = False
 
     def record_healthy(self) -> None:
+        if self.has_started_in_vain:
+            self.speed.record_first_pass(is_in_time=self._failed_at is None)
         self._record_running()
         self.has_outlasted_fault = False
         self._restarts_in_vain = 0
@@ -117,6 +126,8 @@ class ResourceHistory:
         # The rounds restart a group that has returned. More restarts would not leave a slow server its time.
         window_s = steps.restart_window_s
         patience_s = window_s if self._has_returned else pause_s(self._restarts_in_vain, window_s)
+        if now < self.speed.quick_until:
+            patience_s = min(patience_s, LONGEST_PAUSE_S)
         if not self.is_stopped and now < self._started_at + patience_s:
             return False
         return self._pauses.is_due(now, self._failed_at)

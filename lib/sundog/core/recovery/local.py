@@ -91,7 +91,9 @@ class LocalRecovery:
         self._reported_groups: set[str] = set()  # the groups for which a failure is reported to the leader
         self._online_at: dict[str, float] = {}  # by group, unless it was adopted
         self._retries: dict[str, dict[str, ResourceHistory]] = {}  # group -> resource
-        self._left_unhealthy: set[tuple[str, str]] = set()  # the resources that ran in vain when their group left
+        self._restart_began_at: dict[tuple[str, str], float] = {}  # by group and resource
+        # the resources that ran in vain when their group left, each with its `StartSpeed.quick_until`
+        self._left_unhealthy: dict[tuple[str, str], float] = {}
 
     @property
     def has_failures(self) -> bool:
@@ -110,8 +112,8 @@ class LocalRecovery:
         known = self._retries.setdefault(group, {})
         if resource not in known:
             has_returned = (group, resource) in self._left_unhealthy
-            self._left_unhealthy.discard((group, resource))
-            known[resource] = ResourceHistory(self._online_at.get(group, _NEVER), has_returned)
+            quick_until = self._left_unhealthy.pop((group, resource), _NEVER)
+            known[resource] = ResourceHistory(self._online_at.get(group, _NEVER), has_returned, quick_until)
         return known[resource]
 
     # ---- events
@@ -173,7 +175,9 @@ class LocalRecovery:
         failures = self._failures.get(event.group, {})
         if event.ok and group is not None:
             for name in restarted.intersection(failures):
-                self._retries_of(group.name, name).record_start(now)
+                history = self._retries_of(group.name, name)
+                history.record_start(now)
+                history.speed.record_restart(now - self._restart_began_at[group.name, event.resource])
                 failures[name] = replace(failures[name], is_restarted=True)
         elif event.resource in failures:
             self._retries_of(event.group, event.resource).record_failed_restart(now)
@@ -245,7 +249,7 @@ class LocalRecovery:
         self._failures.pop(group, None)
         for resource, history in self._retries.pop(group, {}).items():
             if history.has_started_in_vain and not history.is_stopped:
-                self._left_unhealthy.add((group, resource))
+                self._left_unhealthy[group, resource] = history.speed.quick_until
         self._unsuccessful_restarts = {
             key: count for key, count in self._unsuccessful_restarts.items() if key[0] != group
         }
@@ -329,6 +333,7 @@ class LocalRecovery:
         if not all(map(scope.isdisjoint, self._restarting[group.name].values())):
             return False
         self._restarting[group.name][name] = scope
+        self._restart_began_at[group.name, name] = now
         budget = self._budgets[group.name, name]
         if not budget.has_restart(now, _find_limits(group, name, chosen.restart_cause.monitor)):
             self._retries_of(group.name, name).record_retry(now)

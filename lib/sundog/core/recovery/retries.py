@@ -11,7 +11,7 @@ move would interrupt anybody (`has_working_part`):
 
 The pauses double from FIRST_PAUSE_S to LONGEST_PAUSE_S. A pause counts from the beginning of an attempt, so a slow
 attempt does not lengthen the time until the next. Only a server that runs but fails its check gets longer pauses,
-because it may be slow, or the check may be wrong.
+because it may be slow, or the check may be wrong, unless it is known to start quickly (start_speed.py).
 
 All state is in memory, and times are seconds on one node's clock. A new leader or coordinator begins with the shortest
 pause.
