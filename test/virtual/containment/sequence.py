@@ -44,10 +44,7 @@ _RETURN_S = 60.0
 #: An hour at the shipped pace takes over a minute of processor time, nearly all of it for routine work. A slow run
 #: has this `timing.timeout`, these intervals, fewer checks and no alerts. Recovery keeps its limits and pauses.
 _SLOW_TIMEOUT_S = 60.0
-#: If the application can be stopped, no host should be lost, so the timeout only sets the rate of heartbeats.
-_UNUSED_TIMEOUT_S = 300.0
 _SLOW_INTERVALS = {
-    "sundog.config.schema.Timeout.most_s": _UNUSED_TIMEOUT_S,
     "sundog.daemon.config.secret_replication._OFFER_INTERVAL_S": 600.0,
     "sundog.daemon.fence_devices._power_on_retries.WATCH_INTERVAL_S": 30.0,
     "sundog.daemon.fence_devices.device_tests.WATCH_INTERVAL_S": 30.0,
@@ -87,8 +84,7 @@ class ContainmentSequence:
         self.is_everywhere = script.choice("is_everywhere", [True, True, False])
         self._fault_s = script.draw("fault_s", lambda _: FAULT_S)
         self._is_slow = script.draw("is_slow", lambda _: True)
-        slow_timeout_s = _SLOW_TIMEOUT_S if self.stop == UNSTOPPABLE else _UNUSED_TIMEOUT_S
-        self._timeout_s = slow_timeout_s if self._is_slow else NEW_CLUSTER_TIMEOUT_S
+        self._timeout_s = _SLOW_TIMEOUT_S if self._is_slow else NEW_CLUSTER_TIMEOUT_S
         self._affected = {str(one) for one in drawn if one.group == faulty.group and _needs(drawn, one, faulty)}
         is_critical = script.choice("is_critical", [True, False])
         self.applications = [one._replace(is_critical=is_critical or str(one) not in self._affected) for one in drawn]
