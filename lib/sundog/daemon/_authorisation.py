@@ -39,7 +39,7 @@ class ClusterFacts(NamedTuple):
 
 
 class _Effect(NamedTuple):
-    """What an operation does to its group, or to the `part` of it. `suspensions` are those that it would override.
+    """The effect of an operation on its group, or on the `part` of it. `suspensions` are those that it would override.
 
     `parts` are the resources or monitors that it concerns. They are empty if it concerns the whole group.
     """

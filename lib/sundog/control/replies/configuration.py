@@ -71,7 +71,7 @@ class ReleasedReply(Reply):
 class ReleaseFinishReply(Reply):
     """The end of a release on this node."""
 
-    notes: Annotated[list[str], "What was done, and what remains to do."]
+    notes: Annotated[list[str], "The completed steps, and those that the operator must still take."]
 
 
 class ConfigurationCheck(TypedDict):

@@ -3,7 +3,7 @@
 `recovery.restarts` and `recovery.moves` decide when recovery escalates. Whatever is attempted beyond them is a retry.
 A limit of 0 forbids its retries, and a written `final` forbids both kinds.
 
-The owner retries each failed resource (core/recovery/_resource_history.py). What else happens depends on whether a
+The owner retries each failed resource (core/recovery/_resource_history.py). The further steps depend on whether a
 move would interrupt anybody (`has_working_part`):
 
 * While an application serves, the group moves once, and then stays (core/lead/failover.py).
