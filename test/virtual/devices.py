@@ -25,7 +25,8 @@ class QuorumDevice:
 
 
 class VirtualDeviceClient(QuorumDeviceClient):
-    def __init__(self, machine, device):
+    def __init__(self, machine, device, address=None):
+        self._address = address  # only a witness has one
         self._machine = machine
         self._device = device
 
@@ -45,7 +46,9 @@ class VirtualDeviceClient(QuorumDeviceClient):
         threads.sleep(self._device.delay_s)
         while self._device.is_hung:
             threads.sleep(0.1)
-        if self._device.error or self._machine.network.is_cut(sender, receiver):
+        network = self._machine.network
+        is_unplugged = network.has_dead_port(self._machine.name, self._address)
+        if self._device.error or is_unplugged or network.is_cut(sender, receiver):
             raise QuorumDeviceFailed(self._device.error or "it cannot be reached")
 
     def close(self):
@@ -66,6 +69,8 @@ class PowerSwitch(Device):
     def off(self, timeout_s):
         self._reach(timeout_s)
         self._machine.cluster.fenced_nodes.add(self._machine.name)
+        if self._machine.is_on:
+            self._machine.punishments.append((self._machine.scheduler.now, "a fence device"))
         self._machine.power_off()
 
     def on(self, timeout_s):

@@ -41,7 +41,7 @@ def _create_fence_device(level, node, me):
 
 
 def _create_quorum_client(holder, *settings):
-    return VirtualDeviceClient(_machine(), _machine().cluster.device(holder.name))
+    return VirtualDeviceClient(_machine(), _machine().cluster.device(holder.name), getattr(holder, "address", None))
 
 
 def _register_on_disks(disks, *arguments):
@@ -90,6 +90,11 @@ def _on_machine(directory):
     return _machine().paths.etc if directory == DIRECTORY else directory
 
 
+def _prepare_route_listener(changed, command):
+    _machine().route_listener = runtime.current(), changed
+    return _nothing
+
+
 def _write_log(lines):
     getattr(_machine(), "service_log", []).append(lines.decode())
 
@@ -134,7 +139,7 @@ _REPLACEMENTS = {
     "sundog.monitord.loop.spawner": SimpleNamespace(enable=_nothing, prepare=_nothing),
     "sundog.monitord.loop.threading": SimpleNamespace(stack_size=_nothing),
     "sundog.monitord.result_history.HistoryWriter": lambda *_: SimpleNamespace(add=_nothing, write_forever=_nothing),
-    "sundog.monitord.route_events.prepare_listener": lambda *_: _nothing,
+    "sundog.monitord.route_events.prepare_listener": _prepare_route_listener,
     "sundog.system.log.write_lines": _write_log,
 }
 

@@ -1,6 +1,6 @@
 """What the coordinator asks of a virtual host. A test sets the attributes, or replaces a method."""
 
-from sundog.core.group.readiness import ERROR, Finding
+from sundog.core.group.readiness import ERROR, LINK_DOWN, Finding
 from sundog.daemon.groups._stop_ladder import find_zone
 from sundog.daemon.groups.host_operations import HostOperations
 from sundog.resource import by_hook
@@ -26,10 +26,15 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
             self.pools_answer.wait(30)
         planted = self.problems if reads_disks else self.network
         found = {one.group.name: planted.get(one.group.name, []) for one in checks if "preflight" in one.hooks}
-        return {
+        findings = {
             name: [Finding("prerequisite-missing", "", ERROR, each)] if isinstance(each, str) else list(each)
             for name, each in found.items()
         }
+        for check in checks if not self.machine.has_link else ():
+            for one in check.resources:
+                if one.type == "floating-ip" and "preflight" in check.hooks:
+                    findings[check.group.name].append(Finding(LINK_DOWN, one.name, ERROR, "interface net0 is failed"))
+        return findings
 
     def cancel_checks(self):
         self.pools_answer.set()

@@ -13,6 +13,7 @@ from typing import NamedTuple, Optional
 from sundog.cli import main as cli
 from sundog.daemon.main import MISCONFIGURED, DaemonPaths, DaemonRun
 from sundog.errors import SundogError
+from sundog.kinds import MOVE
 from sundog.monitord.health_state import BAD, GOOD, ProbeResult
 from sundog.monitord.loop import CheckLoop
 from sundog.units import RUNNING, STOPPED, WAITING, Unit, UnitStatus
@@ -23,6 +24,7 @@ from virtual.process import Host, Process, until
 from virtual.resources import VirtualResource
 
 _RESTART_S = 0.3
+NO_LINK = ProbeResult(BAD, "the address is inaccessible: net0 has no link", MOVE)
 
 
 class Ran(NamedTuple):
@@ -58,6 +60,9 @@ class Machine(Host):
         self.reservation_error = ""  # why the disks refuse this host's SCSI key
         self.reboot_s = 10.0
         self.resets = []  # the true time of each
+        self.punishments = []  # for each time that Sundog has reset or fenced it: the true time, and by which means
+        self.has_link = True  # of net0, which has all floating addresses
+        self.route_listener = None  # monitord's process, and the function that it wants called
         self.entries = []  # the journal entries of all runs
         self.service_log = []
         self.is_on = False
@@ -113,6 +118,8 @@ class Machine(Host):
         if self.is_on:
             self.note(f"is reset by {by}")
             self.resets.append(self.scheduler.now)
+            if by != "the test":
+                self.punishments.append((self.scheduler.now, by))
             self.power_off()
             self.power_on()
 
@@ -221,10 +228,24 @@ class Machine(Host):
         status = self.smf.now.get(Unit(group), UnitStatus(STOPPED))
         return status.state is RUNNING or status == UnitStatus(WAITING, in_transition=True)
 
+    def set_link(self, has_link):
+        """Change the link state of net0, and tell monitord as the routing socket does. cabling.py drops the frames."""
+        if has_link != self.has_link and self.route_listener:
+            process, changed = self.route_listener
+            process.call_later(0.0, changed)
+        self.has_link = has_link
+
+    def lacks_link(self, order):
+        """Return whether the check is that of an active address, and net0 has no link."""
+        is_address = not self.has_link and order.spec.type == "floating-ip"
+        return is_address and self.resource(order.group, order.resource).is_active
+
     def run_check(self, order):
         result = self.check_results.get(f"{order.group}.{order.resource}")
         if result is not None:
             return result() if callable(result) else result
+        if self.lacks_link(order):
+            return NO_LINK
         names = order.spec.needs if order.spec.is_monitor else [order.resource]
         if all(self.resource(order.group, name).is_active for name in names):
             return ProbeResult(GOOD)

@@ -1,6 +1,7 @@
 """The network between virtual hosts: who has which address, and which paths are cut."""
 
 import ipaddress
+from collections import Counter
 from functools import lru_cache
 from os.path import commonprefix
 
@@ -11,6 +12,7 @@ class Network:
         self.hosts = {}  # by address; a host gets an address when it first binds it
         self.bound = {}  # by socket type, and endpoint or path
         self._cuts = {}  # by the names of sender and receiver: the subnets, or None for all
+        self.dead_ports = Counter()  # by a host's name and subnet: the number of faults that drop its frames there
         self.restore_quality()
 
     def restore_quality(self):
@@ -26,12 +28,18 @@ class Network:
         self._cuts.clear()
 
     def is_cut(self, sender, receiver, address=None):
+        if self.has_dead_port(sender, address) or self.has_dead_port(receiver, address):
+            return True
         subnets = self._cuts.get((sender, receiver), ())
         return any(subnet is None or address and _is_in(address, subnet) for subnet in subnets)
 
+    def has_dead_port(self, name, address):
+        """Return whether the host's port in the subnet of that address drops all frames."""
+        return bool(address) and any(host == name and _is_in(address, subnet) for host, subnet in self.dead_ports)
+
     def is_impaired(self, name):
         """Return whether any message from or to this host may be dropped."""
-        return self.loss > 0 or any(name in pair for pair in self._cuts)
+        return self.loss > 0 or any(name in pair for pair in (*self._cuts, *self.dead_ports))
 
     def can_deliver(self, sender, receiver, address=None):
         return (
