@@ -6,6 +6,7 @@ from sundog.errors import SundogError
 from sundog.monitord.health_state import BAD, GOOD, SECONDARY, UNKNOWN, ProbeResult
 from sundog.unavailability import Unavailability
 from virtual import threads
+from virtual.machine import NO_LINK
 
 #: The resources that a request to each group needs. The last one is the application.
 NEEDS = {"web": ("data", "ip", "app"), "db": ("server",)}
@@ -70,6 +71,8 @@ class Application:
 
     def run_check(self, order):
         """Return the result of a check. Blocks for as long as a real one would."""
+        if self.machine.lacks_link(order):
+            return NO_LINK
         if order.resource != REQUESTING_CHECKS[self.group]:
             return ProbeResult(GOOD) if self._has_started(order.resource) else ProbeResult(BAD, "it is not running")
         is_secondary = order.kind == SECONDARY

@@ -8,6 +8,7 @@ from typing import NamedTuple, Optional
 from sundog.errors import SundogError
 from sundog.monitord.health_state import BAD, CONFIRM, GOOD, SECONDARY
 from virtual.judge.applications import BLOCKED, NEEDS, REQUESTING_CHECKS, Application
+from virtual.machine import NO_LINK
 
 POLL_S = 0.02
 #: A node sends its news within a second, and the leader forwards it to the other nodes.
@@ -26,11 +27,12 @@ class Sighting(NamedTuple):
 
 @dataclass
 class TrueOutage:
-    """A period in which a group did not answer."""
+    """A period in which a group did not answer. It is divided where its cause changes between group and network."""
 
     group: str
     began_at: float
     node: str  # the node that answered last
+    is_of_network: bool = False  # the group worked on that node, but no path led there
     lost_at: float = math.inf  # when that node was switched off, reset or paused, before it could report the outage
     ended_at: float = math.inf
     next_node: str = ""
@@ -73,14 +75,15 @@ class TrueOutage:
 class Periods:
     """The periods in which a polled condition held."""
 
-    def __init__(self):
+    def __init__(self, poll_s=POLL_S):
         self.spans = []
+        self._poll_s = poll_s
 
     def mark(self, now):
-        if self.spans and now - self.spans[-1][1] < 1.5 * POLL_S:
+        if self.spans and now - self.spans[-1][1] < 1.5 * self._poll_s:
             self.spans[-1][1] = now
         else:
-            self.spans.append([now - POLL_S, now])
+            self.spans.append([now - self._poll_s, now])
 
     def seconds_within(self, begin, end):
         return sum(max(min(end, last) - max(begin, first), 0.0) for first, last in self.spans)
@@ -103,8 +106,11 @@ class Periods:
 
 
 class Client:
-    def __init__(self, cluster):
+    """With `cabling`, the client is behind its router. Otherwise no fault cuts the client's path to a node."""
+
+    def __init__(self, cluster, cabling=None):
         self.cluster = cluster
+        self.cabling = cabling
         self.timeout_s = cluster.config.timing.timeout_s
         self.defects = {}
         self._results = {}  # by node, group and check: the last one, and when it first occurred
@@ -121,6 +127,11 @@ class Client:
         self.absent = {machine.name: Periods() for machine in cluster.machines}
         self.unchecked = {machine.name: Periods() for machine in cluster.machines}
         self.cut_off = {machine.name: Periods() for machine in cluster.machines}
+        #: By node: when no path led to it, and when one led to another node meanwhile.
+        self.unreachable = {machine.name: Periods() for machine in cluster.machines}
+        self.worse_off = {machine.name: Periods() for machine in cluster.machines}
+        self.all_unreachable = Periods()
+        self.private_faults = Periods()  # when a node's private cable carried nothing
         self.stopped = {group: Periods() for group in NEEDS}  # when no node had started all its resources
         self.silent = {group: Periods() for group in NEEDS}  # when its requests timed out
         self.departures = Periods()  # when any node was being shut down
@@ -152,6 +163,8 @@ class Client:
         result = application.run_check(order)
         if order.kind == SECONDARY and not application.is_started:
             return result  # a stop has overtaken it, so it confirms nothing
+        if result == NO_LINK:
+            return result  # all nodes may share the fault, so paths.py decides when it is confirmed
         key = machine.name, order.group, order.resource
         now = self.cluster.scheduler.now
         previous, since = self._results.get(key, (None, now))
@@ -187,6 +200,8 @@ class Client:
 
     def _confirm(self, group, node, check=""):
         outage = self.current.get(group)
+        if outage and outage.is_of_network:
+            return
         if outage and check and not outage.failed_check:
             outage.failed_check = Sighting(self.cluster.scheduler.now, node, check)
         if outage and not outage.confirmation:
@@ -199,6 +214,8 @@ class Client:
         now = self.cluster.scheduler.now
         for machine in self.cluster.machines:
             self._observe_machine(machine, now)
+        if self.cabling:
+            self._observe_paths(now)
         running = [one for one in self.cluster.machines if one.is_running and not one.is_paused]
         if any(one.smf.disabled == [True] for one in running):
             self.departures.mark(now)
@@ -218,6 +235,14 @@ class Client:
         if network.is_impaired(machine.name):
             self.cut_off[machine.name].mark(now)
 
+    def _observe_paths(self, now):
+        lost = [name for name in self.unreachable if not self.cabling.reaches_clients(name)]
+        for name in lost:
+            self.unreachable[name].mark(now)
+            (self.worse_off[name] if len(lost) < len(self.unreachable) else self.all_unreachable).mark(now)
+        if not all(self.cabling.is_carrying(name, "private") for name in self.unreachable):
+            self.private_faults.mark(now)
+
     def _request(self, group, now):
         applications = self.applications[group]
         host = next((name for name, one in applications.items() if one.is_answering), "")
@@ -228,17 +253,20 @@ class Client:
             self.stopped[group].mark(now)
         if host:
             self.hosts[group] = host
-            if outage:
-                outage.ended_at = now
-                outage.next_node = host
-                outage.is_ended_by_start = host not in was_started
-                del self.current[group]
+        lacks_path = bool(host and self.cabling and not self.cabling.reaches_clients(host))
+        is_served = host and not lacks_path
+        if outage and (is_served or outage.is_of_network != lacks_path):
+            outage.ended_at = now
+            outage.next_node = self.hosts[group]
+            outage.is_ended_by_start = bool(host) and host not in was_started
+            del self.current[group]
+            if is_served:
                 self.cluster.note("client", f"{group} answers on {host} after {outage.seconds:.2f} s")
-        elif not outage:
-            self.current[group] = TrueOutage(group, now, self.hosts[group])
+        if not is_served and group not in self.current:
+            self.current[group] = TrueOutage(group, now, self.hosts[group], lacks_path)
             self.outages.append(self.current[group])
-            self.cluster.note("client", f"{group} does not answer")
-        else:
+            self.cluster.note("client", f"no path leads to {group}" if lacks_path else f"{group} does not answer")
+        elif not host:
             self._follow(outage, now)
 
     def _follow(self, outage, now):

@@ -13,6 +13,8 @@ from virtual.judge.shapes import CHECK_INTERVAL_S
 #: The client's polling, one command of the service manager, and the rounding of a figure.
 _PRECISION_S = 0.15
 _LOGGED_WITHIN_S = 3.0
+#: A node pings every 2 s, and judges the answers in its next round.
+_RETURN_NOTICED_S = 4.0
 #: These add outages up in different ways, so their totals are compared.
 _SUMMED_OUTPUTS = ("incidents", "alerts", "availability", "metrics")
 
@@ -131,9 +133,16 @@ class GroupComparison:
             least_s -= sum(unseen.values())
         if not (len(outages) == 1 and all(one.is_lower_bound for one in figures)):
             most_s += sum(CHECK_INTERVAL_S + self._find_unproven_service_s(one) for one in outages)
+        most_s += self._find_flapping_s(outages)
         if _total_s(figures) < least_s - _PRECISION_S:
             return "too short"
         return "too long" if _total_s(figures) > most_s else ""
+
+    @staticmethod
+    def _find_flapping_s(outages):
+        """Return how long the group served before and after its network outages, which one figure may span."""
+        pairs = zip(outages, outages[1:])
+        return sum(late.began_at - early.ended_at for early, late in pairs if early.is_of_network or late.is_of_network)
 
     def _count_s(self, outage):
         """Return how much of the outage is certainly downtime, as the manual defines it."""
@@ -152,6 +161,8 @@ class GroupComparison:
             return exemptions.REQUESTED_STOP
         if _has_lower_bound(figures):
             return exemptions.UNSEEN_DOWNTIME
+        if any(one.is_of_network and not one.confirmation for one in outages):
+            return exemptions.UNDETECTED_CUT
         is_revealed = all(
             one.revealed_at < math.inf and one.shared_from < one.began_at + _PRECISION_S for one in outages
         )
@@ -215,5 +226,5 @@ class GroupComparison:
             proven_until = client.absent[outage.node].extend_back(proven_until, 0.0)  # cut off during a stall
         proven_from = client.unchecked[outage.next_node].extend_forward(outage.ended_at, CHECK_INTERVAL_S)
         if not outage.is_ended_by_start:
-            proven_from += CHECK_INTERVAL_S
+            proven_from += _RETURN_NOTICED_S if outage.is_of_network else CHECK_INTERVAL_S
         return outage.began_at - proven_until + proven_from - outage.ended_at

@@ -47,6 +47,8 @@ class HealthJudge:
 
     def must_doubt(self, node, outage, at):
         """Return whether the node can no longer have evidence that the group serves."""
+        if outage.is_of_network:
+            return False  # paths.py limits the time to detect it
         resumed_at = self._client.absent[outage.node].find_last_end(outage.began_at + _TWO_CHECKS_S)
         was_paused = outage.began_at < resumed_at < min(outage.revealed_at, outage.began_at + self._client.timeout_s)
         overdue = Sighting((resumed_at if was_paused else outage.began_at) + _TWO_CHECKS_S, outage.node)

@@ -1,8 +1,10 @@
 """One seeded sequence of faults, changes and commands, with a client as its judge."""
 
 import asyncio
+import math
 
 from sundog.config.model import NEW_CLUSTER_TIMEOUT_S
+from virtual.cabling import Cabling
 from virtual.cluster import run_cluster
 from virtual.judge.applications import NEEDS
 from virtual.judge.client import Client
@@ -11,15 +13,19 @@ from virtual.judge.faults import ClientFaults
 from virtual.judge.health import HealthJudge
 from virtual.judge.mails import MailJudge
 from virtual.judge.outputs import read_outputs
-from virtual.judge.shapes import CHECK_INTERVAL_S, SHAPES, build_source, create_cluster
+from virtual.judge.paths import SETTLED_WITHIN_S, PathJudge
+from virtual.judge.resets import ResetJudge
+from virtual.judge.shapes import CABLED_SHAPES, CHECK_INTERVAL_S, SHAPES, build_source, choose_shape, create_cluster
+from virtual.judge.site_faults import SiteFaults
 from virtual.judge.statements import StatementWatch
 from virtual.recovery import RecoveryJudge
 from virtual.storm import Storm
 
-#: Scripts wait less with a short `timing.timeout`. Random sequences have that of `sundog init`.
+#: Scripts wait less with a short `timing.timeout`. Random sequences and cabled shapes have that of `sundog init`.
 _SCRIPT_TIMEOUT_S = 4.0
 #: This fraction of the sequences begins with a fault of some minutes.
 _LASTING_FRACTION = 0.06
+_LASTING_FLAP_S = 130.0
 
 
 class JudgedSequence(Storm):
@@ -33,11 +39,14 @@ class JudgedSequence(Storm):
         self._scene = script
         self.shape = shape
         super().__init__(seed, replayed)
-        self._source = build_source(self.shape, _SCRIPT_TIMEOUT_S if script else NEW_CLUSTER_TIMEOUT_S)
+        self._is_cabled = self.shape in CABLED_SHAPES
+        is_quick = script and not self._is_cabled
+        self._source = build_source(self.shape, _SCRIPT_TIMEOUT_S if is_quick else NEW_CLUSTER_TIMEOUT_S)
+        self.other_faults = []  # the beginning and the end of each that is not a fault of the network
         self._judged_at = 0.0
 
     def _choose_shape(self):
-        return self.shape or (super()._choose_shape() if self._scene else list(SHAPES)[self.seed % len(SHAPES)])
+        return self.shape or (super()._choose_shape() if self._scene else choose_shape(self.seed))
 
     def run(self, folder):
         run_cluster(folder, self._source, self._play, seed=self.seed, boots=False, kind=create_cluster)
@@ -56,20 +65,24 @@ class JudgedSequence(Storm):
 
     async def _play(self, cluster):
         self.cluster = cluster
-        self.client = Client(cluster)
+        self.client = Client(cluster, Cabling(cluster) if self._is_cabled else None)
         self.watch = StatementWatch(self.client)
-        self.faults = ClientFaults(cluster, self.script, self.client)
+        self.faults = (SiteFaults if self._is_cabled else ClientFaults)(cluster, self.script, self.client)
         for machine in cluster.machines:
             self._vary(machine)
         cluster.boot()
         await self._await_first_start()
         self.client.poll()
+        resets = ResetJudge(self.client, self.exemptions)
+        resets.poll()
+        paths = PathJudge(self.client, self.other_faults, self.exemptions)
         health = HealthJudge(self.client, self.faults, self.exemptions)
         mails = MailJudge(self.client, self.faults, health, self.exemptions)
         watches = [asyncio.ensure_future(self.watch.watch(machine)) for machine in cluster.machines]
         await asyncio.sleep(CHECK_INTERVAL_S)
         await (self._scene(self) if self._scene else self._inject_faults())
-        await RecoveryJudge(self).check()
+        await self._await_recovery()
+        paths.confirm_outages()
         if any(one.spans for one in self.client.silent.values()):
             await asyncio.sleep(self.steady_s)  # the journal's entry waits for the first check that ends
         while mails.is_waiting():
@@ -77,6 +90,8 @@ class JudgedSequence(Storm):
         outputs = await asyncio.gather(*map(read_outputs, cluster.machines))
         await asyncio.gather(*(one for one in watches if one.done()))
         violations = [
+            *resets.find_violations(),
+            *(paths.find_violations(self.watch.statements) if self._is_cabled else ()),
             *health.find_violations(self.watch.statements),
             *self.watch.disagreements[:1],
             *mails.find_violations(),
@@ -84,6 +99,20 @@ class JudgedSequence(Storm):
         ]
         violations += [f"crash: {text}" for one in cluster.machines for text in one.service_log if "Traceback" in text]
         assert not violations, "\n  ".join(violations)
+
+    async def _await_recovery(self):
+        if self._is_cabled:
+            periods = *self.client.unreachable.values(), self.client.private_faults
+            settled_at = max(one.find_last_end(math.inf) for one in periods) + SETTLED_WITHIN_S
+            await asyncio.sleep(settled_at - self.steady_s - self.cluster.scheduler.now)
+        await RecoveryJudge(self).check()
+
+    async def _inject(self, number, fault, machine, lasts_s):
+        span = [self.cluster.scheduler.now, math.inf]
+        if self._is_cabled and fault not in (None, *(one.__name__ for one in self.faults.of_network)):
+            self.other_faults.append(span)
+        await super()._inject(number, fault, machine, lasts_s)
+        span[1] = self.cluster.scheduler.now
 
     def _vary(self, machine):
         self.script.enter(self.script.add(set_up=machine.name))
@@ -95,6 +124,23 @@ class JudgedSequence(Storm):
             machine.resource(group, names[-1]).stop_s = self.script.uniform(f"{group}_stop_s", 0.1, 0.5)
 
     async def _draw_faults(self):
+        await (self._draw_site_faults() if self._is_cabled else self._draw_other_faults())
+
+    async def _draw_site_faults(self):
+        random = self._random
+        faults = self.faults
+        names = list(self.cluster.config.nodes)
+        await self._wait(random.uniform(2, 4))  # a neighbour counts once it has answered
+        if random.random() < _LASTING_FRACTION:
+            self._begin("flap", random.choice(names), _LASTING_FLAP_S)
+            return
+        classes = [faults.of_site, *random.choices([faults.of_site, faults.companions], k=random.randrange(3))]
+        random.shuffle(classes)
+        for kinds in classes:
+            self._begin(random.choice(kinds).__name__, random.choice(names))
+            await self._wait(random.uniform(0, random.choice((3, 20))))
+
+    async def _draw_other_faults(self):
         random = self._random
         faults = self.faults
         classes = [faults.harmless, faults.of_resources, faults.of_resources, faults.of_daemons, faults.of_hardware]

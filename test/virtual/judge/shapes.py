@@ -34,7 +34,20 @@ def _build_sites():
     return source.replace("192.0.2.3]", "192.0.2.3], site: west, votes: 0")
 
 
-SHAPES = {
+def _add_addresses(source):
+    """Give db an address too. A failback would hide the needless stops after a network has returned."""
+    source = source.replace("/opt/db stop", "/opt/db stop, needs: [ip]").replace("    failback: automatic\n", "")
+    return source + "      ip: {type: floating-ip, address: 192.0.2.101/24}\n"
+
+
+#: These have cables and a router. web begins on the first node, and db on the last.
+CABLED_SHAPES = {
+    "cabled pair": _add_addresses(shapes.build_source(2, shapes.DISK)),
+    "cabled pair with fencing": _add_addresses(shapes.build_source(2, shapes.DISK, has_fencing=True)),
+    "cabled pair with a witness": _add_addresses(shapes.build_source(2, shapes.WITNESS)),
+    "three cabled nodes": _add_addresses(shapes.build_source(3)),
+}
+_OTHER_SHAPES = {
     **shapes.SHAPES,
     "after": _add_after(shapes.build_source(2, shapes.DISK)),
     "replica": _add_replica(shapes.build_source(2, shapes.WITNESS)),
@@ -42,6 +55,13 @@ SHAPES = {
     "sites": _build_sites(),
     "after a replica": _add_after(_add_replica(shapes.build_source(2, shapes.WITNESS))),
 }
+SHAPES = {**_OTHER_SHAPES, **CABLED_SHAPES}
+
+
+def choose_shape(seed):
+    """Odd seeds have cables, and most of those a pair with a quorum disk."""
+    names = [*CABLED_SHAPES, "cabled pair"] if seed % 2 else list(_OTHER_SHAPES)
+    return names[seed // 2 % len(names)]
 
 
 def build_source(shape, timeout_s):
