@@ -223,7 +223,7 @@ class Pacemaker(Peers):
         self.configure()
 
     def configure(self) -> None:
-        wait_for("Pacemaker's three hosts", lambda: self.online() == 3)
+        wait_for("Pacemaker's hosts", lambda: self.online() == len(self.hosts))
         self.tell(["crm_attribute", "-n", "stonith-enabled", "-v", "false"])
         self.tell(["crm_attribute", "-t", "rsc_defaults", "-n", "resource-stickiness", "-v", "100"])
         for scope, xml in self.configuration():

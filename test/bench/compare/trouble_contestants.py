@@ -9,26 +9,36 @@ import yaml
 from contestants import PLAIN, Pacemaker, Sundog, host_addresses, primitive
 from peers import Host
 from pool_contestants import CHECK_INTERVAL_S
+from troubled_application import PORT
 
 from sunlab.demo import shop
 
 SOURCE = Path(__file__).with_name("troubled_application.py")
 
 
-class SundogApplication(Sundog):
+class OneService:
+    address: str
+    service: str
+
+    def list_services(self) -> dict[str, tuple[str, int]]:
+        """Return the address and the port of each service that the client polls."""
+        return {self.service: (self.address, PORT)}
+
+
+class SundogApplication(OneService, Sundog):
     program = "/opt/application"
 
     def configuration(self) -> dict[str, Any]:
         cluster = super().configuration()
         server = {"type": "exec", "start": f"{self.program} start", "probe": f"{self.program} monitor"}
-        cluster["groups"][self.group]["resources"]["server"] = server
+        cluster["groups"]["tcp"]["resources"]["server"] = server
         return cluster
 
     def run(self, host: str, *argv: str) -> None:
         self.lab.exec(host, list(argv))
 
 
-class PacemakerApplication(Pacemaker):
+class PacemakerApplication(OneService, Pacemaker):
     name = "Pacemaker"
     #: In each host's own mount namespace, the application takes the place of this agent.
     program = "/usr/lib/ocf/resource.d/heartbeat/anything"

@@ -1,4 +1,4 @@
-"""Measures a client's downtime in five passing troubles, under Sundog and Pacemaker, without an operator.
+"""Measures a client's downtime in seven passing troubles, under Sundog and Pacemaker, without an operator.
 
 troubles:
   twice    the application dies and cannot start on its host for 20 s; two minutes later, on its next host
@@ -6,6 +6,10 @@ troubles:
   pauses   all networks pause twice for 3 s, half a minute apart
   starts   the application dies, and cannot start on any host for 90 s
   dropped  the owner's public traffic is dropped for 90 s, and its link stays up
+
+troubles of a pair with a group on each host, whose downtimes are added:
+  cables   all cables of the leader, or of Pacemaker's DC, are pulled for 7 s
+  returns  all traffic of the first group's owner is dropped, and returns after 20 s
 
 Run it as root; it installs Debian's packages. Each trouble gets a new lab, where it strikes all clusters together. A
 client polls each address every 0.1 s, and the downtime is the time from each failed poll to the next poll. A figure
@@ -25,10 +29,12 @@ HERE = Path(__file__).resolve().parent
 TOP = HERE.parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test"), str(HERE)]
 
+import pair_contestants  # noqa: E402
 import peers  # noqa: E402
 from contestants import Sundog, wait_for  # noqa: E402
+from pair_contestants import PacemakerPair, PingingPacemakerPair, SundogPair  # noqa: E402
 from trouble_contestants import PacemakerApplication, RetryingPacemaker, SundogApplication, lay_out  # noqa: E402
-from troubled_application import BROKEN, PORT  # noqa: E402
+from troubled_application import BROKEN  # noqa: E402
 
 from sundog.config.model import NEW_CLUSTER_TIMEOUT_S  # noqa: E402
 from sunlab import network  # noqa: E402
@@ -57,16 +63,19 @@ class Arena:
         self.clusters = clusters
         self.log = log
 
-    def read_polls(self, cluster: Any, since: float = 0.0) -> list[poll_results.PollResult]:
-        return [poll for poll in poll_results.read(self.log) if poll.service == cluster.service and poll.at >= since]
+    def read_polls(self, service: str, since: float = 0.0) -> list[poll_results.PollResult]:
+        return [poll for poll in poll_results.read(self.log) if poll.service == service and poll.at >= since]
 
     def list_hosts(self) -> dict[str, Any]:
         """Return the cluster of each host."""
         return {host: cluster for cluster in self.clusters for host in cluster.hosts}
 
     def find_owners(self) -> dict[str, Any]:
-        """Return the hosts that answered last, each with its cluster."""
-        return {[poll.by for poll in self.read_polls(cluster) if poll.ok][-1]: cluster for cluster in self.clusters}
+        """Return the hosts that answered last for the first service, each with its cluster."""
+        return {self.list_owners(cluster)[0]: cluster for cluster in self.clusters}
+
+    def list_owners(self, cluster: Any) -> list[str]:
+        return [[poll.by for poll in self.read_polls(service) if poll.ok][-1] for service in cluster.list_services()]
 
     def break_application(self, hosts: dict[str, Any], seconds: float, kill: bool) -> None:
         for host, cluster in hosts.items():
@@ -84,6 +93,12 @@ class Arena:
         time.sleep(seconds)
         self.lab.heal()
 
+    def pull_cables(self, hosts: list[str], seconds: float) -> None:
+        cables = [network.cable_name(host, number) for host in hosts for number in (0, 1)]
+        network.run_ip_batch(self.lab.places.netns, [f"link set {cable} down" for cable in cables])
+        time.sleep(seconds)
+        network.run_ip_batch(self.lab.places.netns, [f"link set {cable} up" for cable in cables])
+
     def wait_until_steady(self) -> bool:
         """Return whether all clusters have settled within GIVE_UP_S."""
         deadline = time.monotonic() + GIVE_UP_S
@@ -96,9 +111,9 @@ class Arena:
         return False
 
     def measure_downtime(self, cluster: Any, since: float) -> Downtime:
-        polls = self.read_polls(cluster, since)
-        seconds = sum(following.at - poll.at for poll, following in zip(polls, polls[1:]) if not poll.ok)
-        return Downtime(seconds, polls[-1].ok)
+        series = [self.read_polls(service, since) for service in cluster.list_services()]
+        seconds = sum(later.at - poll.at for polls in series for poll, later in zip(polls, polls[1:]) if not poll.ok)
+        return Downtime(seconds, all(polls[-1].ok for polls in series))
 
 
 def fail_twice(arena: Arena) -> None:
@@ -125,38 +140,57 @@ def drop_public_traffic(arena: Arena) -> None:
     arena.drop_traffic(arena.find_owners(), [0], 90)
 
 
+def pull_cables_of_leaders(arena: Arena) -> None:
+    arena.pull_cables([cluster.find_leader() for cluster in arena.clusters], 7)
+
+
+def drop_all_traffic(arena: Arena) -> None:
+    arena.drop_traffic(arena.find_owners(), [0, 1], 20)
+
+
+PAIR_TROUBLES = {"cables": pull_cables_of_leaders, "returns": drop_all_traffic}
 TROUBLES = {
     "twice": fail_twice,
     "backend": lose_backend,
     "pauses": pause_networks,
     "starts": fail_starts,
     "dropped": drop_public_traffic,
+    **PAIR_TROUBLES,
 }
+
+
+def list_contestants(trouble: str) -> list[Any]:
+    """Return the classes of the clusters, Sundog's first."""
+    if trouble in PAIR_TROUBLES:
+        return [SundogPair, PacemakerPair, PingingPacemakerPair]
+    return [SundogApplication, PacemakerApplication, RetryingPacemaker]
 
 
 def measure(trouble: str, timeout_s: float) -> dict[str, Downtime]:
     """Return the downtime of each cluster."""
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="sundog-troubles-")))
-        lab = stack.enter_context(Lab.up(lay_out(folder)))
+        plan = pair_contestants.lay_out(folder) if trouble in PAIR_TROUBLES else lay_out(folder)
+        lab = stack.enter_context(Lab.up(plan))
         for node in lab.spec.nodes:
             lab.wait_booted(node)
-        clusters = [
-            SundogApplication(lab, timeout_s),
-            PacemakerApplication(lab, folder, timeout_s),
-            RetryingPacemaker(lab, folder, timeout_s),
-        ]
+        sundog, *others = list_contestants(trouble)
+        clusters = [sundog(lab, timeout_s), *(other(lab, folder, timeout_s) for other in others)]
         for cluster in clusters:
             stack.callback(cluster.close)
             cluster.start()
         arena = Arena(lab, clusters, folder / "polls")
         poller = [sys.executable, "-m", "sunlab.measure.poller", "--every", str(POLL_EVERY_S), "--out", str(arena.log)]
-        client = lab.popen("client", poller + [f"{cluster.service}={cluster.address}:{PORT}" for cluster in clusters])
+        services = [service for cluster in clusters for service in cluster.list_services().items()]
+        client = lab.popen("client", poller + [f"{name}={address}:{port}" for name, (address, port) in services])
         stack.callback(client.wait, 10)
         stack.callback(client.terminate)
         wait_for("the client", arena.log.exists)
         if not arena.wait_until_steady():
             raise RuntimeError("polls fail even before the trouble; use a machine that is less busy")
+        for cluster in clusters:
+            if len(set(arena.list_owners(cluster))) < len(cluster.list_services()):
+                raise RuntimeError(f"{cluster.name} has started both groups on one host")
         began = time.time()
         TROUBLES[trouble](arena)
         arena.wait_until_steady()
@@ -171,7 +205,7 @@ def format_row(trouble: str, downtimes: dict[str, Downtime]) -> str:
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("troubles", nargs="*", metavar="TROUBLE", help="default: all, which take about 20 minutes")
+    parser.add_argument("troubles", nargs="*", metavar="TROUBLE", help="default: all, which take about 25 minutes")
     parser.add_argument(
         "--timeout",
         type=float,
@@ -194,10 +228,13 @@ def parse_options() -> argparse.Namespace:
 def main() -> None:
     options = parse_options()
     peers.install(*peers.PACEMAKER_PACKAGES)
-    names = " | ".join(cluster.name for cluster in (SundogApplication, PacemakerApplication, RetryingPacemaker))
-    print(f"| downtime, s | {names} | ratio to the better Pacemaker |\n{'| --- ' * 5}|", flush=True)
+    heading = ""
     records = []
     for trouble in options.troubles or TROUBLES:
+        names = " | ".join(cluster.name for cluster in list_contestants(trouble))
+        if names != heading:
+            heading = names
+            print(f"\n| downtime, s | {names} | ratio to the better Pacemaker |\n{'| --- ' * 5}|", flush=True)
         downtimes = measure(trouble, options.timeout)
         print(format_row(trouble, downtimes), flush=True)
         records += [{"trouble": trouble, "product": name, **found._asdict()} for name, found in downtimes.items()]
