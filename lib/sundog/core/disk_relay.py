@@ -1,32 +1,33 @@
-"""Lets the nodes of a pair talk through a quorum disk, so that groups can leave a leader that has lost all networks.
+"""Lets the nodes of a pair talk through their quorum devices, so that a network fault costs neither its lease.
 
-Such a leader keeps the disk's vote, and evicts the node that clients still reach. Each node can therefore add a note to
-the block that it writes in every interval. A node that misses its neighbours asks there for the other's contacts, which
-member/reachability.py judges like any others.
+Each node adds a note to the blocks that it writes. As soon as the exchange of heartbeats and grants fails on the links,
+the notes also carry the frames between the leader and its member. Both remain members, and the usual rules decide on
+each group. Votes are never relayed (claims 114 to 120 of docs/developer/timing.md).
 
-Once the leader has a fault of its own, the notes also carry the frames between a leader and its member. The other node
-joins again, and the usual rules decide on each group. Its lease then depends on the notes, so they continue until the
-links work in both directions. Votes are never relayed (claims 118 to 120 of docs/developer/timing.md).
+A node that misses its neighbours also asks in its note for the other's contacts, which member/reachability.py judges
+like any others.
 """
 
 from dataclasses import replace
 from math import inf
 from typing import Iterable, Mapping, Optional, TypeVar
 
-from sundog.core.ledger import failure_causes
 from sundog.core.ledger._features import Feature, supports
-from sundog.core.ledger.ledger import OFFLINE, ONLINE
-from sundog.core.member import eviction, join
+from sundog.core.member import eviction
 from sundog.core.member.reachability import Contact, Contacts, find_missed_neighbours
 from sundog.core.messages.effects import Effect, Send, WriteDisk
 from sundog.core.messages.events import ContactsListed, FrameReceived
 from sundog.core.messages.frames import Ask, Block, Body, DiskNote, Elected, Grant, Heartbeat, LedgerIs, Refused, Told
 from sundog.core.node_state import NodeState
-from sundog.core.vote import device_polling
+from sundog.core.vote import _pairs
 
 DISK_LINK_PREFIX = "disk:"  # traffic through a quorum disk is recorded on the link with this prefix
 #: A frame stays in the notes for this many intervals, because a note may be overwritten before it is read.
 _REPEAT_BEATS = 2.5
+#: The links have failed if they have carried no heartbeat, or no grant for one, of the last so many intervals.
+_LINKED_BEATS = 2.5
+#: A member counts as relayed after this fraction of the timeout, so that a short fault changes no ledger.
+_RELAYED_FRACTION = 0.5
 
 Kind = TypeVar("Kind")
 
@@ -45,6 +46,12 @@ class DiskRelay:
         self._last_notes: dict[str, DiskNote] = {}  # by disk
         self._peer_note: Optional[DiskNote] = None
         self._read_at = -inf  # when `_peer_note` was first read
+        self._partner: Optional[str] = None
+        self._partner_at = -inf  # since when it has been the partner
+        self._linked_at = -inf  # when a link last brought the leader a heartbeat, or took a member's that was granted
+        self._is_linked = False
+        self._asked_since = inf  # since when the member has told this leader that the links bring it no grants
+        self._relayed_at = -inf  # when frames last came in a note
 
     # ---- contacts
 
@@ -70,25 +77,33 @@ class DiskRelay:
             address: Contact(last_s, first_s, is_router, silent_after_s + age_s).aged(age_s)
             for address, (last_s, first_s, is_router, silent_after_s) in note.contacts[subnet].items()
         }
-        return dict.fromkeys(self._list_partner(), contacts)
+        return {} if self._partner is None else {self._partner: contacts}
 
     # ---- reading
 
     def read_notes(self, now: float, disk: str, blocks: Iterable[Block]) -> list[FrameReceived]:
         """Return the frames in a new note of the other node."""
-        block = next((one for one in blocks if one.note is not None and one.writer in self._list_partner()), None)
+        block = next((one for one in blocks if one.note is not None and one.writer == self._partner), None)
         if block is None or block.note is None or block.note == self._last_notes.get(disk):
             return []
         note = self._last_notes[disk] = block.note
+        if note.timeout_s and self._own_timeout_s not in (0.0, note.timeout_s):
+            return []  # the links drop the frames of such a node too
         if self._peer_note is not None and self._peer_note.run != note.run:
             self._outbox.clear()
+            self._asked_since = inf
         elif self._peer_note is not None and note.written_at <= self._peer_note.written_at:
-            return []  # another disk was faster
+            return []  # another device was faster
         self._peer_note = note
         self._read_at = now
+        is_asked = not note.hears_reader and self._state.leadership is not None
+        self._asked_since = min(now, self._asked_since) if is_asked else inf
+        self._is_relaying |= not note.hears_reader
         if not (note.is_relaying and self._is_fresh(now, note)):
             return []
-        bodies = list(note.frames)
+        self._relayed_at = now
+        # An earlier version repeats its announcement after it has resigned.
+        bodies = [body for body in note.frames if block.leads or not isinstance(body, Elected)]
         # A slot has no room for a second ledger.
         chosen = eviction.newest_chosen_ledger([block], self._state.ledger)
         if block.leads and chosen is not self._state.ledger:
@@ -105,65 +120,75 @@ class DiskRelay:
     def _recent_note(self, now: float) -> Optional[DiskNote]:
         return self._peer_note if now < self._read_at + self._state.timing.timeout_s else None
 
-    def _list_partner(self) -> list[str]:
-        """Return the other node of a pair that can read notes, or no node."""
-        state = self._state
-        return (
-            state.other_nodes()
-            if len(state.peers.peers) == 2 and supports(state.ledger.format, Feature.DISK_RELAY)
-            else []
-        )
+    @property
+    def _own_timeout_s(self) -> float:
+        """The timeout that the other node must share, or 0 if that does not matter or cannot be told."""
+        ledger = self._state.ledger
+        is_needed = ledger.timeouts is None and supports(ledger.format, Feature.NOTE_TIMEOUTS)
+        return self._state.timing.timeout_s if is_needed else 0.0
 
     # ---- relaying
 
-    def update_relaying(self, now: float, not_ready: Iterable[str]) -> None:
-        """Begin or end the relay of frames. `not_ready` has the groups that this node cannot start."""
-        note = self._recent_note(now)
-        if not self._list_partner() or (self._hears_partner(now) and (note is None or note.hears_reader)):
-            self._is_relaying = False
-        elif (note is not None and note.is_relaying) or self._is_faulty_leader(not_ready):
-            self._is_relaying = True
-        elif note is None and (self._peer_note is None or self._peer_note.echo_run != self._run):
-            self._is_relaying = False  # nobody has answered, so the request may have been left by a dead node
+    def _record_link_frame(self, now: float, event: FrameReceived) -> None:
+        """Record a frame that has come on a network or a serial line."""
+        if event.sender != self._partner:
+            return
+        body = event.body
+        if type(body) is Grant and body.sent_at <= now:
+            self._linked_at = max(self._linked_at, body.sent_at)
+        elif type(body) is Heartbeat and self._state.leadership is not None:
+            self._linked_at = now
+        if self._state.peers._relayed_node is not None:
+            self._update_relayed_node()
 
-    def _hears_partner(self, now: float) -> bool:
-        return any(
-            now < at + join.SILENT_BEATS * self._state.timing.beat_s and not link.startswith(DISK_LINK_PREFIX)
-            for node in self._list_partner()
-            for link, at in self._state.peers.last_heard_by_link(node).items()
-        )
-
-    def _is_faulty_leader(self, not_ready: Iterable[str]) -> bool:
-        """Return whether this node leads, and a fault of its host keeps it from serving or starting a group."""
+    def update_relaying(self, now: float, not_ready: Iterable[str] = ()) -> None:
+        """Begin or end the relay of frames, once in each interval. `not_ready` has no effect."""
         state = self._state
-        entries = [state.ledger.groups[name] for name in not_ready if name in state.ledger.groups]
-        return state.leadership is not None and (
-            any(report.cause == failure_causes.HOST_FAULT for report in state.agent.reports)
-            or any((entry.state, entry.wanted) == (OFFLINE, ONLINE) for entry in entries)
-        )
+        partner = _pairs.find_partner(state.name, state.peers.peers, state.ledger)
+        if partner != self._partner:
+            self._partner, self._partner_at = partner, now
+            self._peer_note = None
+            self._outbox.clear()
+        note = self._recent_note(now)
+        self._is_linked = now < self._linked_at + _LINKED_BEATS * state.timing.beat_s
+        self._is_relaying = partner is not None and not (self._is_linked and (note is None or note.hears_reader))
+        state.voting._has_note = partner is not None and self.is_in_use(now)
+        self._update_relayed_node()
+
+    def _update_relayed_node(self) -> None:
+        """Tell the planner whether the partner has long been answering in notes, but not on the links."""
+        state = self._state
+        links = state.peers.last_heard_by_link(self._partner or "")
+        heard_at = max([self._partner_at, *(at for link, at in links.items() if not link.startswith(DISK_LINK_PREFIX))])
+        is_relayed = self._relayed_at > min(heard_at, self._asked_since) + _RELAYED_FRACTION * state.timing.timeout_s
+        node = self._partner if is_relayed else None
+        if node != state.peers._relayed_node and state.leadership is not None:
+            state.leadership.dirty = True
+        state.peers._relayed_node = node
 
     # ---- writing
 
     def attach_notes(self, now: float, effects: list[Effect]) -> None:
-        """Add this node's note, with the frames among these effects, to each write to a quorum disk among them."""
-        if not (self.is_in_use(now) and self._list_partner()):
+        """Add this node's note, with the frames among these effects, to each write to a quorum device among them.
+
+        There is a note even while the links work, so that each node can echo a recent one as soon as they fail.
+        """
+        if self._partner is None:
             return
-        oldest_at = now - _REPEAT_BEATS * self._state.timing.beat_s
-        self._outbox = {key: (at, body) for key, (at, body) in self._outbox.items() if at > oldest_at}
-        for effect in effects:
-            if self._is_relaying and isinstance(effect, Send) and effect.to in self._list_partner():
+        if self._outbox:
+            oldest_at = now - _REPEAT_BEATS * self._state.timing.beat_s
+            self._outbox = {key: (at, body) for key, (at, body) in self._outbox.items() if at > oldest_at}
+        for effect in effects if self._is_relaying else ():
+            if isinstance(effect, Send) and effect.to == self._partner:
                 body = effect.body
                 self._outbox[type(body), body.ask if isinstance(body, (Ask, Told)) else ""] = (now, body)
         for index, effect in enumerate(effects):
-            if (
-                isinstance(effect, WriteDisk)
-                and effect.block is not None
-                and self._state.voting.roll.idle.get(effect.device) == device_polling.PULSE
-            ):
+            if isinstance(effect, WriteDisk) and effect.block is not None:
                 effects[index] = replace(effect, block=replace(effect.block, note=self._build_note(now)))
 
     def _build_note(self, now: float) -> DiskNote:
         answered = self._peer_note
+        leadership = self._state.leadership if self._is_relaying else None
         return DiskNote(
             run=self._run,
             written_at=now,
@@ -171,17 +196,19 @@ class DiskRelay:
             echo_at=0.0 if answered is None else answered.written_at,
             is_asking=self._is_asking,
             is_relaying=self._is_relaying,
-            hears_reader=self._hears_partner(now),
+            hears_reader=self._is_linked,
             contacts={
                 subnet: {address: contact.aged(now - self._listed_at) for address, contact in contacts.items()}
                 for subnet, contacts in self._contacts.items()
+                if self.is_in_use(now)
             },
-            elections=self._list_frames(Elected),
+            elections=() if leadership is None else (Elected(leadership.ballot, self._state.ledger.version),),
             grants=self._list_frames(Grant),
             refusals=self._list_frames(Refused),
             heartbeats=self._list_frames(Heartbeat),
             requests=self._list_frames(Ask),
             replies=self._list_frames(Told),
+            timeout_s=self._own_timeout_s,
         )
 
     def _list_frames(self, kind: type[Kind]) -> tuple[Kind, ...]:

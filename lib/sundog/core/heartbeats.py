@@ -69,7 +69,6 @@ class HeartbeatSender:
         self._voting.sends_disk_heartbeat = has_lease or (
             self._agent.active and self._following.lease_until is not None
         )
-        self._voting.has_lease = has_lease
         self._voting.run_interval(now)
         if leadership is not None:
             leadership.announce_to_evicted(now, ledger)

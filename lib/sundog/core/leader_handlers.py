@@ -151,18 +151,7 @@ class LeaderHandlers:
             )
 
     def yield_to_cut_off_owner(self, now: float) -> None:
-        """Let the owner of all groups win a split of a pair, unless it is to be fenced (vote/owner_priority.py)."""
-        leadership = self._state.leadership
-        if leadership is None or not self._voting.is_leading(now):
-            return
-        owner = self._voting.owner_priority.find_cut_off_owner(now, self._state.timing)
-        if owner is None:
-            return
-        boot = fence_status.boot_key(owner, self._state.ledger.members[owner].boot_id)
-        proofs = leadership.proofs
-        status = proofs.status_of(*boot)
-        if not (status.running or status.is_fenced or boot in proofs.ordered or boot in proofs.ends):
-            self._voting.yield_to_owner(now, owner)
+        """Do nothing, because an owner that is cut off keeps its lease through the notes (core/disk_relay.py)."""
 
     # ---- leases
 

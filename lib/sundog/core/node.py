@@ -249,6 +249,8 @@ class Node:
         self.voting.start(now)
         self._generation.start(now)
         self._leading.renew_after_delay(now)
+        if type(event) is events.FrameReceived:
+            self.disk_relay._record_link_frame(now, event)
         self._handlers[type(event)](now, event)
         self.voting.check_timers(now)
         if self._state.leadership is not None and not self.voting.is_leading(now):
@@ -257,7 +259,7 @@ class Node:
             self._state.log("LEADER-LOST", "warning", self._describe_lost_leadership(now, event))
         if not self._is_routine_heartbeat(now, event):
             if now >= self._heartbeats.next_at:
-                self.disk_relay.update_relaying(now, self._heartbeats.unfit.objections)
+                self.disk_relay.update_relaying(now)
                 self._heartbeats.run_interval(now)
                 self._proofs.run_interval(now)
             self._finish_step(now)
@@ -296,12 +298,6 @@ class Node:
         if type(event) is events.ClockJumped:
             return msg(
                 "{node} is no longer the leader: its clock has jumped, so it must be elected again", node=self.name
-            )
-        if self.voting.yielded_to:
-            return msg(
-                "{node} is no longer the leader: it cannot reach {owner}, which runs all groups and is still alive",
-                node=self.name,
-                owner=self.voting.yielded_to,
             )
         successor = self._following.current_leader(now)
         if successor is not None:
@@ -377,7 +373,6 @@ class Node:
             self._hearing.on_frame_received(now, frame)
             if isinstance(frame.body, Heartbeat) and self.voting.is_leading(now):
                 self.voting.run_interval(now)  # a grant needs a later probe, and should be in the next interval's note
-        self._leading.yield_to_cut_off_owner(now)
 
     def on_operator_disabled(self, now: float, event: events.OperatorDisabled) -> None:
         # The operator has stopped only the group's own unit, which starts again if the group is in use.

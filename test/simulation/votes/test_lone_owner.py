@@ -1,11 +1,10 @@
-"""An owner that no node could succeed has a long lease, and the owner in a pair wins a split against its standby."""
+"""An owner that no node could succeed has a long lease."""
 
 import pytest
 
 from simulation.world import World
 from sundog.core.ledger import formats
 from sundog.core.messages import events
-from sundog.core.placement.survivor_forecast import ClusterCondition, forecast_outage
 
 DEVICES = ("disk", "witness", "ensemble")
 
@@ -17,17 +16,6 @@ def pair(device: str = "disk", timeout_s: float = 2.0, seed: int = 1) -> World:
 def without_standby(world: World, standby: str = "n2") -> World:
     world.settle().run(5).power_off(standby)
     return world.run(until=lambda: not world.invariants.latest.members[standby].joined).run(1)
-
-
-def led_by_standby(world: World) -> tuple[str, str]:
-    """Move the group away from the leader. Return the owner and the standby."""
-    standby = world.settle().run(5).leader()
-    assert standby is not None
-    owner = "n2" if standby == "n1" else "n1"
-    world.ask("move", "web", owner)
-    world.run(until=lambda: world.online("web") == owner)
-    assert world.leader() == standby
-    return owner, standby
 
 
 def seconds_until_assigned(world: World, node: str) -> float:
@@ -154,58 +142,3 @@ def test_no_long_lease_with_ping_targets() -> None:
 def test_no_long_lease_while_a_node_may_have_an_earlier_version(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(formats, "SHOWN", {"/format": str(formats.FOURTH)})
     assert not without_standby(pair()).run(5).invariants.latest.long_leases
-
-
-@pytest.mark.parametrize("has_fencing", (False, True))
-@pytest.mark.parametrize("device", DEVICES)
-@pytest.mark.parametrize("seed", range(6))
-def test_owner_wins_a_split_against_the_idle_leader(seed: int, device: str, has_fencing: bool) -> None:
-    world = pair(device, seed=seed)
-    owner, standby = led_by_standby(world.fence() if has_fencing else world)
-    world.run(seed * 1.03).cut(owner, standby).run(10)
-    assert (world.resets, world.online("web"), world.leader()) == (0, owner, owner)
-    world.heal().run(until=lambda: world.joined(standby), within_s=5)
-    assert "FENCED" not in world.codes
-
-
-@pytest.mark.parametrize("device", DEVICES)
-@pytest.mark.parametrize("tenths", range(2, 11))
-def test_owner_outlasts_a_split_that_heals_at_any_moment(device: str, tenths: int) -> None:
-    world = pair(device, 10.0, tenths)
-    owner, standby = led_by_standby(world)
-    world.cut(owner, standby).run(tenths).heal().run(30)
-    assert (world.resets, world.online("web"), world.joined(standby)) == (0, owner, True)
-
-
-@pytest.mark.parametrize("direction", (1, -1))
-@pytest.mark.parametrize("device", DEVICES)
-@pytest.mark.parametrize("seed", range(4))
-def test_owner_wins_a_split_in_one_direction(seed: int, device: str, direction: int) -> None:
-    world = pair(device, 10.0, seed)
-    nodes = led_by_standby(world)
-    world.run(seed * 5.3).cut(*nodes[::direction], one_way=True).run(40)
-    assert (world.resets, world.online("web")) == (0, nodes[0])
-
-
-@pytest.mark.parametrize("device", DEVICES)
-@pytest.mark.parametrize("seed", range(4))
-def test_idle_leader_stays_when_the_owner_dies(seed: int, device: str) -> None:
-    world = pair(device, seed=seed)
-    owner, standby = led_by_standby(world)
-    assert seconds_until_assigned(world.run(seed * 1.05).power_off(owner), standby) < 2.4
-    assert "LEADER-LOST" not in world.codes
-
-
-@pytest.mark.parametrize("device", DEVICES)
-def test_standby_takes_over_if_the_owner_dies_after_the_resignation(device: str) -> None:
-    world = pair(device)
-    owner, standby = led_by_standby(world)
-    world.cut(owner, standby).run(until=lambda: "LEADER-LOST" in world.codes)
-    assert seconds_until_assigned(world.power_off(owner), standby) < 3
-
-
-def test_forecast_names_the_owner_as_the_winner_of_a_split() -> None:
-    world = pair()
-    owner, standby = led_by_standby(world)
-    forecast = forecast_outage(world.cluster, world.invariants.latest, ClusterCondition(standby), world.cluster.links)
-    assert forecast.states == {owner: "up", standby: "cut-off"}

@@ -577,7 +577,8 @@ def _move_groups(view: LeaderView, draft: PlanDraft, nodes: group_placement.Node
         is_kept = any(name in draft.stop_aborted or view.in_use_backoff.is_waiting(view.now, name) for name in tied)
         if not is_kept and not view.in_use_backoff.is_waiting(view.now, group.name):
             _vacate_group(draft, group, nodes)
-            failback.fail_back(view, draft, group, nodes)
+            if view.peers._relayed_node is None:  # otherwise the preferred node may be the one without a network
+                failback.fail_back(view, draft, group, nodes)
         draft.ledger = dependent_stops.propagate_stops(groups, before, draft.ledger)
     before = draft.ledger
     maintenance.drain_nodes(view, draft, nodes)

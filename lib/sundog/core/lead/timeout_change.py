@@ -176,12 +176,21 @@ def _find_lone_owners(view: LeaderView, ledger: Ledger, answering: Container[str
     joined = {node for node, member in ledger.members.items() if member.joined}
     leaving = {node for node in joined if view.peers.has_announced_shutdown(node, ledger.members[node])}
     away = {node for node in view.peers.peers if node not in joined and node not in answering}
-    if not supports(ledger.format, Feature.LONG_LEASES) or not (away or leaving):
+    is_split = view.peers._relayed_node in joined
+    if not supports(ledger.format, Feature.LONG_LEASES) or not (away or leaving or is_split):
         return {}
     sets = voters.active_sets(ledger, {})
     if view.cluster.arbiter is not None or any(voters.ARBITER in voter_set for voter_set in sets):
         return {}  # the other node could lead without learning of the long lease
     owners = ledger.active_owners()
+    if is_split:
+        # Either lease now rests on the quorum devices alone.
+        length_s = view.cluster.timing.timeout_s + LONG_LEASE_EXTRA_WITH_STANDBY_S
+        return {
+            node: length_s
+            for node in sorted(joined & {*owners, *ledger.long_leases})
+            if not _has_standby_to_keep_in_step(view.cluster, ledger, node, away | joined - {node}, leaving, length_s)
+        }
     away |= leaving - owners
     silent = {node for node in away if node not in answering}  # one that shuts down takes no group, but may still vote
     lengths = {

@@ -60,7 +60,7 @@ class Feature:
     ABANDONED_TAKEOVERS = 5  # the survivors of a takeover return to their previous generation
     CONFIG_CATCH_UP = 5  # a node that has missed a configuration change receives the later ledger
     COPY_POSITIONS = 5  # the ledger has the position of each copy, which shows a rewind
-    DISK_RELAY = 5  # the nodes of a pair exchange frames through their quorum disk
+    DISK_RELAY = 5  # the nodes of a pair exchange frames through their quorum device
     EQUIVALENT_NOTATION = 5  # a resource that is only written differently keeps running
     FENCE_RECORDS = 5  # the ledger has the findings about guests and fence devices
     KEPT_DATA = 5  # an operator inspects and restores kept data
@@ -69,7 +69,6 @@ class Feature:
     LONG_LEASES = 5  # an owner without which no leader can be elected gets a long lease
     LOST_NETWORKS = 5  # nodes compare which networks they reach, and report those that they have lost
     MOVABLE_VOTES = 5  # an operator gives one site a quorum of its own
-    OWNER_PRIORITY = 5  # in a pair, the node without groups resigns for the owner
     QUORUM_LOSS_REPORTS = 5  # the history records a lost quorum
     REBOOT_EVIDENCE = 5  # the history has the least downtime of the groups of a node's previous boot
     SILENT_SITES = 5  # after a break in quorum, a group waits for a site that might have taken it over
@@ -79,6 +78,7 @@ class Feature:
     VOTER_LOCATIONS = 5  # the ledger has the quorum devices and ping targets of its voters
 
     # Version 0.5.0
+    NOTE_TIMEOUTS = 6  # a note on a quorum device names its writer's timeout
     OWNER_CHECKS = 6  # an owner reports what would harm the next start of its groups
     HOST_LOSSES = 6  # the ledger records that a group has cost a host, so that it costs no more
     POWER_ON_RETRIES = 6  # the ledger records who has switched a node off, so that any node can power it on again

@@ -94,6 +94,7 @@ class Membership:
         self._members: tuple[str, ...] = ()
         self._timeout_s = timeout_s
         self._version = 0  # of the newest ledger
+        self._relayed_node: Optional[str] = None  # the node that is heard only through a quorum device
         self._boots: dict[str, list[str]] = {}  # node -> the boots that the ledger has named, oldest first
 
     def set_nodes(self, names: Iterable[str]) -> None:

@@ -41,7 +41,7 @@ class Block:
     led: int = 0  # the counter of the newest block that the writer wrote as leader, or the counter at its start
     timeout_s: float = 0.0  # `timing.timeout` of the leader that wrote `ledger`, which bounds its leases
     begun_timeout_s: float = 0.0  # `timing.timeout` of the node that began `mbal`
-    note: Optional["DiskNote"] = field(default=None, metadata=formats.IN_FIFTH)  # only on a quorum disk
+    note: Optional["DiskNote"] = field(default=None, metadata=formats.IN_FIFTH)  # only on a quorum device
 
     def with_ledger(self, ledger: Optional[Ledger]) -> "Block":
         """Return a copy with another ledger.
@@ -272,7 +272,7 @@ Body = Union[
 
 @dataclass(frozen=True)
 class DiskNote:
-    """A message from one node of a pair to the other, sent through a quorum disk (core/disk_relay.py)."""
+    """A message from one node of a pair to the other, sent through a quorum device (core/disk_relay.py)."""
 
     run: tuple[str, int]  # the writer's boot ID and incarnation
     written_at: float
@@ -280,7 +280,7 @@ class DiskNote:
     echo_at: float
     is_asking: bool  # the writer misses its neighbours, and needs the reader's contacts
     is_relaying: bool
-    hears_reader: bool  # on a network or a serial line
+    hears_reader: bool  # the writer gets the reader's heartbeats or grants on a network or a serial line
     contacts: Mapping[str, Mapping[str, tuple[float, float, bool, float]]]  # as in `ContactsListed`
     elections: tuple[Elected, ...] = ()
     grants: tuple[Grant, ...] = ()
@@ -288,6 +288,7 @@ class DiskNote:
     heartbeats: tuple[Heartbeat, ...] = ()
     requests: tuple[Ask, ...] = ()
     replies: tuple[Told, ...] = ()
+    timeout_s: float = field(default=0.0, metadata=formats.IN_SIXTH)  # the writer's, unless its ledger has timeouts
 
     @property
     def frames(self) -> tuple[Body, ...]:

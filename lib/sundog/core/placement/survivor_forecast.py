@@ -1,6 +1,7 @@
 """Forecasts which nodes stay in the cluster when nodes, links or quorum devices fail.
 
-A leader needs a majority of the votes. Every other node needs a network or a serial line to that leader.
+A leader needs a majority of the votes. Every other node needs a network or a serial line to that leader. In a
+pair, a quorum device that both nodes reach is enough.
 """
 
 from dataclasses import field
@@ -12,7 +13,7 @@ from sundog.config.schema_shapes import closest_match
 from sundog.config.sections import heartbeat_links
 from sundog.core.ledger.ledger import ONLINE, Ledger
 from sundog.core.placement.manual_standbys import automatic_nodes
-from sundog.core.vote import owner_priority, voters
+from sundog.core.vote import _pairs, voters
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
 from sundog.records import dataclass
@@ -82,9 +83,7 @@ def forecast_outage(
     reach = _reachable_nodes(cluster, alive, failed, present)
     votes = {
         node: sum(
-            voter in reach[node]
-            if voter in cluster.nodes
-            else _is_path_up(node, voter, failed) and cluster.is_attached(node, voter)
+            voter in reach[node] if voter in cluster.nodes else _reaches_device(cluster, node, voter, failed)
             for voter in electorate
             if voter not in present.silent_voters
         )
@@ -93,9 +92,16 @@ def forecast_outage(
     needed = voters.majority(electorate)
     able = [node for node in alive if votes[node] >= needed]
     leader = present.leader if present.leader in able else max(able, key=lambda node: len(reach[node]), default=None)
-    owner = owner_priority.find_sole_owner(ledger)
-    if owner in able and owner not in reach.get(leader or "", ()) and voters.ARBITER not in electorate:
-        leader = owner
+    partner = _pairs.find_partner(leader or "", cluster.nodes, ledger)
+    if (
+        leader is not None
+        and partner in alive
+        and any(
+            all(_reaches_device(cluster, node, device, failed) for node in (leader, partner))
+            for device in {*cluster.holders, *cluster.heartbeat_disks} - present.silent_voters
+        )
+    ):
+        reach[leader].add(partner)
     states = {}
     for name in cluster.nodes:
         if name in failed:
@@ -173,6 +179,10 @@ def _has_cut_pair(cluster: Cluster, present: ClusterCondition) -> bool:
 
 def _is_path_up(node: str, component: str, failed: AbstractSet[str]) -> bool:
     return component not in failed and f"{node}:{component}" not in failed
+
+
+def _reaches_device(cluster: Cluster, node: str, device: str, failed: AbstractSet[str]) -> bool:
+    return _is_path_up(node, device, failed) and cluster.is_attached(node, device)
 
 
 def _reachable_nodes(

@@ -26,7 +26,6 @@ from sundog.core.messages.frames import Ballot, Block, Blocks, Write
 from sundog.core.vote import device_polling, election_staggering, leader_time_limits, paxos, voters
 from sundog.core.vote.acceptor import Acceptor
 from sundog.core.vote.lost_vote_store_detection import StoreIds
-from sundog.core.vote.owner_priority import OwnerPriority
 from sundog.core.vote.paxos import IDLE, PREPARING, WRITING, PaxosWriter, Promise, SentWrite
 from sundog.core.vote.tie_breaker_vote import ArbiterVote
 from sundog.core.vote.voter_view import VoterView
@@ -77,9 +76,7 @@ class Voting:
         self.long_leased_at = inf  # the last one on which a long lease can rest
         self.leads = self.elected = False
         self.sends_disk_heartbeat = False  # true while we hold a lease, or run groups that need one
-        self.has_lease = False  # as of the current heartbeat interval
-        self.owner_priority = OwnerPriority(self.roll, self.writer, peers)
-        self.yielded_to = ""  # the owner for which this node has resigned, until its own next ballot
+        self._has_note = False  # the other node of a pair needs our note, so we write to every device
         self.chosen: Optional[Ledger] = None
 
     def is_leading(self, now: float) -> bool:
@@ -171,7 +168,6 @@ class Voting:
         )
         self._seen = self.highest
         self.writer.begin_ballot(now, self.highest)
-        self.yielded_to = ""
         self._refused = set()
         self._overtaken = False
         self._write_to_voters(now)
@@ -291,8 +287,7 @@ class Voting:
         """
         mode = self.roll.idle.get(name, device_polling.PULSE)
         beat_s = self._timing.beat_s
-        is_lease_at_risk = self.has_lease and device_polling.is_leader_missed(now, self.leader_seen_at, beat_s)
-        if mode == device_polling.PULSE or (is_lease_at_risk and self.owner_priority.has_priority):
+        if mode == device_polling.PULSE or self._has_note:
             self._write_idle_block(now, name)
         elif device_polling.should_read(mode, now, self.disks.by_name[name].read_at, self.leader_seen_at, beat_s):
             self._send_to_device(now, WriteDisk(name, 0, None))
@@ -336,10 +331,9 @@ class Voting:
         self._turn.ready_at = now + self._timing.promise_s + 2 * self._timing.beat_s
 
     def yield_to_owner(self, now: float, owner: str) -> None:
-        """Stop leading, and show that on the quorum devices, so that the owner need not wait for their promise."""
+        """Stop leading, and show that on the quorum devices, so that `owner` need not wait for their promise."""
         self.step_aside(now)
         self.writer.stop()
-        self.yielded_to = owner
         for name in self.disks.by_name:
             self._write_idle_block(now, name)
 
@@ -362,9 +356,6 @@ class Voting:
 
     def handle_reply(self, now: float, voter: str, body: Blocks) -> None:
         """Handle another node's reply to one of our writes."""
-        if voter == self.yielded_to and body.accepted:
-            # The owner was only slow. It has just renewed its promise to us, so no other node can lead in time.
-            self._turn.ready_at = now - self.roll.stagger_s
         sent = self.writer.find_write(body.request)
         above = max((block.mbal for block in body.blocks), default=self._seen)
         self._seen = max(self._seen, above)
@@ -399,8 +390,6 @@ class Voting:
         above = max((block.mbal for block in event.blocks), default=self.disks.highest_ballot(event.device))
         self._seen = max(self._seen, above)
         sent = self.writer.find_write(event.request)
-        sent_at = None if sent is None else sent.at
-        self.owner_priority.record_blocks(event.device, event.blocks, sent_at, self._timing.beat_s)
         if sent is not None:
             # The leader's counter must also have stood still in this read, which follows our own write.
             refused_for_s = max(refused_for_s, self.disks.refusal_remaining_s(now, event.device))
