@@ -4,7 +4,8 @@
 
 sundog.pml models the ledger, authority and leases; forced.pml models forced quorum; proof.pml models power readings and
 announced resets; long_lease.pml and inherited_lease.pml model the long lease of a lone owner; disk_relay.pml models a
-handover through the quorum disk; voters.pml models changes of the voters. Debian's spin and gcc are needed.
+handover through the quorum disk, and relay_delay.pml the age of a lease meanwhile; voters.pml models changes of the
+voters. Debian's spin and gcc are needed.
 
 With all guards, no assertion may fail. With any one guard left out, an assertion must fail. Otherwise the exit status
 is 1, and the trail of an unexpected failure is printed. --deep explores larger instances, which takes minutes and
@@ -32,6 +33,7 @@ OTHER_MODELS = {
     "ENDINGS": "long_lease.pml",
     "LEDGERS": "inherited_lease.pml",
     "RELAY_TIMEOUT": "disk_relay.pml",
+    "LEASE_AGE": "relay_delay.pml",
     "VOTER_SETS": "voters.pml",
 }
 SMALL = {"L": 3, "A": 1, "DELAY": 1}
@@ -54,6 +56,7 @@ WHOLE: list[dict[str, int]] = [
     {"LEDGERS": 3},
     {"RELAY_TIMEOUT": 2},
     {"RELAY_TIMEOUT": 3},
+    {"LEASE_AGE": 6},
     *({"VOTER_SETS": sets, "BALLOTS": 2} for sets in (1, 2, 3)),
     {"VOTER_SETS": 4, "BALLOTS": 3},
 ]
@@ -70,6 +73,7 @@ _PROOF = {"BOOTS": 2}
 _LONG = {"ENDINGS": 2}
 _INHERITED = {"LEDGERS": 2}
 _RELAY = {"RELAY_TIMEOUT": 2}
+_DELAY = {"LEASE_AGE": 6}
 _DEVICES = {"VOTER_SETS": 1, "BALLOTS": 2}
 _NODES = {"VOTER_SETS": 3, "BALLOTS": 2}
 _PING = {"VOTER_SETS": 4, "BALLOTS": 2}
@@ -113,6 +117,9 @@ GUARDS: dict[str, tuple[str, dict[str, int]]] = {
     "CHOSEN_BLOCK": ("rule 7: a member takes only a chosen ledger from the leader's block", _RELAY),
     "ECHO_RUN": ("rule 5: a note is evidence only if it echoes the reader's current run", _RELAY),
     "ECHO_TIME": ("rule 5: that echo is younger than L", _RELAY),
+    "ANSWER": ("claim 114: a node also relays if only the other node asks for that", _DELAY),
+    "GRANT_TEST": ("claim 114: only a grant shows that the links work, not any frame", _DELAY),
+    "SECOND_PROBE": ("claim 116: the leader probes as soon as it reads a heartbeat", _DELAY),
     "CONFIRMED_STOP": ("rule 6: the owner has confirmed the stop", _MOVE),
     "PERMIT": ("rule 7: only the owner by the ledger may start", _MOVE),
     "BOOT_ID": ("rule 7: a permit is for one boot of the owner", _CRASH),

@@ -16,6 +16,7 @@ partition while hosts across a cut, too recently disturbed to be stable, have a 
 * L2: No stable host is reset, except for a failed stop, or if within L another host was disturbed that it could not
   reach, that knew only old voters, that has booted, or that had just been elected. Nor is L2 checked
   while a stable host lacks the configuration and has lost the majority of the voters that it knows.
+* L3: Whatever the links do, no host of a pair is reset while both have long run and reached all their quorum devices.
 """
 
 from collections import Counter
@@ -25,6 +26,7 @@ from typing import TYPE_CHECKING, Sequence
 from simulation.checks import exemptions
 from simulation.checks.group_waits import WaitChecker
 from sundog.config.sections.quorum_devices import ENSEMBLE
+from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import STOP_FAILED
 from sundog.core.vote import paxos, voters
 
@@ -38,7 +40,7 @@ NEVER = float("-inf")
 
 
 class LivenessChecker:
-    """Checks L1, L2 and R1, polling four times in each L.
+    """Checks L1 to L3 and R1, polling four times in each L.
 
     Hosts and disks record the exact time of their faults. A storm reports its link faults, which may end before the
     next poll.
@@ -260,7 +262,7 @@ class LivenessChecker:
         return False
 
     def check_reset(self, machine: "Machine", reason: str) -> None:
-        """Check L2 for a host that is about to be reset."""
+        """Check L2 and L3 for a host that is about to be reset."""
         world = self.world
         stuck = any(
             ((entry.state == STOP_FAILED and machine.has_failed_stop) or entry.stops_by_reset)
@@ -272,6 +274,8 @@ class LivenessChecker:
         slow = world.invariants.latest.voters.keys() == {ENSEMBLE}
         stable = self.stable_hosts()
         if machine.key not in stable:
+            if not stuck and self._is_pair_on_its_devices():
+                world.invariants.fail("L3", f"{machine.key} is reset ({reason}), though both reach their devices")
             return
         if stuck:
             world.cost_checker.check_reset(machine)
@@ -284,6 +288,31 @@ class LivenessChecker:
             world.exemptions[exemptions.RESET_IN_ELECTION.name] += 1
         else:
             world.invariants.fail("L2", f"{machine.key} is reset ({reason}), though it is stable")
+
+    def _is_pair_on_its_devices(self) -> bool:
+        """Return whether two hosts have been undisturbed for 10 L, and each has had a majority with the devices."""
+        world = self.world
+        since = world.now - self.long_s
+        self._record_disk_faults()
+        devices = {name: disk.store_id for name, disk in world.partitions.items()}
+        sets = [
+            voter_set
+            for ledger in world.invariants.ballots.possible_ledgers()
+            for voter_set in voters.active_sets(ledger, voters.configured_set(world.first))
+        ]
+        return (
+            len(world.machines) == len(world.cluster.nodes) == 2
+            and supports(world.invariants.latest.format, Feature.DISK_RELAY)
+            and all(at < since for at in self._no_path.values())
+            and all(
+                world.is_up(key)
+                and machine.disturbed_at < since
+                and machine.timing == world.cluster.timing
+                and not world.invariants.generations.is_stale(machine)
+                and voters.has_quorum(sets, {machine.name: machine.stored.store_id, **devices})
+                for key, machine in world.machines.items()
+            )
+        )
 
     def _had_to_wait(self, key: str) -> bool:
         """Return whether, within L, another host had a fault that may have delayed the election.
