@@ -102,6 +102,7 @@ COMMANDS.update(
 )
 COMMANDS["usr/sbin/zonename"] = "zonename"
 COMMANDS["usr/bin/pargs"] = "_pargs"
+COMMANDS["usr/bin/who"] = "_who"
 COMMANDS.update(
     {
         f"usr/sbin/{name}": name

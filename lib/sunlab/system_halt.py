@@ -22,6 +22,7 @@ RESETTING = "/etc/svc/volatile/resetting"  # Created before any process is kille
 ATTACHING = "/run/sunlab-attaching"  # Exists while a driver's attach(9E) is in progress.
 DEVICE_FREEZE_TIMEOUT_S = 3  # Seconds that mdboot() waits for an attach (devcfg.c, devtree_freeze).
 NOSYNC = "/run/sunlab-nosync"  # Exists if uadmin(A_DUMP, AD_NOSYNC) was called since the boot.
+RUN_LEVEL = "/run/sunlab-run-level"  # Has the run level during a shutdown.
 
 
 def other_processes() -> list[int]:
@@ -89,8 +90,8 @@ def freeze_devices() -> None:
         time.sleep(1)
 
 
-def panic() -> None:
-    """Imitate A_DUMP (panic.c): stop all processes, flush UFS unless AD_NOSYNC came first, and reset.
+def panic(action: str = "reboot") -> None:
+    """Imitate A_DUMP (panic.c): stop all processes, flush UFS unless AD_NOSYNC came first, and reset or halt.
 
     ZFS is not flushed.
     """
@@ -102,7 +103,7 @@ def panic() -> None:
             os.kill(pid, signal.SIGSTOP)
     for mount_point in mount_points:
         linux.syncfs(mount_point)
-    linux.restart()
+    reboot_or_power_off(action)
 
 
 def ufs_mount_points() -> list[str]:

@@ -35,6 +35,12 @@ def test_the_hostid_is_eight_hexadecimal_digits(host: Target) -> None:
 
 
 @both
+@row("HOST-WHO-01", "who(1)")
+def test_who_prints_the_run_level(host: Target) -> None:
+    assert host.do("/usr/bin/who -r").split()[:3] == [".", "run-level", "3"]
+
+
+@both
 @row("HOST-PATHS-01", "filesystem(7)")
 @pytest.mark.parametrize(
     "path",

@@ -46,6 +46,6 @@ class VirtualFailfast:
 
     def _check(self, at):
         if self.has_expired:
-            self._machine.reset("failfast")
+            self._machine.reset("failfast", self.state.expiry)
         elif at == self.state.at:
             self._set_timer(at)  # the clock has stood still

@@ -124,7 +124,7 @@ _REPLACEMENTS = {
     "sundog.daemon.fencing.find_bmc_address": lambda run: "",
     "sundog.daemon.health_reports.disk_space.space_state": _probe("space"),
     "sundog.daemon.health_reports.local_report.detect_virtual_machine": lambda run: None,
-    "sundog.daemon.main.reset_host": lambda how: _machine().reset("the coordinator"),
+    "sundog.daemon.main.reset_host": lambda how: _machine().reset("the coordinator", how),
     "sundog.daemon.offload.child_process.run": _run_child,
     "sundog.daemon.protection.host_health.check_disk_write": _probe("root_disk"),
     "sundog.daemon.protection.host_health.check_memory": _probe("memory"),

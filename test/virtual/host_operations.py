@@ -13,6 +13,7 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
         super().__init__(machine)
         self.manager = self
         self._hostid = hostid
+        self.is_powering_off = False
         self.problems = {}  # by group: why its preflight fails, as a text or a list of findings
         self.network = {}  # by group: which datalink it lacks
         self.pools_answer = threads.Event()  # preflights hang while it is clear
@@ -65,6 +66,9 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
         holders = self.machine.resource(group.name, resource.name).holders
         while holders:
             report(holders.pop(0))
+
+    def _is_powering_off(self):
+        return self.is_powering_off
 
     def shut_down(self, is_reboot):
         self.machine.shut_down(is_reboot)

@@ -100,6 +100,7 @@ class Machine(Host):
         self._power_cuts += 1
         self.has_power = False
         self.is_shutting_down = False
+        self.smf.is_powering_off = False
         self.cut_power()
         self.smf.reset()
         for one in self.resources.values():
@@ -114,14 +115,15 @@ class Machine(Host):
         if power_cuts == self._power_cuts and not self.is_on:
             self.boot()
 
-    def reset(self, by="the test"):
+    def reset(self, by="the test", how="panic"):
         if self.is_on:
             self.note(f"is reset by {by}")
             self.resets.append(self.scheduler.now)
             if by != "the test":
                 self.punishments.append((self.scheduler.now, by))
             self.power_off()
-            self.power_on()
+            if how != "halt":
+                self.power_on()
 
     def shut_down(self, is_reboot=False):
         """Begin an orderly shutdown, as `init 5` or `init 6` does."""
@@ -137,6 +139,7 @@ class Machine(Host):
 
         self.smf.disabled = [True]
         self.is_shutting_down = True
+        self.smf.is_powering_off = not is_reboot
         self._init.start_thread(run_level_change, "init")
 
     # ---- daemons

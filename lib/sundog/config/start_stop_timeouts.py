@@ -10,6 +10,10 @@ from sundog.config.model import Cluster, Group, Resource
 
 #: svc.startd kills a coordinator that takes a day to stop.
 LONGEST_SHUTDOWN_S = 23 * 3600
+#: A stop without a `stop_timeout` counts as hung after this time (daemon/groups/progress.py).
+DEFAULT_STOP_S = 600.0
+#: The time in which a hung stop is noticed and forced.
+_FORCED_STOP_S = 60.0
 
 
 def start_s(resource: Resource) -> float:
@@ -35,8 +39,15 @@ def shutdown_s(cluster: Cluster) -> float:
     """Return the time that a node may take to stop its groups at shutdown: `protection.shutdown`, or its default."""
     if cluster.protection.is_shutdown_given:
         return cluster.protection.shutdown_s
-    stops_s = _longest_group_chain(cluster.groups.values(), lambda group: _longest_resource_chain(group, stop_s))
+    stops_s = _longest_group_chain(
+        cluster.groups.values(), lambda group: _longest_resource_chain(group, _slowest_stop_s)
+    )
     return min(cluster.protection.shutdown_s + stops_s, LONGEST_SHUTDOWN_S)
+
+
+def _slowest_stop_s(resource: Resource) -> float:
+    is_given = getattr(resource.params, "stop_timeout", None) is not None
+    return max(stop_s(resource), 0.0 if is_given else DEFAULT_STOP_S) + _FORCED_STOP_S
 
 
 def _longest_group_chain(groups: Iterable[Group], seconds: Callable[[Group], float]) -> float:

@@ -116,9 +116,10 @@ class EffectRunner:
         self._daemon.fencer.fence(effect)
 
     def _set_deadline(self, effect: effects.SetDeadline) -> None:
-        if self.is_disarmed:
-            return
-        self._daemon.deadline.set(effect.at)
+        if not self.is_disarmed:
+            self._daemon.deadline.set(effect.at)
+        elif self._daemon.deadline.enforced_at is not None:
+            return  # that deadline may belong to a long lease
         if effect.request_id:
             self._daemon.start_task(self._report_acknowledgement(effect.request_id))
 

@@ -397,7 +397,7 @@ class DaemonRun:
             os.path.join(paths.run, "failfast"),
             self.boot.incarnation * 1_000_000,
             daemon.log,
-            lambda: reset_host(daemon.rollout.cluster.protection.expiry),
+            lambda: reset_host(daemon.failfast_settings._expiry),
         )
         deadline.inherited = read_lease_deadline(os.path.join(paths.run, "deadline"))
         failfast_settings = FailfastSettings(loop, self.name, deadline.send, daemon.log)

@@ -4,6 +4,7 @@ Its groups keep running if it is restarted, and are handed over if it is disable
 """
 
 import asyncio
+import contextlib
 from concurrent.futures import Executor
 from typing import Callable, Optional, Protocol
 
@@ -14,6 +15,7 @@ from sundog.daemon.groups.host_operations import HostOperations
 from sundog.daemon.handover.move_groups_at_shutdown import HandoverContext, await_current_ledger, run_unless_reenabled
 from sundog.daemon.history_sync import HistorySync
 from sundog.daemon.standby_readiness import Readiness
+from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.system import host_speed
@@ -22,6 +24,8 @@ _POLL_S = 1.0
 _FAILFAST_TIMEOUT_S = 1.0
 #: The part of the shutdown's time that a resource in a zone must leave to the zone's shutdown and the export.
 _ZONE_AND_POOL_STOP_S = 180.0
+#: The time that the applications must leave to the storage before failfast ends a host's shutdown.
+_STORAGE_STOP_S = 15.0
 
 
 class ShutdownContext(HandoverContext, Protocol):
@@ -85,10 +89,31 @@ class Shutdown:
         """
         await self.daemon.execution.shutting_down.wait()
         self._set_deadline()
+        self.daemon.start_task(self._keep_host_off())
+        self.daemon.start_task(self._hurry_before_reset())
         await self._hand_over()
         while await self._is_disabled():
             await asyncio.sleep(host_speed.scale(_POLL_S))
         self.daemon.terminate(None)  # the host stays up after all, so a new daemon starts and accepts groups
+
+    async def _keep_host_off(self) -> None:
+        """If the host was told to halt or power off, keep a reset from booting it again."""
+        with contextlib.suppress(SundogError):
+            if await in_thread(self.loop, self.host._is_powering_off):
+                self.daemon.failfast_settings._halt_at_expiry()
+
+    async def _hurry_before_reset(self) -> None:
+        """Have the applications killed just before a reset, which would also cost the storage its orderly stop."""
+        daemon = self.daemon
+        while (due_at := daemon.failfast_settings.shutdown_deadline) is not None:
+            now = self.loop.time()
+            # Only a long lease gets this old. A short one may be renewed at its last moment, after an election.
+            if now > daemon.node.leased_from + daemon.cluster.timing.timeout_s:
+                due_at = min(due_at, daemon.deadline.enforced_at or due_at)
+            margin_s = min(_STORAGE_STOP_S, start_stop_timeouts.shutdown_s(daemon.cluster) / 4)
+            for track in daemon.execution.tracks.values():
+                track._is_reset_near = now >= due_at - margin_s
+            await asyncio.sleep(_POLL_S)
 
     async def _hand_over(self) -> None:
         async with self.handover_lock:

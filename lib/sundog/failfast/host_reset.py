@@ -14,8 +14,9 @@ import time
 from sundog.failfast import linux_reset
 
 UADMIN = "/sbin/uadmin"
-#: The uadmin(2) command and function of each expiry action: A_REBOOT or A_DUMP, with AD_BOOT.
-EXPIRY_ACTIONS = {"reset": (1, 1), "panic": (5, 1)}
+#: The uadmin(2) command and function of each expiry action: A_REBOOT or A_DUMP, with AD_BOOT or AD_POWEROFF.
+#: After "halt", an x86 host may keep its power and wait for a key (apic_shutdown).
+EXPIRY_ACTIONS = {"reset": (1, 1), "panic": (5, 1), "halt": (5, 6)}
 DEFAULT_EXPIRY = "panic"
 #: A_DUMP with AD_NOSYNC, which on illumos only changes the behaviour of the next panic.
 NOSYNC = (5, 7)
@@ -99,13 +100,13 @@ def reset_host(how: str = DEFAULT_EXPIRY, ready: ResetChild | None = None) -> No
     line of defence, and waits longer so that failfast can act first.
     """
     if linux_reset.is_available():
-        linux_reset.reboot()
+        linux_reset._end_boot(how)
         return
     if how == "reset":
         if ready is not None:
             ready.trigger(how)
         time.sleep(_REBOOT_GRACE_S if ready is not None else 2 * _REBOOT_GRACE_S)
-    uadmin(*EXPIRY_ACTIONS["panic"])
+    uadmin(*EXPIRY_ACTIONS["halt" if how == "halt" else "panic"])
     if ready is not None:
         if how != "reset":
             ready.trigger("panic")

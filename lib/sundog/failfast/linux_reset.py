@@ -16,6 +16,7 @@ OWN_PROCESS = "/proc/self"
 #: The units that may reset the host.
 UNITS = ("sundog-failfast.service", "sundog-coordinator.service")
 _RB_AUTOBOOT = 0x01234567
+_RB_POWER_OFF = 0x4321FEDC
 _CAP_SYS_BOOT = 22
 
 
@@ -53,3 +54,10 @@ def reboot() -> None:
     """Reset the host at once. Returns only if that failed, or if this process may not do it."""
     if _reboot_call is not None:
         _reboot_call(_RB_AUTOBOOT)
+
+
+def _end_boot(how: str) -> None:
+    """Carry out an expiry action. Returns as `reboot` does."""
+    if how == "halt" and _reboot_call is not None:
+        _reboot_call(_RB_POWER_OFF)
+    reboot()

@@ -4,7 +4,7 @@ import zlib
 
 from sundog.errors import SundogError
 from sundog.failfast import linux_reset
-from sundog.linux.systemctl import run_systemctl
+from sundog.linux.systemctl import read_job, run_systemctl
 from sundog.messages import msg
 from sundog.platforms.host_control import HostControl
 from sundog.system.run import Run
@@ -26,5 +26,8 @@ class LinuxHostControl(HostControl):
             raise SundogError(msg("only a coordinator that systemd has started may shut this host down"))
         run_systemctl(run, "--no-block", "reboot" if is_reboot else "poweroff")
 
+    def _is_powering_off(self, run: Run) -> bool:
+        return any(read_job(run, target) == "start" for target in ("poweroff.target", "halt.target"))
+
     def reset(self, how: str) -> None:
-        linux_reset.reboot()
+        linux_reset._end_boot(how)

@@ -14,10 +14,14 @@ class HostControl:
         """Begin a reboot or a power-off that stops all services in order, and return at once. Raises SundogError."""
         raise NotImplementedError
 
+    def _is_powering_off(self, run: Run) -> bool:
+        """Return whether a shutdown is under way after which the host must not boot. Raises SundogError."""
+        raise NotImplementedError
+
     def reset(self, how: str) -> None:
         """Reset this host now, without stopping a service or flushing a file system. Returns only if that failed.
 
-        `how` is `protection.expiry`: "panic" also asks for a crash dump, where the host can take one. The first
-        attempt must need no new process, no import and no disk.
+        `how` is `protection.expiry`: "panic" also asks for a crash dump, where the host can take one. After
+        "halt" the host does not boot. The first attempt must need no new process, no import and no disk.
         """
         raise NotImplementedError

@@ -42,7 +42,7 @@ def main(argv: "list[str]") -> int:
         )
         return 1
     if command == "5":
-        system_halt.panic()
+        system_halt.panic(FUNCTIONS[function])
     if command == "2":
         system_halt.kill_all(asked=False)
         system_halt.flush_file_systems()

@@ -28,6 +28,10 @@ class HostShutdown:
     def __init__(self, startd: "Startd", level: str) -> None:
         self.startd = startd
         self.level = level
+        from sunlab import system_halt
+
+        with open(system_halt.RUN_LEVEL, "w", encoding="ascii") as file:
+            file.write(level)
         startd.write_console("svc.startd: The system is coming down.  Please wait.")
         startd.write_console(f"svc.startd: {len(self.list_active_instances())} system services are now being stopped.")
         change_run_level(startd, "none")

@@ -154,7 +154,7 @@ int uadmin(int command, int function, uintptr_t mdep)
         return file < 0 ? -1 : close(file);
     }
     if (command == A_DUMP && (access(NOSYNC, F_OK) == 0 || (function == AD_BOOT && !has_ufs_mount())))
-        return reboot(RB_AUTOBOOT);
+        return reboot(function == AD_HALT || function == AD_POWEROFF ? RB_POWER_OFF : RB_AUTOBOOT);
     if (command == A_REBOOT && function == AD_BOOT) {
         for (int waited = 0; waited < FREEZES_WITHIN_S && access(ATTACHING, F_OK) == 0; waited++)
             sleep(1);

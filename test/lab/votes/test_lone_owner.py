@@ -30,8 +30,10 @@ def with_witness(folder: Path) -> Path:
 
 
 class SiteWithWitness(ReusableSite):
+    witness_address = WITNESS
+
     def prepare(self) -> None:
-        self.witness = WitnessProcess(self.lab, self.folder, WITNESS)
+        self.witness = WitnessProcess(self.lab, self.folder, self.witness_address)
         self.witness.start()
 
     def end(self) -> None:

@@ -201,11 +201,12 @@ def test_second_failfast_is_refused_without_harm_to_the_group_or_host(quick: Pro
     assert quick.lab.init_pids() == quick.inits and quick.owner("n2") == "n1"
 
 
-def test_host_that_hangs_during_shutdown_is_reset_and_its_group_fails_over(quick: ProtectedSite) -> None:
+def test_stop_that_hangs_ends_within_the_limit_of_the_shutdown_and_its_group_fails_over(quick: ProtectedSite) -> None:
     quick.sh("n1", f"touch {ENDLESS}")
     quick.sh("n1", "init 5", check=False)
-    quick.reset("n1")
+    quick.until("n1 is off", lambda: "n1" not in quick.lab.init_pids(), 60)
     quick.back()
+    assert "n1" not in quick.lab.init_pids()
 
 
 def with_watchdogs(folder: Path) -> Path:

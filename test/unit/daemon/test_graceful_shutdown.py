@@ -40,6 +40,7 @@ class FakeComponents:
         """Do nothing: no group runs, and the ledger shows that."""
 
     boot_id = "b"
+    enforced_at = None
     ledger = Ledger()
     timing = Timing()
     protection = Protection()

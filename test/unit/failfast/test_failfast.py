@@ -325,6 +325,12 @@ def test_second_caller_lets_failfast_reset_first(monkeypatch):
     assert waited == [0.1]
 
 
+def test_halt_is_a_panic_that_does_not_boot(monkeypatch):
+    host = Host(monkeypatch)
+    host_reset.reset_host("halt")
+    assert host.calls[0] == (5, 6)
+
+
 def test_sigterm_during_a_reboot_that_bypasses_smf_resets_the_host(kept, tmp_path, monkeypatch):
     """reboot(8) and halt(8) kill failfast itself a few seconds later, before they unmount."""
     resetting = tmp_path / "resetting"

@@ -45,6 +45,13 @@ def test_both_expiry_actions_reboot(monkeypatch, how):
     assert calls == [0x01234567]
 
 
+def test_halt_powers_off_and_reboots_only_if_that_fails(monkeypatch):
+    calls = []
+    monkeypatch.setattr(linux_reset, "_reboot_call", calls.append)
+    host_reset.reset_host("halt")
+    assert calls == [0x4321FEDC, 0x01234567]
+
+
 @pytest.mark.parametrize("mask, is_refused", [("000001ffffbfffff", True), ("0000000000400000", False)])
 def test_failfast_does_not_start_without_the_capability(process, monkeypatch, mask, is_refused):
     monkeypatch.setattr(linux_reset, "_reboot_call", pytest.fail)

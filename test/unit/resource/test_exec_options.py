@@ -16,6 +16,7 @@ from sundog.config.load import validate
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
+from sundog.daemon.groups import progress
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition
 from sundog.resource import exec as exec_
@@ -213,13 +214,19 @@ def test_bad_keys_are_refused_with_the_reason(keys: str, said: str) -> None:
     assert found.cluster is None and said in str(found.problems)
 
 
+def test_shutdown_has_time_for_the_default_stop_timeout_of_each_resource() -> None:
+    cluster = examine_config("stop: /opt/halt").cluster
+    stops_s = sum(map(progress.stop_timeout_s, cluster.groups["web"].resources))
+    assert start_stop_timeouts.shutdown_s(cluster) > stops_s > 1200
+
+
 def test_long_timeouts_extend_all_dependent_timeouts() -> None:
     cluster = examine_config("stop: /opt/halt, timeout: 1h, stop_timeout: 2h").cluster
     lines = smf_instances.instance_definitions(cluster.groups["web"])[APP].lines
     assert {"setprop start/timeout_seconds = count: 3660", "setprop stop/timeout_seconds = count: 7210"} <= set(lines)
     assert "setprop start/timeout_seconds = count: 7320\n" in smf_instances.timeouts_batch(cluster, {"web": 2})
     assert start_stop_timeouts.ordered_restart_s(cluster, ["web"]) == 3 * 3600 + 2 * 120
-    assert start_stop_timeouts.shutdown_s(cluster) == 300 + 7200 + 120
+    assert start_stop_timeouts.shutdown_s(cluster) == 300 + (7200 + 60) + (600 + 60)
     assert start_stop_timeouts.shutdown_s(examine_config("timeout: 1h", "protection: {shutdown: 2m}\n").cluster) == 120
 
 

@@ -18,5 +18,5 @@ def test_host_that_hangs_during_shutdown_is_reset_and_its_group_fails_over(tmp_p
     site = VirtualSite(tmp_path, NODES, server=SERVER, more=SECTIONS, timeout_s=6).boot()
     site["n1"].resource("tcp", "server").stop_s = 1000
     stop(site["n1"])
-    site.until("n1 is reset", lambda: site.was_reset("n1"), 60)
+    site.until("n1 is reset", lambda: site["n1"].resets, 60)
     site.until("the group is online on n2", lambda: site.owner("n2") == "n2", 90)

@@ -17,6 +17,7 @@ def test_the_product_uses_the_numbers_and_layouts_of_the_headers():
         "A_REBOOT": host_reset.EXPIRY_ACTIONS["reset"][0],
         "A_DUMP": host_reset.EXPIRY_ACTIONS["panic"][0],
         "AD_BOOT": host_reset.EXPIRY_ACTIONS["panic"][1],
+        "AD_POWEROFF": host_reset.EXPIRY_ACTIONS["halt"][1],
         "AD_NOSYNC": host_reset.NOSYNC[1],
         "GLOBAL_ZONEID": host_reset.GLOBAL_ZONEID,
         "MCL_CURRENT | MCL_FUTURE": server.LOCK_ALL_MEMORY,

@@ -13,13 +13,16 @@ have to wait for the expiry.
 from dataclasses import replace
 from typing import Container, Optional, Union
 
+from sundog.config import start_stop_timeouts
 from sundog.config.model import Cluster
+from sundog.core.lead._stopping_nodes import find_stopping_owners
 from sundog.core.lead.maintenance import VERSION_REFUSAL
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.timeouts import (
+    LONG_LEASE_EXTRA_AT_SHUTDOWN_S,
     LONG_LEASE_EXTRA_S,
     LONG_LEASE_EXTRA_WITH_STANDBY_S,
     LongLease,
@@ -143,6 +146,8 @@ def update_long_leases(view: LeaderView, draft: PlanDraft, answering: Container[
     wanted = _find_lone_owners(view, ledger, answering)
     leases = {node: old for node, old in ledger.long_leases.items() if may_hold_long_lease(view, ledger, node)}
     for node, old in leases.items():
+        if old.wait_s > max(wanted.get(node, 0.0), view.cluster.timing.timeout_s + LONG_LEASE_EXTRA_S):
+            wanted.pop(node, None)  # its shutdown was called off, and a wait shrinks only by ending (claim 110)
         if node not in wanted and not old.ended_in:
             leases[node] = replace(old, ended_in=ledger.version + 1)
     for node, length_s in wanted.items():
@@ -183,35 +188,36 @@ def _find_lone_owners(view: LeaderView, ledger: Ledger, answering: Container[str
     if view.cluster.arbiter is not None or any(voters.ARBITER in voter_set for voter_set in sets):
         return {}  # the other node could lead without learning of the long lease
     owners = ledger.active_owners()
-    if is_split:
-        # Either lease now rests on the quorum devices alone.
-        length_s = view.cluster.timing.timeout_s + LONG_LEASE_EXTRA_WITH_STANDBY_S
-        return {
-            node: length_s
-            for node in sorted(joined & {*owners, *ledger.long_leases})
-            if not _has_standby_to_keep_in_step(view.cluster, ledger, node, away | joined - {node}, leaving, length_s)
-        }
-    away |= leaving - owners
+    away |= leaving
+    stopping = find_stopping_owners(leaving, ledger)
     silent = {node for node in away if node not in answering}  # one that shuts down takes no group, but may still vote
+
+    def is_alone(node: str) -> bool:
+        has_no_peer = view.peers.peers.keys() - away <= {node}
+        return bool(away - {node}) and (has_no_peer or not voters.can_reach_quorum(sets, {node, *silent}))
+
     lengths = {
-        node: _long_lease_s(view.cluster, ledger, node, away)
-        for node in sorted(joined - leaving)
-        if away
-        and (node in owners or node in ledger.long_leases)  # it keeps the lease between two attempts to start a group
-        and (view.peers.peers.keys() - away == {node} or not voters.can_reach_quorum(sets, {node, *silent}))
+        node: _long_lease_s(view.cluster, ledger, node, away, node in stopping)
+        for node in sorted(joined - (leaving - owners))
+        if (node in owners or node in ledger.long_leases)  # it keeps the lease between two attempts to start a group
+        and (is_split or is_alone(node))  # in a split, either lease rests on the quorum devices alone
     }
+    unreachable = away | joined if is_split else away
     return {
         node: length_s
         for node, length_s in lengths.items()
-        if not _has_standby_to_keep_in_step(view.cluster, ledger, node, away, leaving, length_s)
+        if not _has_standby_to_keep_in_step(view.cluster, ledger, node, unreachable, leaving, length_s)
     }
 
 
-def _long_lease_s(cluster: Cluster, ledger: Ledger, owner: str, away: set[str]) -> float:
+def _long_lease_s(cluster: Cluster, ledger: Ledger, owner: str, away: set[str], is_stopping: bool) -> float:
     owned = ledger.groups_assigned_to(owner, ledger.members[owner].boot_id)
     groups = [group for name, group in cluster.groups.items() if name in owned or not owned]
     has_standby = any(node != owner and node not in away for group in groups for node in group.nodes)
-    return cluster.timing.timeout_s + (LONG_LEASE_EXTRA_WITH_STANDBY_S if has_standby else LONG_LEASE_EXTRA_S)
+    if has_standby:
+        return cluster.timing.timeout_s + LONG_LEASE_EXTRA_WITH_STANDBY_S
+    stop_s = start_stop_timeouts.shutdown_s(cluster) / 0.9 if is_stopping else 0.0  # the guard takes a tenth
+    return cluster.timing.timeout_s + max(LONG_LEASE_EXTRA_S, min(stop_s, LONG_LEASE_EXTRA_AT_SHUTDOWN_S))
 
 
 def _has_standby_to_keep_in_step(

@@ -4,15 +4,19 @@ A node announces its shutdown in its heartbeats. While other nodes run groups, i
 without it. If they would not, the voters first change to those that respond and stay (core/vote/voter_changes.py).
 Disabling one coordinator after another therefore never costs a serving node its lease, and the last node still has the
 quorum that it needs for an orderly stop.
+
+Nodes that shut down together also exit together, after the last stop. A power failure takes the quorum devices too, so
+only the nodes' own votes can be relied on to record that stop.
 """
 
 from typing import Iterable, Mapping
 
 from sundog.config.model import Group
+from sundog.core.lead._stopping_nodes import find_stopping_owners
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView
 from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED, STOPPING, Ledger
-from sundog.core.member.membership import Membership
+from sundog.core.member.membership import NEVER, Membership
 from sundog.core.messages.effects import Effect, JournalMessage
 from sundog.core.messages.requests import QueryShutdown
 from sundog.core.replica import data_placement
@@ -25,8 +29,6 @@ SHUTDOWN_REASON = msg("its coordinator is being stopped")
 #: Nodes that are told to shut down within this many seconds of each other exit together. The voters then stay unchanged
 #: for the next start.
 TOGETHER_S = 3.0
-#: Seconds that a node may take to stop its groups before it counts as a node that keeps serving.
-_PATIENCE_S = 60.0
 #: Seconds after the start of a source's shutdown for which a final round to a distant standby may delay it.
 _DISTANT_ROUND_S = 60.0
 
@@ -48,7 +50,14 @@ def _is_legacy_shutdown(reasons: Mapping[str, str]) -> bool:
 def _lease_holders(view: LeaderView, ledger: Ledger) -> set[str]:
     """Return the nodes that need a lease."""
     owners = {entry.owner for entry in ledger.groups.values() if entry.state != OFFLINE and entry.owner is not None}
-    return owners - {node for node in ledger.detached if _has_disarmed(view, node, ledger)}
+    gone = {node for node in view.leaving if not _is_heard(view, node, ledger)}
+    return owners - gone - {node for node in ledger.detached if _has_disarmed(view, node, ledger)}
+
+
+def _is_heard(view: LeaderView, node: str, ledger: Ledger) -> bool:
+    member = ledger.members.get(node)
+    heard_at = NEVER if member is None else view.peers.last_frame_at(node, member.boot_id)
+    return view.now < heard_at + view.cluster.timing.timeout_s
 
 
 def _has_disarmed(view: LeaderView, node: str, ledger: Ledger) -> bool:
@@ -66,8 +75,8 @@ def _serving_nodes(view: LeaderView, ledger: Ledger) -> set[str]:
     """Return the nodes that need quorum for longer than their own shutdown takes."""
     return {
         owner
-        for owner in _lease_holders(view, ledger)
-        if view.now >= view.leaving.get(owner, view.now) + _PATIENCE_S or owner not in view.leaving
+        for owner in _lease_holders(view, ledger) - find_stopping_owners(view.leaving, ledger)
+        if owner not in view.leaving or view.now >= view.leaving[owner] + TOGETHER_S
     }
 
 
@@ -134,6 +143,12 @@ def answer_shutdown_query(
         return RequestOutcome(
             ledger, True, msg("the final round of group {group} has not been sent yet", group=unsent[0])
         )
+    # A long lease that stayed in the ledger would delay the eviction of a node that is off.
+    unfinished = (ledger.long_leases.keys() & view.leaving.keys()) - ledger.active_owners()
+    unfinished |= others & (view.leaving.keys() - _serving_nodes(view, ledger))
+    awaited = [node for node in unfinished if _is_heard(view, node, ledger)]
+    if awaited:
+        return RequestOutcome(ledger, True, msg("the shutdown of {nodes} has not finished", nodes=_join_names(awaited)))
     if not others:
         return RequestOutcome(ledger, True, "")
     if not voters.has_quorum(voters.active_sets(ledger, {}), staying):

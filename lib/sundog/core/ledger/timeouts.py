@@ -16,6 +16,8 @@ MAX_MULTIPLIER = 100
 LONG_LEASE_EXTRA_S = 75.0
 #: The same while a standby is up and lacks only a vote. It then takes over within a minute of that vote's return.
 LONG_LEASE_EXTRA_WITH_STANDBY_S = 40.0
+#: The most that it is longer for an owner that shuts down. A standby waits as long if that owner never boots again.
+LONG_LEASE_EXTRA_AT_SHUTDOWN_S = 900.0
 
 
 @dataclass(frozen=True)

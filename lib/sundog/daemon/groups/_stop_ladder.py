@@ -118,6 +118,9 @@ class StopLadder:
             elif is_late_for_zones and now - since >= MIN_STOP_IN_ZONE_S and self._ends_with_zone(resource):
                 reason = msg("{name}: its stop would outlast protection.shutdown", name=resource.name)
                 self.record_failure(unit, StopResult(False, reason, final=True))
+            elif units._is_reset_near and has_processes(resource):
+                reason = msg("{name}: the host would be reset before its stop ends", name=resource.name)
+                self.record_failure(unit, StopResult(False, reason, final=True))
 
     def choose_step(self, now: float, is_rest_down: bool) -> Union[ForcedStop, StopResult, None]:
         """Return the next forced stop, or the failure of the whole stop, or None if the other units go on.

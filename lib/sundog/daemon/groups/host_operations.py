@@ -93,6 +93,10 @@ class HostOperations(GroupHost):
         """Begin the orderly shutdown of this host, and return at once."""
         raise NotImplementedError
 
+    def _is_powering_off(self) -> bool:
+        """Return whether a shutdown is under way after which this host must not boot."""
+        raise NotImplementedError
+
     def cancel_checks(self) -> None:
         """Cancel the commands of the checks in other threads, because their results are no longer needed."""
         raise NotImplementedError
@@ -226,6 +230,9 @@ class LocalHostOperations(LocalStopForces, HostOperations):
 
     def shut_down(self, is_reboot: bool) -> None:
         self.platform.host_control.shut_down(self.host.run, is_reboot)
+
+    def _is_powering_off(self) -> bool:
+        return self.platform.host_control._is_powering_off(self.host.run)
 
     def cancel_checks(self) -> None:
         self._cancelled.set()

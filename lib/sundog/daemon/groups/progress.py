@@ -1,10 +1,10 @@
 """Progress text for resources that start or stop, and the time limits of a stop. Pure."""
 
 from sundog.config.model import Resource
+from sundog.config.start_stop_timeouts import DEFAULT_STOP_S
 from sundog.messages import join, msg
 from sundog.resource import hook, trait
 
-_LONGEST_NORMAL_STOP_S = 600.0  # the longest normal stop, even if the service manager allows more
 _MARGIN_S = 30.0
 _EXCLUSIVE_LABELS = {
     "address": msg("address {name}"),
@@ -61,7 +61,7 @@ def describe_start(resource: Resource) -> str:
 def kill_timeout_s(resource: Resource) -> float:
     """Return the seconds from the start of the stop method until the method and any remaining processes are killed."""
     type_timeout = hook(resource.type, "stopped_within_s")
-    return _LONGEST_NORMAL_STOP_S if type_timeout is None else float(type_timeout(resource.params))
+    return DEFAULT_STOP_S if type_timeout is None else float(type_timeout(resource.params))
 
 
 def stop_timeout_s(resource: Resource) -> float:

@@ -12,7 +12,8 @@ import asyncio
 from typing import AbstractSet, Callable, NamedTuple, Optional, Sequence
 
 from sundog import polling
-from sundog.core.lead.vote_handover import pending_distant_rounds, pending_final_rounds
+from sundog.config import start_stop_timeouts
+from sundog.core.lead.vote_handover import TOGETHER_S, pending_distant_rounds, pending_final_rounds
 from sundog.core.ledger.ledger import OFFLINE
 from sundog.core.messages.requests import QueryShutdown
 from sundog.core.vote import voters
@@ -63,13 +64,15 @@ def shutdown_round(view: ShutdownView) -> int:
 
 
 async def keep_voting_while_needed(daemon: HandoverContext) -> None:
-    """Return when no node needs this node's vote or its part in a final round, or at the latest after half of
+    """Return when no node needs this node's vote or its part in a final round, or at the latest after
     `protection.shutdown`.
     """
-    until = daemon.loop.time() + daemon.cluster.protection.shutdown_s / 2
+    until = daemon.loop.time() + start_stop_timeouts.shutdown_s(daemon.cluster)
     logged = False
+    await _poll_until(daemon, lambda: not _shutdown_view(daemon).other_owners, TOGETHER_S)  # they may shut down too
     while (
         _shutdown_view(daemon).owners
+        or daemon.node.ledger.long_leases
         or pending_final_rounds(daemon.name, daemon.node.ledger)
         or pending_distant_rounds(daemon.name, daemon.cluster.groups, daemon.node.ledger)
     ) and daemon.loop.time() < until:

@@ -1,7 +1,7 @@
 """Sends failfast its settings other than the lease deadline, and repeats each until it is acknowledged.
 
-The settings are the expiry action (reset or panic), the watchdog, and the deadline of the node's shutdown. An earlier
-failfast refuses these messages but still holds the lease deadline; that is logged once.
+The settings are the expiry action (reset, panic or halt), the watchdog, and the deadline of the node's shutdown. An
+earlier failfast refuses these messages but still holds the lease deadline; that is logged once.
 """
 
 import asyncio
@@ -53,8 +53,16 @@ class FailfastSettings:
 
     def configure(self, protection: Protection) -> None:
         """Send the settings from the configuration that have changed."""
-        self._set("expiry", protection.expiry)
+        if self._expiry != "halt":
+            self._set("expiry", protection.expiry)
         self._set("watchdog", encode_watchdog(protection.watchdog, self.node))
+
+    @property
+    def _expiry(self) -> str:
+        return self._wanted["expiry"]
+
+    def _halt_at_expiry(self) -> None:
+        self._set("expiry", "halt")
 
     def set_shutdown_deadline(self, at: Optional[float]) -> None:
         """Set the deadline of this node's shutdown. None means that the shutdown has finished."""
