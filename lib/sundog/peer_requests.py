@@ -25,7 +25,7 @@ from sundog.errors import SundogError
 from sundog.json_types import Answer
 from sundog.messages import msg, strerror
 from sundog.net.key_files import load_key
-from sundog.net.tcp import node_tls
+from sundog.net.tcp import _path_health, node_tls
 from sundog.system.async_wait import wait_for
 
 #: Sent in place of a configuration's digest. An earlier version answers that it has no such configuration.
@@ -46,6 +46,7 @@ _QUERIES |= {"history-records", "replica-exchange", "secret-offer"}
 #: 10 s, and need no new TLS handshake.
 IDLE_S = 12.0
 _MAX_IDLE = 2
+_ECHO_TIMEOUT_S = 10.0
 
 Opened = tuple[node_tls.TlsStream, asyncio.StreamWriter]
 #: The errors of a connection that breaks or does not deliver a JSON object.
@@ -122,6 +123,8 @@ class PeerClient:
         self._is_down = is_down
         self._message_ids = message_ids
         self._idle: dict[tuple[object, ...], IdleConnections] = {}  # by event loop and addresses of the node
+        self._paths = _path_health.PathHealth()
+        self._tests: "dict[str, asyncio.Future[None]]" = {}  # by address; the event loop keeps only weak references
 
     def others(self) -> list[str]:
         return [node for node in self.cluster().nodes if node != self.name]
@@ -186,12 +189,51 @@ class PeerClient:
         cluster = self.cluster()
         if node not in cluster.nodes:
             raise Unreachable(msg("there is no node {node}", node=node), msg("sundog status lists the nodes"))
-        own = heartbeat_links.lan_endpoints(cluster, self.name) if self.name in cluster.nodes else cluster.links
-        addresses = [endpoint for link, endpoint in heartbeat_links.lan_endpoints(cluster, node).items() if link in own]
+        ports = self._list_ports(node)
+        addresses = [(address, ports[address]) for address in self._paths.sort(ports)]
         idle = self._idle.setdefault((asyncio.get_running_loop(), *addresses), IdleConnections())
         is_brief = request.get("op") in _QUERIES and self._is_down(node)
         connect_timeout_s = _DOWN_CONNECT_TIMEOUT_S if is_brief else _CONNECT_TIMEOUT_S
-        return await exchange(node, addresses, self._key, request, within_s, idle, connect_timeout_s)
+        try:
+            return await exchange(node, addresses, self._key, request, within_s, idle, connect_timeout_s)
+        except Unreachable as error:
+            if not _is_timeout(error) or not addresses or self._is_down(node):
+                raise
+        first = addresses[0][0]
+        self._paths.note_failure(first)
+        for address in self._paths.begin_tests(ports):
+            self._tests[address] = asyncio.ensure_future(self._test_while_lossy(node, address))
+        raise _no_answer(node, self._paths.explain_timeout(first))
+
+    def _list_ports(self, node: str) -> dict[str, int]:
+        """Return the node's port by address, for each link that it shares with this host."""
+        cluster = self.cluster()
+        own = heartbeat_links.lan_endpoints(cluster, self.name) if self.name in cluster.nodes else cluster.links
+        theirs = heartbeat_links.lan_endpoints(cluster, node) if node in cluster.nodes else {}
+        return dict(endpoint for link, endpoint in theirs.items() if link in own)
+
+    async def _test_while_lossy(self, node: str, address: str) -> None:
+        try:
+            while port := self._list_ports(node).get(address):
+                if not self._paths.record_test(address, await self._is_lossy(node, address, port)):
+                    return
+                await asyncio.sleep(_path_health.RETEST_INTERVAL_S)
+        finally:
+            self._paths.end_tests(address)
+
+    async def _is_lossy(self, node: str, address: str, port: int) -> Optional[bool]:
+        try:
+            await exchange(node, [(address, port)], self._key, _path_health.ECHO, _ECHO_TIMEOUT_S)
+            return False
+        except Unreachable as error:
+            if not _is_timeout(error):
+                return None
+        with contextlib.suppress(*CONNECTION_ERRORS):
+            reader, writer = await wait_for(asyncio.open_connection(address, port), _DOWN_CONNECT_TIMEOUT_S)
+            with contextlib.closing(writer):
+                await wait_for(reader.readexactly(node_tls.SIZE), _DOWN_CONNECT_TIMEOUT_S)
+                return True
+        return None
 
 
 def load_peer_client(path: str = CLUSTER_FILE, *, message_ids: bool = False) -> PeerClient:
@@ -246,10 +288,17 @@ async def exchange(
     try:
         return await wait_for(send_and_receive(), min(within_s, MAX_TIMEOUT_S))
     except CONNECTION_ERRORS as error:
-        raise Unreachable(
-            msg("{node} does not answer: {error}", node=peer_name, error=_describe_error(error)),
-            msg("check its coordinator and the network"),
-        ) from None
+        raise _no_answer(peer_name, _describe_error(error)) from error
+
+
+def _no_answer(node: str, reason: str) -> Unreachable:
+    return Unreachable(
+        msg("{node} does not answer: {error}", node=node, error=reason), msg("check its coordinator and the network")
+    )
+
+
+def _is_timeout(error: Unreachable) -> bool:
+    return isinstance(error.__cause__, asyncio.TimeoutError)
 
 
 async def _connect_first(peer_name: str, addresses: list[tuple[str, int]], key: bytes) -> Opened:

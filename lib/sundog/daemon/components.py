@@ -285,6 +285,9 @@ class Daemon(LocalNode):
     def replica_statuses(self) -> Mapping[str, ReplicaInfo]:
         return self.replication.statuses()
 
+    def _list_lossy_addresses(self) -> frozenset[str]:
+        return self.peers._paths.lossy.union(self.replication.bridge.report.lossy_addresses)
+
     def set_replica_orders(self, orders: SetReplicaOrders) -> None:
         self.replication.bridge.set_orders(orders)
 

@@ -84,6 +84,7 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
         WARNING, "network", 15, "a node is cut off from a network in which clients reach its groups"
     ),
     "link-lost": ProblemType(WARNING, "link", 15, "a heartbeat link does not work between nodes that are up"),
+    "link-loses-data": ProblemType(WARNING, "link", 15, "a link passes small packets but not large ones"),
     "fence-device-failed": ProblemType(WARNING, "fence-device", 15, "a fence device failed its last test"),
     "wan-dependent": ProblemType(WARNING, "site", 60, "groups run at a site that has no quorum without another site"),
     "no-standby": ProblemType(WARNING, "group", 60, "none of the group's other nodes could take it over"),

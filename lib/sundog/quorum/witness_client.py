@@ -81,9 +81,11 @@ class WitnessClient(QuorumDeviceClient):
         if self._sock is None and now < self._retry_at:
             raise type(self._last_error)(self._last_error.what, self._last_error.remedy)
         deadline = now + self.within_s
+        is_greeted = False
         try:
             if self._sock is None:
                 self._connect(deadline)
+                is_greeted = True
             written = None if block is None else self._sign_block(pack(block))
             request = witness_messages.encode_request(self._highest_number | flag, written)
             self._send(witness_handshake.prefix_length(self._out.seal(request)), deadline)
@@ -94,10 +96,10 @@ class WitnessClient(QuorumDeviceClient):
                 )
             return self._accept_reply(witness_messages.decode_reply(self._in.open(raw)))
         except OSError as error:
-            failed = QuorumDeviceFailed(
-                msg("{where}: {error}", where=self.where, error=strerror(error)),
-                msg("check that sundogd --witness is running there"),
-            )
+            remedy = msg("check that sundogd --witness is running there")
+            if is_greeted and isinstance(error, socket.timeout):
+                remedy = msg("the witness accepts connections, so check for an MTU mismatch, and then check its disk")
+            failed = QuorumDeviceFailed(msg("{where}: {error}", where=self.where, error=strerror(error)), remedy)
             self._back_off(failed)
             raise failed from None
         except (QuorumDeviceRefused, AuthenticationFailed) as error:

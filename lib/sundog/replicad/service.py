@@ -9,6 +9,7 @@ from typing import Optional
 from sundog import directories
 from sundog.messages import msg
 from sundog.net.key_files import load_key
+from sundog.net.tcp._path_health import ECHO_KEY
 from sundog.net.tcp.certificate import create_certificate
 from sundog.replicad.context import DatasetCopy, ServiceContext, ServiceSettings, start_thread
 from sundog.replicad.faults import (
@@ -67,7 +68,7 @@ class ReplicationService:
             return load_key(settings.key_file)
 
         self.report_wanted = threading.Event()
-        channels = PeerChannelPool(read_key, settings.idle_timeout_s)
+        channels = PeerChannelPool(read_key, settings.idle_timeout_s, self._list_peer_addresses)
         self._context = ServiceContext(zfs, settings, channels, self.report_wanted.set)
         self._listener = PeerListener(
             create_certificate(), read_key, self._serve, settings.idle_timeout_s, self._list_peer_addresses
@@ -120,7 +121,8 @@ class ReplicationService:
     def build_report(self) -> ServiceReport:
         with self._lock:
             replicas = (self._report_on(duty) for duty in self._context.duties.duties)
-            return ServiceReport(tuple(filter(None, replicas)), tuple(filter(None, self._results.values())))
+            lossy = tuple(sorted(self._context.channels._paths.lossy))
+            return ServiceReport(tuple(filter(None, replicas)), tuple(filter(None, self._results.values())), lossy)
 
     def _report_on(self, duty: Duty) -> Optional[ReplicaReport]:
         report = self._workers[duty.group].report
@@ -176,7 +178,7 @@ class ReplicationService:
         """Serve the requests of one connection. Raises ChannelBroken at its end."""
         while True:
             message = channel.receive_message(timeout_s=2 * MAX_IDLE_S)
-            channel.send_message(encode_message(self._answer(channel, message)))
+            channel.send_message(message if ECHO_KEY in message else encode_message(self._answer(channel, message)))
 
     def _answer(self, channel: PeerChannel, message: object) -> ServiceReply:
         node = self._context.duties.node

@@ -280,6 +280,7 @@ class TaskResult:
 class ServiceReport:
     replicas: tuple[ReplicaReport, ...] = ()
     results: tuple[TaskResult, ...] = ()
+    lossy_addresses: tuple[str, ...] = ()  # of peers; see net/tcp/_path_health.py
 
 
 def encode_message(message: Any) -> Any:

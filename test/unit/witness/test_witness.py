@@ -379,3 +379,17 @@ def test_file_in_place_of_the_directory_gives_the_retry_exit_status(tmp_path: Pa
 def test_help_explains_the_exit_statuses() -> None:
     text = build_parser().format_help()
     assert "exit status: 0 " in text and "96 the file or a key is invalid" in text and "--check" in text
+
+
+def test_a_timeout_after_the_handshake_suggests_the_mtu(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    node = site.node("n1")
+    connect = node._connect
+
+    def connect_and_lose_the_request(deadline: float) -> None:
+        connect(deadline)
+        monkeypatch.setattr(node, "_send", lambda raw, deadline: None)
+        monkeypatch.setattr(node, "_receive", lambda _, receive=node._receive: receive(time.monotonic() + 0.05))
+
+    monkeypatch.setattr(node, "_connect", connect_and_lose_the_request)
+    with pytest.raises(QuorumDeviceFailed, match="MTU"):
+        node.exchange(block("n1", 1))

@@ -306,7 +306,7 @@ async def fetch_bundle(addresses: list[tuple[str, int]], key: bytes, digest: str
             packed = await _fetch_from(address, port, key, bytes.fromhex(digest))
             return unpack_bundle(packed, digest)
         except (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError) as error:
-            reason = msg("{address}: {error}", address=address, error=error or msg("no answer"))
+            reason = msg("{address}: {error}", address=address, error=error if str(error) else msg("no answer"))
         except FetchFailed as error:
             reason = msg("{address}: {error}", address=address, error=error)
     raise FetchFailed(msg("configuration {digest} could not be fetched", digest=digest[:12]), said=reason)

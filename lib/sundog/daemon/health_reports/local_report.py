@@ -22,6 +22,7 @@ from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.health_reports import disk_space
+from sundog.daemon.health_reports._lossy_links import find_lossy_link_problems
 from sundog.daemon.health_reports.pool_data_errors import DataErrorMonitor
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.node_findings import HostFindingsContext, list_fence_tests, list_host_findings
@@ -65,6 +66,8 @@ class LocalReportContext(HostFindingsContext, Protocol):
 
     def replica_statuses(self) -> Mapping[str, ReplicaInfo]: ...
 
+    def _list_lossy_addresses(self) -> frozenset[str]: ...
+
 
 class LocalReportBuilder:
     def __init__(
@@ -102,6 +105,7 @@ class LocalReportBuilder:
             *self._daemon_problems(),
             *self._alert_problems(),
             *find_ping_target_problems(self._name, daemon.pinger.state()),
+            *find_lossy_link_problems(daemon.cluster, self._name, daemon._list_lossy_addresses()),
             *daemon.data_errors.problems(),
             *daemon.drills.problems(),
             *replica_problems.find_node_problems(self._name, replicas, daemon.node.ledger),

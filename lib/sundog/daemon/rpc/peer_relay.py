@@ -9,6 +9,7 @@ from sundog.errors import SundogError
 from sundog.json_lines import decode_line, encode_line
 from sundog.json_types import Answer
 from sundog.messages import msg
+from sundog.net.tcp._path_health import ECHO_KEY
 from sundog.net.tcp.node_tls import TlsStream
 from sundog.system.async_wait import wait_for
 
@@ -37,12 +38,12 @@ class PeerRelay:
             ):  # The requesting node reports a broken connection.
                 await peer_requests.write(connection, {"ok": True})
                 request = await wait_for(peer_requests.read(connection), _TRANSFER_TIMEOUT_S)
-                refusal = self._refusal_reason(request)
-                reply = (
-                    _make_refusal(request, refusal)
-                    if refusal
-                    else await wait_for(self._forward(request), peer_requests.MAX_TIMEOUT_S)
-                )
+                if ECHO_KEY in request:
+                    reply = request
+                elif refusal := self._refusal_reason(request):
+                    reply = _make_refusal(request, refusal)
+                else:
+                    reply = await wait_for(self._forward(request), peer_requests.MAX_TIMEOUT_S)
                 await wait_for(peer_requests.write(connection, reply), _TRANSFER_TIMEOUT_S)
                 return True
             return False

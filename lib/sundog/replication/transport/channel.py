@@ -132,7 +132,7 @@ class PeerChannel:
                     raise ChannelBroken(msg("the connection was closed"))
                 filled += count
         except OSError as error:
-            raise ChannelBroken(describe_socket_error(error)) from None
+            raise ChannelBroken(describe_socket_error(error)) from error
         self.used_at = time.monotonic()
         return buffer
 
@@ -141,7 +141,7 @@ class PeerChannel:
         try:
             self._socket.sendall(payload)
         except OSError as error:
-            raise ChannelBroken(describe_socket_error(error)) from None
+            raise ChannelBroken(describe_socket_error(error)) from error
 
     def _set_timeout(self, timeout_s: Optional[float]) -> None:
         if self._socket.gettimeout() != timeout_s:

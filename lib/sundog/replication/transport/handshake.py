@@ -47,7 +47,7 @@ def connect(address: str, port: int, key: bytes) -> ssl.SSLSocket:
         return secured
     except OSError as error:
         connection.close()
-        raise ChannelBroken(describe_socket_error(error)) from None
+        raise ChannelBroken(describe_socket_error(error)) from error
 
 
 def accept(connection: socket.socket, certificate: TemporaryCertificate, key: bytes) -> ssl.SSLSocket:

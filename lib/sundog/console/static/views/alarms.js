@@ -26,6 +26,7 @@ const ALARMS = {
   "vote-unreachable": (p) => t("Node {node} cannot reach quorum device {name}.", p),
   "network-lost": (p) => t("Node {node} has lost network {name}.", p),
   "link-lost": (p) => t("Heartbeat link {name} does not work.", p),
+  "link-loses-data": (p) => t("Link {name} loses large packets.", p),
   "fence-device-failed": (p) => p.node ? t("Fence device {name} failed its last test.", p) : null,
   "no-standby": (p) => t("No standby can take over group {name}.", p),
   "next-start-at-risk": (p) => t("The next start of {name} is at risk.", p),
