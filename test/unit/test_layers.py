@@ -20,8 +20,8 @@ SUNDOG = LIB / "sundog"
 
 #: The modules that every layer may import.
 SHARED = """
-atomic_files directories durations errors fmris json_lines json_types kinds message_codec message_cuts messages
-method_args method_files polling records runtime text unavailability units version
+_cautions atomic_files directories durations errors fmris json_lines json_types kinds message_codec message_cuts
+messages method_args method_files polling records runtime text unavailability units version
 """
 #: Every layer except these may also import `platforms`. These are pure, or are imported by `platforms`.
 PLATFORM_FREE = f"config core health system {SHARED}"

@@ -6,6 +6,7 @@ import os
 from dataclasses import field
 from typing import Callable, Collection, Optional
 
+from sundog._cautions import stopping_groups
 from sundog.backup import (
     clear_quorum_devices,
     included_files,
@@ -122,7 +123,7 @@ def _decide_on_votes(plan: RestorePlan, wanted: str) -> None:
         if wanted == RESET:
             raise SundogError(
                 msg("the cluster still runs on {node}, so its votes cannot be reset", node=plan.survivor),
-                msg("omit --reset-votes, or disable the coordinator there"),
+                stopping_groups(msg("omit --reset-votes, or disable the coordinator there")),
             )
         if plan.node not in plan.cluster.nodes:
             raise SundogError(

@@ -6,6 +6,7 @@ import socket
 from typing import Collection, NamedTuple, Optional
 
 from sundog import platforms
+from sundog._cautions import stopping_groups
 from sundog.backup import envelope, included_files, user_attr_rights
 from sundog.backup.contents import KEY, BackupContents, from_json
 from sundog.backup.envelope import BadBackup
@@ -183,9 +184,11 @@ def require_inactive(coordinator_runs: bool, run: Run) -> None:
         stop_command = STOP_COMMAND if platform.has_cluster_mode else platform.commands.stop("sundog")
         raise HostActive(
             msg("this host is a running member of the cluster"),
-            msg(
-                "use 'sundog apply' to change a running cluster; to restore, first run: {stop_command}",
-                stop_command=stop_command,
+            stopping_groups(
+                msg(
+                    "use 'sundog apply' to change a running cluster; to restore, first run: {stop_command}",
+                    stop_command=stop_command,
+                )
             ),
         )
     manager = platform.make_service_manager(run)

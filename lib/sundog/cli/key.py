@@ -7,6 +7,7 @@ from typing import Sequence
 import click
 
 from sundog import polling, runtime
+from sundog._cautions import costing_a_vote
 from sundog.atomic_files import write_atomically
 from sundog.cli.local.config_file import read
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
@@ -179,10 +180,12 @@ def find_devices_with_old_key(cluster: Cluster, here: str, new: ClusterKey) -> l
     for device in dict.fromkeys(disk.devices.get(here, disk.device) for disk in disks):
         if not init_disk.read_store_id(device, cluster.name, new):
             blockers.append(
-                msg(
-                    "{device} has the old key: sundog quorum init-disk {device} --force sundog, then wait "
-                    "until 'sundog quorum status' shows that it answers",
-                    device=device,
+                costing_a_vote(
+                    msg(
+                        "{device} has the old key: sundog quorum init-disk {device} --force sundog, then wait "
+                        "until 'sundog quorum status' shows that it answers",
+                        device=device,
+                    )
                 )
             )
     for holder in cluster.holders.values():

@@ -10,6 +10,7 @@ from typing import Any, Iterator, Sequence, TextIO, Union
 import click
 
 from sundog import platforms
+from sundog._cautions import with_orderly_reboot
 from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.config.fields import BadValue, Cidr
@@ -232,7 +233,9 @@ def prepare_hosts(hosts: Hosts, facts: Sequence[dict[str, Any]], wanted: TrialOp
                     "both hosts have the hostid {hostid}, which ZFS uses to identify a pool's owner",
                     hostid=first["hostid"],
                 ),
-                msg("remove /etc/hostid on one of them, svcadm restart svc:/system/hostid, and reboot it"),
+                with_orderly_reboot(
+                    msg("remove /etc/hostid on one of them, svcadm restart svc:/system/hostid, and reboot it")
+                ),
             )
         if first["sundog"] != second["sundog"]:
             raise Failed(

@@ -1,5 +1,6 @@
 """Journal codes of groups: start, stop, failover and recovery."""
 
+from sundog._cautions import forcing_a_stop, stopping_groups
 from sundog.codes.code_definition import ERROR, NOTICE, WARNING, JournalCode
 from sundog.messages import msg
 
@@ -37,9 +38,11 @@ GROUPS: dict[str, JournalCode] = {
         ERROR,
         "leader",
         "a group failed to stop; it starts on no other node until its owner is down or an operator clears the failure",
-        msg(
-            "end the blocking processes on the owner and run 'sundog group clear {group}', or reset that host",
-            group="GROUP",
+        stopping_groups(
+            msg(
+                "end the blocking processes on the owner and run 'sundog group clear {group}', or reset that host",
+                group="GROUP",
+            )
         ),
     ),
     "STRAY-ACTIVE": JournalCode(
@@ -233,9 +236,8 @@ GROUPS: dict[str, JournalCode] = {
         "owner",
         "a graceful stop, requested by an operator or for a better placement, was aborted because the "
         "group is in use or a check did not pass; all its resources keep running",
-        msg(
-            "remove the cause in the message; 'sundog group move {group} --force' ignores blocking processes",
-            group="GROUP",
+        forcing_a_stop(
+            msg("remove the cause in the message, or run 'sundog group move {group} --force'", group="GROUP")
         ),
     ),
     "STAYS": JournalCode(
@@ -244,9 +246,8 @@ GROUPS: dict[str, JournalCode] = {
         "leader",
         "an operator's switchover or stop was aborted because the group is in use or a check did not pass; the "
         "entry names the node where it stays",
-        msg(
-            "remove the cause in the message; 'sundog group move {group} --force' ignores blocking processes",
-            group="GROUP",
+        forcing_a_stop(
+            msg("remove the cause in the message, or run 'sundog group move {group} --force'", group="GROUP")
         ),
     ),
     "STOP-FORCED": JournalCode(

@@ -1,5 +1,6 @@
 """Journal codes of one node: its host, heartbeat links, quorum devices and coordinator."""
 
+from sundog._cautions import after_drain, forcing_a_stop
 from sundog.codes.code_definition import ERROR, NOTICE, WARNING, JournalCode
 from sundog.messages import msg
 
@@ -40,9 +41,11 @@ HOSTS: dict[str, JournalCode] = {
         "the node",
         "a node sends heartbeats with another cluster name, or with another `timing.timeout`; they are "
         "dropped, and each sender is logged once",
-        msg(
-            "if two clusters share this network, change the name or port of one; otherwise set the same "
-            "'timing.timeout' on both nodes"
+        after_drain(
+            msg(
+                "if two clusters share this network, change the name or port of one; otherwise set the same "
+                "'timing.timeout' on both nodes"
+            )
         ),
     ),
     "WRONG-KEY": JournalCode(
@@ -51,7 +54,7 @@ HOSTS: dict[str, JournalCode] = {
         "the node",
         "an address sends heartbeats with this cluster's name but another key; they are dropped, and each "
         "sender is logged once",
-        msg("install the cluster's key on that host, or remove the host from this network"),
+        msg("install the cluster's key on the node that lacks it; if the sender is no node, rename its cluster"),
     ),
     "LINK-NO-ADDRESS": JournalCode(
         70,
@@ -269,9 +272,11 @@ HOSTS: dict[str, JournalCode] = {
         "the node",
         "the coordinator was disabled on this node, but its shutdown waits for groups that are in use or could not "
         "be checked; the entry gives the cause. It checks again after 5 s to a minute",
-        msg(
-            "remove the cause in the message, or force the stop with 'sundog group offline {group} --force'",
-            group="GROUP",
+        forcing_a_stop(
+            msg(
+                "remove the cause in the message, or force the stop with 'sundog group offline {group} --force'",
+                group="GROUP",
+            )
         ),
     ),
     "END-CALLED-OFF": JournalCode(

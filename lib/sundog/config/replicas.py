@@ -7,6 +7,7 @@ resource's parameters, so that they can change while the group is online.
 from dataclasses import replace
 from typing import Iterator, NamedTuple, Optional
 
+from sundog._cautions import interrupting_users
 from sundog.config import shared_pools
 from sundog.config.fields import TablePath, quoted
 from sundog.config.model import (
@@ -162,7 +163,7 @@ def _check_against_earlier(
                     other=other.name,
                     line=other.mark.line,
                 ),
-                msg("keep only the upper one, or rename one of them with 'zfs rename'"),
+                interrupting_users(msg("keep only the upper one, or rename one of them with 'zfs rename'")),
             )
         elif other.group == replica.group:
             report.say(

@@ -165,7 +165,7 @@ class BaseControlServer(ABC):
                     "{followers} clients already follow the status or the journal of this node",
                     followers=self._followers,
                 ),
-                msg("end some of them; to list them, run 'ps -ef | grep sundog'"),
+                msg("end some of them, but no daemon; to list them, run 'ps -ef | grep sundog'"),
             )
         self._followers += 1
         try:
@@ -187,7 +187,7 @@ class BaseControlServer(ABC):
                 if uid is None
                 else SundogError(
                     msg("too many user commands are connected to the coordinator"),
-                    msg("end some of them; to list them, run 'ps -ef | grep sundog'"),
+                    msg("end some of them, but no daemon; to list them, run 'ps -ef | grep sundog'"),
                 )
             )
             writer.write(encode_line(message_codec.attach(error_reply(error))))

@@ -6,6 +6,7 @@ so lags are rounded down to one significant digit.
 
 from typing import Any, Iterable, Iterator, Mapping, Optional
 
+from sundog._cautions import interrupting_users
 from sundog.config.replica_fields import set_aside_command
 from sundog.core.cause.utc_times import format_iso_time
 from sundog.core.lead import cluster_stop
@@ -230,7 +231,13 @@ def _foreign_data_problem(replica: Replica, node: str) -> Problem:
             node=node,
             dataset=replica["dataset"],
         ),
-        msg("rename that dataset on {node} with '{command}'", node=node, command=set_aside_command(replica["dataset"])),
+        interrupting_users(
+            msg(
+                "rename that dataset on {node} with '{command}'",
+                node=node,
+                command=set_aside_command(replica["dataset"]),
+            )
+        ),
         replica["group"],
     )
 

@@ -6,6 +6,7 @@ The joining host describes itself, and the inviting host runs these pure checks.
 import ipaddress
 from typing import Any, Collection, Mapping, Optional, Sequence
 
+from sundog._cautions import after_drain
 from sundog.config.fields import Address, BadValue, Name, Network
 from sundog.config.model import Cluster, LanLink, WitnessHolder
 from sundog.config.new_node import NewNode, sites_in_subnet
@@ -186,7 +187,7 @@ def _check_hostid(joiner: JoiningHost, known_nodes: KnownNodes) -> None:
                 node=duplicate,
                 hostid=joiner.hostid,
             ),
-            msg("one host may be a clone of the other; give one of them another hostid"),
+            after_drain(msg("one host may be a clone of the other; give one of them another hostid")),
         )
 
 

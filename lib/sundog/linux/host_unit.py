@@ -3,6 +3,7 @@
 import contextlib
 from typing import Optional
 
+from sundog._cautions import interrupting_users
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MOVE, Activity, Condition, Problem, State
 from sundog.linux import hold_drop_ins, systemctl
@@ -187,7 +188,7 @@ def preflight(run: Run, name: str) -> list[Problem]:
         problems.append(
             Problem(
                 msg("unit {unit} is enabled, and starts {name} without its group", unit=trigger["Id"], name=name),
-                f"systemctl disable --now {trigger['Id']}",
+                interrupting_users(f"systemctl disable --now {trigger['Id']}"),
             )
         )
     return problems

@@ -334,7 +334,7 @@ class HeartbeatLinks:
                     msg(
                         "link {link}: {node} sends frames of another cluster, or has a different "
                         "timing.timeout; give both nodes the same cluster.yaml, and restart the coordinator on "
-                        "that node",
+                        "the one that runs no groups",
                         link=link,
                         node=node,
                     ),

@@ -40,7 +40,11 @@ def load_key(path: str) -> ClusterKey:
 
 
 def _key_remedy(path: str) -> str:
-    return msg("create one with: (umask 077; openssl rand -base64 32 > {path}), and copy it to every node", path=path)
+    return msg(
+        "copy it from another node, because a new key would cut this node off; "
+        "only for a new cluster, create one with: (umask 077; openssl rand -base64 32 > {path})",
+        path=path,
+    )
 
 
 def parse_key(text: bytes, path: str) -> ClusterKey:

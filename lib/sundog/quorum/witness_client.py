@@ -8,6 +8,7 @@ import socket
 import time
 from typing import Optional
 
+from sundog._cautions import costing_a_vote
 from sundog.core.messages.frames import Block
 from sundog.errors import SundogError
 from sundog.messages import msg, strerror
@@ -69,10 +70,12 @@ class WitnessClient(QuorumDeviceClient):
         if self.store_id == store_id:
             raise QuorumDeviceRefused(
                 msg("{where} has kept its old votes: it is in use, or runs an earlier version", where=self.where),
-                msg(
-                    "if no cluster uses it, stop the witness, remove the subdirectory of {cluster} from its "
-                    "directory, and start it again",
-                    cluster=self.cluster,
+                costing_a_vote(
+                    msg(
+                        "if no cluster uses it, stop the witness, remove the subdirectory of {cluster} from its "
+                        "directory, and start it again",
+                        cluster=self.cluster,
+                    )
                 ),
             )
 
@@ -123,10 +126,12 @@ class WitnessClient(QuorumDeviceClient):
                     number=state.number,
                     highest_number=self._highest_number,
                 ),
-                msg(
-                    "an older copy of its files was restored: stop the witness, remove the subdirectory of "
-                    "{cluster} from its directory, and start it again; it then has a new store ID",
-                    cluster=self.cluster,
+                costing_a_vote(
+                    msg(
+                        "an older copy of its files was restored: stop the witness, remove the subdirectory of "
+                        "{cluster} from its directory, and start it again; it then has a new store ID",
+                        cluster=self.cluster,
+                    )
                 ),
             )
         self.store_id = state.store_id
@@ -141,10 +146,12 @@ class WitnessClient(QuorumDeviceClient):
         if not hmac.compare_digest(self._sign_block(text), raw):
             raise QuorumDeviceRefused(
                 msg("{where}: the block of {node} was not signed with the cluster key", where=self.where, node=name),
-                msg(
-                    "if the witness was given another key, stop it, remove the subdirectory of {cluster} from "
-                    "its directory, and start it again; it then has a new store ID",
-                    cluster=self.cluster,
+                costing_a_vote(
+                    msg(
+                        "if the witness was given another key, stop it, remove the subdirectory of {cluster} from "
+                        "its directory, and start it again; it then has a new store ID",
+                        cluster=self.cluster,
+                    )
                 ),
             )
         try:
@@ -198,11 +205,13 @@ class WitnessClient(QuorumDeviceClient):
             self._send(witness_handshake.build_refusal(f"node {self.name}: {error}"), deadline)
             raise QuorumDeviceRefused(
                 msg("{where}: {error}", where=self.where, error=error),
-                msg(
-                    "put the same key file on every node, and put the file from 'sundog key witness {holder} "
-                    "FILE' on the witness, under clusters.{cluster}",
-                    holder=self.holder,
-                    cluster=self.cluster,
+                costing_a_vote(
+                    msg(
+                        "put the same key file on every node, and put the file from 'sundog key witness {holder} "
+                        "FILE' on the witness, under clusters.{cluster}",
+                        holder=self.holder,
+                        cluster=self.cluster,
+                    )
                 ),
             ) from None
         self._out, self._in = witness_handshake.create_signers(key, hello, challenge, self.name)

@@ -2,6 +2,7 @@
 
 from typing import Iterator, Mapping
 
+from sundog._cautions import interrupting_users
 from sundog.messages import join, msg, msg_in
 from sundog.replication.model import Dataset, Manifest, ManifestDataset, PoolView
 from sundog.replication.planning.copies import describe_copy
@@ -35,10 +36,12 @@ def describe_comparison(manifest: Manifest, has_written: bool) -> str:
 def list_unknown_mountpoints(source: PoolView) -> tuple[str, ...]:
     """Name the mount points that the manifest only guesses, so that a copy which equals it may still be wrong."""
     return tuple(
-        msg(
-            "{dataset}: a temporary mount point on the source hides the real one, which the standby may lack; "
-            "unmount it until the next round is complete",
-            dataset=dataset.name,
+        interrupting_users(
+            msg(
+                "{dataset}: a temporary mount point on the source hides the real one, which the standby may lack; "
+                "unmount it until the next round is complete",
+                dataset=dataset.name,
+            )
         )
         for dataset in source.live.datasets
         if "mountpoint" in dataset.unknown_properties

@@ -63,7 +63,7 @@ class ReceiveGuard:
             if not is_locked or self.is_claimed(epoch):
                 raise CopyInUse(
                     msg("{dataset} is in use by its group on this node", dataset=self._dataset),
-                    msg("stop the group there"),
+                    msg("if this lasts, see 'sundog status'"),
                 )
             self._await_orphans()
             _write_number(self._receiver_path, os.getpid())

@@ -9,6 +9,7 @@ import time
 from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
 
 from sundog import platforms
+from sundog._cautions import interrupting_users
 from sundog.config.application_fields import ZoneKey
 from sundog.config.fields import Fmri, UnitName
 from sundog.errors import ConfigProblem, SundogError
@@ -440,7 +441,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
                     "service {service} is persistently enabled on this host, so it runs here without its group",
                     service=params.service,
                 ),
-                f"svcadm disable {params.service}",
+                interrupting_users(f"svcadm disable {params.service}"),
             )
         ]
     return [] if instance.state in RUNNING_STATES else list(find_dependency_problems(host, params))

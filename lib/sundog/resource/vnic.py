@@ -7,6 +7,7 @@ because a zone configures IP only on a persistent link (ipadm_ngz.c). The coordi
 
 from typing import Annotated, Mapping, NamedTuple, Optional
 
+from sundog._cautions import after_drain
 from sundog.config.fields import Field, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
@@ -295,7 +296,9 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
             CodedProblem(
                 "link-missing",
                 msg("this host has no link {over} for {vnic}", over=params.over, vnic=params.vnic),
-                msg("dladm show-link; to give a link that name: dladm rename-link LINK {over}", over=params.over),
+                after_drain(
+                    msg("dladm show-link; to give a link that name: dladm rename-link LINK {over}", over=params.over)
+                ),
             )
         ]
     if datalinks[params.over].kind in ("vnic", "vlan"):  # dladm_vnic_create

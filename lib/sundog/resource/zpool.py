@@ -11,6 +11,7 @@ import contextlib
 import time
 from typing import TYPE_CHECKING, Annotated, Iterator, Mapping, NamedTuple, Optional, Sequence
 
+from sundog._cautions import stopping_groups
 from sundog.config.fields import PoolName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import RESET, Activity, Condition, Permit, Problem, State, accept
@@ -250,7 +251,7 @@ def refuse_broken(pool: str, health: str) -> None:
     if health not in WORKING:
         raise zpool.PoolSuspended(
             msg("pool {pool} is {health} on this host", pool=pool, health=health),
-            msg("zpool status {pool}; a suspended pool needs a reboot of this host", pool=pool),
+            stopping_groups(msg("zpool status {pool}; a suspended pool needs a reboot of this host", pool=pool)),
         )
 
 
@@ -574,17 +575,22 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     if zpool.read_health(host.run, params.pool) is not None:
         if is_other(host, params, known):
             what = msg("another pool named {pool} is imported on this host", pool=params.pool)
-            remedy = msg("export or rename it; if it replaces the group's pool: {command}", command=accept())
+            remedy = msg(
+                "export or rename it, which interrupts its users; if it replaces the group's pool: {command}",
+                command=accept(),
+            )
             return [*problems, CodedProblem("storage-mismatch", what, remedy)]
         return [
             *problems,
             CodedProblem(
                 "active-here",
                 msg("pool {pool} is imported here although its group does not run here", pool=params.pool),
-                msg(
-                    "zpool export {pool}; but if another host has also imported it, both write to it: halt "
-                    "this host at once with 'uadmin 5 1'",
-                    pool=params.pool,
+                stopping_groups(
+                    msg(
+                        "zpool export {pool}; but if another host has also imported it, both write to it: halt "
+                        "this host at once with 'uadmin 5 1'",
+                        pool=params.pool,
+                    )
                 ),
             ),
         ]

@@ -276,7 +276,8 @@ def test_witness_file_problems_are_available_as_json_with_positions(tmp_path: Pa
         "severity": "error",
         "file": str(file),
         "text": f"key file {key}: No such file or directory",
-        "remedy": f"create one with: (umask 077; openssl rand -base64 32 > {key}), and copy it to every node",
+        "remedy": "copy it from another node, because a new key would cut this node off; "
+        f"only for a new cluster, create one with: (umask 077; openssl rand -base64 32 > {key})",
     }
     assert problems(good) == [{**absent, "line": line, "column": 20} for line in (3, 4)]
     [unknown, no_server] = problems(good.replace("listen:", "lisen: x\nlisten:").replace(":3122", ""))

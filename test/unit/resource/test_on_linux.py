@@ -3,6 +3,7 @@
 import pytest
 
 from sundog import platforms, resource
+from sundog._cautions import interrupting_users
 from sundog.config.application_fields import ApplicationZone
 from sundog.config.fields import BadValue, UnitName
 from sundog.config.load import validate
@@ -113,7 +114,9 @@ def test_the_socket_of_a_service_stops_with_it_and_must_not_be_enabled():
     service.stop(host, PARAMS)
     assert "systemctl stop -- app.service app.socket" in script.asked
     host, _ = scripted.host(systemctl_show=[triggered, shown("app.socket", UnitFileState="enabled")])
-    assert [problem.remedy for problem in service.preflight(host, PARAMS)] == ["systemctl disable --now app.socket"]
+    assert [problem.remedy for problem in service.preflight(host, PARAMS)] == [
+        interrupting_users("systemctl disable --now app.socket")
+    ]
 
 
 @pytest.mark.parametrize(

@@ -4,6 +4,7 @@ takeover.
 
 import pytest
 
+from sundog._cautions import after_drain, interrupting_users
 from sundog.config.model import Resource
 from sundog.config.replica_fields import ReplicatedDataset
 from sundog.errors import ConfigProblem, NotPermitted
@@ -152,7 +153,7 @@ def test_a_standby_must_inherit_what_the_owner_inherits(change):
 def test_a_pool_that_was_imported_for_a_repair_is_not_ready(setting):
     here, _ = scripted({"zpool get all": (0, f"tank {setting} local\n", "")})
     (problem,) = zfs_replica.preflight(here, SHOP)
-    assert problem.remedy == "zpool export tank"
+    assert problem.remedy == after_drain("zpool export tank")
 
 
 def test_preflight_wants_the_parent_dataset():
@@ -196,7 +197,7 @@ def test_another_dataset_with_the_mount_point_prevents_a_start_only_once_it_is_m
     found = [
         (one.severity, one.remedy) for one in run_hook(here, Resource("data", "zfs-replica", (), SHOP), "preflight")
     ]
-    assert found == ([(severity, "zfs set mountpoint=none tank/shop-old")] if severity else [])
+    assert found == ([(severity, interrupting_users("zfs set mountpoint=none tank/shop-old"))] if severity else [])
 
 
 def test_preflight_reports_files_in_the_mount_point(tmp_path):

@@ -10,6 +10,7 @@ from dataclasses import replace
 from typing import Any, Mapping, Optional, Sequence
 
 from sundog import platforms, runtime
+from sundog._cautions import stopping_groups
 from sundog.backup import verify
 from sundog.backup.ledger_and_vote_files import stored_configuration, stored_ledger
 from sundog.config import offline_change
@@ -85,7 +86,9 @@ def _require_lasting(base: Cluster, new: Cluster, peers: Mapping[str, Answer]) -
         if new.name == base.name and peer.get("local_digest", peer["config_digest"]) != new.digest:
             raise NoDaemon(
                 msg("nothing was applied: no coordinator runs here, and {node} would undo this change", node=node),
-                msg("apply the file on {node}; for an offline change, first disable every coordinator", node=node),
+                stopping_groups(
+                    msg("apply the file on {node}; for an offline change, first disable every coordinator", node=node)
+                ),
             )
     change = diff(base, new)
     is_kept = change.fixed or change.heartbeat_sections or offline_change.concerns_one_node(base, new)

@@ -3,6 +3,7 @@
 from dataclasses import replace
 from typing import Optional, Union
 
+from sundog._cautions import after_drain, stopping_groups
 from sundog.core.lead import fence_status, fencing
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
@@ -50,7 +51,7 @@ def _confirm(request: ConfirmFence, view: LeaderView, draft: PlanDraft) -> Reque
     member = draft.ledger.members[request.node]
     reason = check_confirmation(view, draft.ledger, node, member)
     if reason is not None:
-        return _refuse(draft, reason, msg("switch it off first; then confirm it again"))
+        return _refuse(draft, reason, stopping_groups(msg("switch it off first; then confirm it again")))
     waiting = sorted(draft.ledger.groups_assigned_to(node, member.boot_id))
     if not waiting:
         return _refuse(draft, msg("no group is waiting for {node} to be fenced", node=node), "sundog status")
@@ -84,7 +85,7 @@ def _fence(request: FenceNode, view: LeaderView, draft: PlanDraft) -> RequestOut
         return _refuse(
             draft,
             msg("{node} is the leader and cannot fence itself", node=node),
-            msg("run 'svcadm disable sundog/coordinator' on it, so that another node becomes the leader"),
+            after_drain(msg("run 'svcadm disable sundog/coordinator' on it, so that another node becomes the leader")),
         )
     if not request.force and would_lose_quorum(view, draft.ledger, node):
         return _refuse(

@@ -7,6 +7,7 @@ separator.
 from dataclasses import replace
 from typing import Mapping, Optional
 
+from sundog._cautions import after_drain
 from sundog.core.cause import codes
 from sundog.core.ledger import replicas, timeouts
 from sundog.core.ledger.ledger import (
@@ -186,10 +187,12 @@ def _voter_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
         else JournalMessage(
             "VOTE-DISTRUSTED",
             "error",
-            msg(
-                "{name} does not vote: its store has lost acknowledged writes; remove /var/sundog/ledger there "
-                "and restart its coordinator, or re-initialise the quorum disk",
-                name=name,
+            after_drain(
+                msg(
+                    "{name} does not vote: its store has lost acknowledged writes; remove /var/sundog/ledger there "
+                    "and restart its coordinator, or re-initialise the quorum disk",
+                    name=name,
+                )
             ),
             "",
             name,

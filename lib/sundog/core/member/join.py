@@ -11,6 +11,7 @@ refused.
 
 from typing import Iterable, Optional, Union
 
+from sundog._cautions import after_drain
 from sundog.config.model import Timing
 from sundog.core.ledger import incarnation as runs
 from sundog.core.ledger._features import supports
@@ -188,7 +189,7 @@ def decide_join(
                 hostid=beat.hostid,
                 twin=twin,
             ),
-            msg("give one of the two another hostid"),
+            after_drain(msg("give one of the two another hostid")),
             True,
             beat.boot_id,
         )

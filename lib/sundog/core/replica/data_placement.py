@@ -326,7 +326,7 @@ def _describe_unknown_source(group: Group, entry: GroupEntry, record: ReplicaRec
             )
             + "; "
             + msg(
-                "run '{command}' on all but one of them; or {remedy}",
+                "run '{command}' on all but one of them, which interrupts its users there; or {remedy}",
                 command=set_aside_command(record.dataset),
                 remedy=_consent_remedy(group.name, node),
             )

@@ -2,6 +2,7 @@
 
 from typing import Iterable, Mapping
 
+from sundog._cautions import after_drain
 from sundog.config.model import Cluster, DiskHolder
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import Membership
@@ -15,8 +16,8 @@ from sundog.core.vote.voter_locator import VoterLocator
 from sundog.messages import msg
 
 _RESPONDING_FRACTION = 0.5  # of the timeout: a voter that acknowledged us this recently counts as responding
-_DISTRUST_REMEDY = msg(
-    "remove /var/sundog/ledger on {node} and restart its coordinator: it rejoins with a new store ID"
+_DISTRUST_REMEDY = after_drain(
+    msg("remove /var/sundog/ledger on {node} and restart its coordinator: it rejoins with a new store ID")
 )
 
 

@@ -61,7 +61,7 @@ def validate_change(
     if change.fixed:
         raise ConfigProblem(
             msg("{fixed}: cannot change while the cluster runs", fixed=", ".join(change.fixed)),
-            msg("disable the coordinator on every node, install the file, then enable the coordinator again"),
+            msg("disable the coordinator on every node, which stops all groups; install the file, and enable it again"),
         )
     _check_smf_value_lengths(new, active)
     check_size_limits(new, active, ledger)

@@ -97,7 +97,8 @@ class NodeIdentity:
                 commands = platforms.current().commands
                 restart = commands.restart(commands.short_daemon_name("coordinator"))
                 return msg(
-                    "key file {path} has changed, and takes effect when the coordinator restarts: {restart}",
+                    "key file {path} has changed, and takes effect when the coordinator restarts: {restart}; "
+                    "a key that the other nodes lack cuts this node off, so use 'sundog key change'",
                     path=path,
                     restart=restart,
                 )

@@ -17,6 +17,7 @@ from functools import partial
 from typing import Callable, Iterable, Mapping, Optional, Sequence
 
 from sundog import platforms
+from sundog._cautions import after_drain
 from sundog.config.diff import ConfigDiff, resources_to_stop
 from sundog.config.model import Cluster
 from sundog.config.offline_change import concerns_one_node
@@ -389,9 +390,12 @@ class ConfigRollout:
                 self._report_failure(order, tuple(new.groups) if "scripts" in change.live else change.changed)
             raise ConfigProblem(
                 msg("{fixed}: differs from what this node was started with", fixed=", ".join(fixed)),
-                msg(
-                    "if every node has this node's files, run 'sundog apply /etc/sundog/cluster.yaml' on one of them; "
-                    "otherwise copy /etc/sundog from a node with the active configuration, and restart the coordinator"
+                after_drain(
+                    msg(
+                        "if every node has this node's files, run 'sundog apply /etc/sundog/cluster.yaml' on one of "
+                        "them; otherwise copy /etc/sundog from a node with the active configuration, and restart the "
+                        "coordinator"
+                    )
                 ),
             )
         active = set(self.execution.active())

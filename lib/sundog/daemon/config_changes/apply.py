@@ -7,6 +7,7 @@ from functools import partial
 from typing import Collection, Mapping, Optional, Protocol
 
 from sundog import polling
+from sundog._cautions import forcing_a_stop
 from sundog.core.lead import config_change_probation, operator_requests
 from sundog.daemon.config import unit_setup_failures
 from sundog.daemon.config.unit_setup_failures import LayoutReports
@@ -194,9 +195,11 @@ class ConfigChange:
                         name=name,
                         blockers=join("; ", blockers),
                     ),
-                    msg(
-                        "try again when that cause is gone, or first run 'sundog group offline {name} --force'",
-                        name=name,
+                    forcing_a_stop(
+                        msg(
+                            "try again when that cause is gone, or first run 'sundog group offline {name} --force'",
+                            name=name,
+                        )
                     ),
                 )
 

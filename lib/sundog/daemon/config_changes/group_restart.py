@@ -8,6 +8,7 @@ import asyncio
 from contextlib import suppress
 from typing import Awaitable, Callable, Collection, Iterable, Mapping, Optional, Protocol, Sequence
 
+from sundog._cautions import forcing_a_stop
 from sundog.config import start_stop_timeouts
 from sundog.config.model import Cluster
 from sundog.core.cause import codes
@@ -104,7 +105,9 @@ class GroupRestart:
                         ),
                     ),
                 ),
-                msg("fix the cause, or first run 'sundog group offline {failed} --force'", failed=min(failed)),
+                forcing_a_stop(
+                    msg("fix the cause, or first run 'sundog group offline {failed} --force'", failed=min(failed))
+                ),
             )
 
     async def prepare_start(self, version: int, replaced: Collection[str]) -> None:

@@ -9,6 +9,7 @@ import asyncio
 from typing import Any, Awaitable, Callable, Coroutine, Protocol
 
 from sundog import polling
+from sundog._cautions import forcing_a_stop
 from sundog.config import start_stop_timeouts
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
@@ -90,10 +91,12 @@ async def hand_over_groups(daemon: HandoverContext) -> None:
                 daemon.log(
                     "END-WAITS",
                     "warning",
-                    msg(
-                        "{reason}; to force a group to stop, run 'sundog group offline {groups} --force'",
-                        reason=last_logged,
-                        groups=groups[0],
+                    forcing_a_stop(
+                        msg(
+                            "{reason}; to force a group to stop, run 'sundog group offline {groups} --force'",
+                            reason=last_logged,
+                            groups=groups[0],
+                        )
                     ),
                 )
             # Waiting for blocking processes is not a hang, so extend the shutdown deadline.

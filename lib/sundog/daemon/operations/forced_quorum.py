@@ -10,6 +10,7 @@ import math
 from typing import Optional, Sequence
 
 from sundog import runtime
+from sundog._cautions import stopping_groups
 from sundog.core.lead import forced_quorum
 from sundog.core.lead.forced_quorum import ForceRefusal, Survivor
 from sundog.core.ledger import maintenance
@@ -104,7 +105,7 @@ def _unpack_report(node: str, reply: Answer) -> Survivor:
                 "or cluster key, or no openssl",
                 node=node,
             ),
-            msg("give {node} the same version and key as this node, or power it off", node=node),
+            stopping_groups(msg("give {node} the same version and key as this node, or power it off", node=node)),
         ) from None
     return report
 
@@ -127,7 +128,7 @@ def _refusal_error(objection: ForceRefusal, lost: Sequence[str]) -> NotPermitted
                 seen_by=objection.seen_by,
                 link=objection.link,
             ),
-            msg("repair the network to {node}, or power it off and run the command again", node=node),
+            stopping_groups(msg("repair the network to {node}, or power it off and run the command again", node=node)),
         )
     if objection.cause == forced_quorum.HOLDS_LEASE:
         return NotPermitted(

@@ -8,6 +8,7 @@ import asyncio
 from typing import Callable, Optional
 
 from sundog import platforms
+from sundog._cautions import after_drain
 from sundog.config.model import Protection, Watchdog
 from sundog.daemon.tasks import next_aligned
 from sundog.messages import msg
@@ -142,10 +143,12 @@ class FailfastSettings:
             self.log(
                 "FAILFAST-OLD",
                 "warning",
-                msg(
-                    "failfast is of an earlier version: it holds the lease deadline, but does not support "
-                    "panic, the watchdog or a shutdown timeout; run '{restart}'",
-                    restart=restart,
+                after_drain(
+                    msg(
+                        "failfast is of an earlier version: it holds the lease deadline, but does not support "
+                        "panic, the watchdog or a shutdown timeout; run '{restart}'",
+                        restart=restart,
+                    )
                 ),
             )
 

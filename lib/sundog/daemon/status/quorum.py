@@ -4,6 +4,7 @@ import math
 import time
 from typing import Optional, Protocol
 
+from sundog._cautions import after_drain, costing_a_vote
 from sundog.config.model import DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.config.witness_config import DIRECTORY
 from sundog.control.replies.quorum import ForcedQuorumStatus, QuorumStatus, VoterStatus
@@ -234,18 +235,22 @@ def _outdated_store_remedy(daemon: QuorumContext, name: str) -> str:
         command = f"sundog quorum init-disk {device.on(node)} --force sundog"
         return command if node == daemon.name else f"{node}: {command}"
     if isinstance(device, WitnessHolder):
-        return msg(
-            "stop the witness at {address}, remove {cluster} from its directory ({directory}/{cluster} by "
-            "default) and start it again",
-            address=device.address,
-            cluster=cluster,
-            directory=DIRECTORY,
+        return costing_a_vote(
+            msg(
+                "stop the witness at {address}, remove {cluster} from its directory ({directory}/{cluster} by "
+                "default) and start it again",
+                address=device.address,
+                cluster=cluster,
+                directory=DIRECTORY,
+            )
         )
     if isinstance(device, ZooKeeperHolder):
         return msg("remove {path} from the ensemble, and run 'sundog quorum force'", path=device.path)
-    return msg(
-        "remove /var/sundog/ledger there and restart its coordinator. After 'sundog node replace', only "
-        "join and start the new installation"
+    return after_drain(
+        msg(
+            "remove /var/sundog/ledger there and restart its coordinator. After 'sundog node replace', only "
+            "join and start the new installation"
+        )
     )
 
 

@@ -45,7 +45,7 @@ class Sighting(NamedTuple):
         if self.overlapped:
             return msg(
                 "{what}; if another host has written to it since, reset this one at once with 'uadmin 5 "
-                "1', else: {remedy}",
+                "1', which stops all its groups; else: {remedy}",
                 what=self.activity.what,
                 remedy=self.activity.remedy,
             )

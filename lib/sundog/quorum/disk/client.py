@@ -22,6 +22,7 @@ from binascii import hexlify
 from dataclasses import replace
 from typing import Optional
 
+from sundog._cautions import costing_a_vote
 from sundog.core.messages.frames import Block
 from sundog.core.vote.paxos import merge_blocks
 from sundog.errors import ConfigProblem, SundogError
@@ -197,9 +198,11 @@ class QuorumDiskClient(QuorumDeviceClient):
     def _version_error(self, what: str) -> DiskUnusable:
         return DiskUnusable(
             msg("{device}: {what} was written by another version of Sundog", device=self.device, what=what),
-            msg(
-                "run the same version on every node; if the data is no longer in use: {command}",
-                command=self._init_command("sundog"),
+            costing_a_vote(
+                msg(
+                    "run the same version on every node; if the data is no longer in use: {command}",
+                    command=self._init_command("sundog"),
+                )
             ),
         )
 

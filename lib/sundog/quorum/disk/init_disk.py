@@ -8,6 +8,7 @@ import os
 import time
 from typing import Optional
 
+from sundog._cautions import costing_a_vote, stopping_groups
 from sundog.core.messages.frames import Block
 from sundog.messages import msg, strerror
 from sundog.net.frame import cluster_id
@@ -135,13 +136,14 @@ def initialise(
 
 
 def _occupied_error(device: str, contents: PartitionContents) -> DiskUnusable:
+    remedy = msg(
+        "choose another partition, or to overwrite its contents: sundog quorum init-disk {device} --force {kind}",
+        device=device,
+        kind=contents.kind,
+    )
     return DiskUnusable(
         msg("{device}: holds {contents}", device=device, contents=contents.text),
-        msg(
-            "choose another partition, or to overwrite its contents: sundog quorum init-disk {device} --force {kind}",
-            device=device,
-            kind=contents.kind,
-        ),
+        costing_a_vote(remedy) if contents.kind.startswith("sundog") else remedy,
     )
 
 
@@ -204,7 +206,9 @@ def _require_idle(device: str, for_s: float) -> None:
     if _read(device, _WATCHED_BYTES) != before:
         raise DiskUnusable(
             msg("{device}: is in use by a cluster with another name, key or version", device=device),
-            msg("if this is the right device, first disable the coordinator on every node of that cluster"),
+            stopping_groups(
+                msg("if this is the right device, first disable the coordinator on every node of that cluster")
+            ),
         )
 
 

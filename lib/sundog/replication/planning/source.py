@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Collection, NamedTuple, Optional, Sequence
 
+from sundog._cautions import interrupting_users
 from sundog.messages import msg
 from sundog.replication.model import (
     MAX_DATASETS,
@@ -101,7 +102,7 @@ def check_tree(view: PoolView) -> None:
                 "{dataset} is unencrypted below an encrypted dataset, where a standby cannot receive it",
                 dataset=dataset.name,
             )
-            remedy = msg("move it with 'zfs rename'")
+            remedy = interrupting_users(msg("move it with 'zfs rename'"))
         else:
             continue
         raise PlanRefused(RefusalCode.ENCRYPTION, problem, remedy)

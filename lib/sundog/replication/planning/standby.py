@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Collection
 
+from sundog._cautions import interrupting_users
 from sundog.config.replica_fields import set_aside_command
 from sundog.messages import msg
 from sundog.replication.model import (
@@ -46,7 +47,7 @@ def plan_round(view: PoolView, manifest: Manifest, modified: Collection[str] = (
             raise PlanRefused(
                 RefusalCode.FOREIGN_DATA,
                 msg("{root} already exists on the standby, and is not a copy that Sundog has made", root=root),
-                msg("move it away there with '{command}'", command=set_aside_command(root)),
+                interrupting_users(msg("move it away there with '{command}'", command=set_aside_command(root))),
             )
         return Plan(tuple(write_record(view, CompletionRecord())))
     inventory = PoolInventory(view)
@@ -115,7 +116,9 @@ def demote_source(inventory: PoolInventory, start: Round, needed: Collection[int
     view = inventory.view
     if not view.live.datasets:
         return write_record(view, CompletionRecord())
-    require_anchor(view, msg("move it away there with '{command}'", command=set_aside_command(inventory.root)))
+    require_anchor(
+        view, interrupting_users(msg("move it away there with '{command}'", command=set_aside_command(inventory.root)))
+    )
     mounted = [each.name for each in reversed(inventory.subtree(inventory.root)) if each.is_mounted]
     if mounted:
         return [UnmountDataset(name) for name in mounted]

@@ -150,7 +150,13 @@ class HandBack:
         label = "".join(filter(str.isalnum, one.name))[:32]  # as the name of an address object allows
         delete = f"ipadm delete-addr {name} && " if name else ""
         create = f"ipadm create-addr -T static -a {params.address} {interface}/{label}"
-        return [_describe_temporary(one, delete + create)]
+        return [
+            msg(
+                "{name} lasts only until the next reboot; with a brief interruption, to keep it: {command}",
+                name=one.name,
+                command=delete + create,
+            )
+        ]
 
 
 def _attempt(step: Callable[[Resource], list[str]], one: Resource) -> list[str]:

@@ -9,6 +9,7 @@ group's other resources may work there. Any other difference is a warning, and a
 import contextlib
 from typing import Collection, Iterable, Iterator, NamedTuple, Optional
 
+from sundog._cautions import after_drain
 from sundog.errors import SundogError
 from sundog.messages import join, msg
 from sundog.platforms.problems import CodedProblem
@@ -19,8 +20,10 @@ _ETHERSTUB = "etherstub"
 #: The records are stored in the ledger.
 _MAX_LINKS = 8
 _MAX_SUBNETS = 3
-_RENAME_REMEDY = msg(
-    "give the right link that name with 'dladm rename-link', or use a VNIC that each host creates over its own link"
+_RENAME_REMEDY = after_drain(
+    msg(
+        "give the right link that name with 'dladm rename-link', or use a VNIC that each host creates over its own link"
+    )
 )
 
 
@@ -203,10 +206,12 @@ def advise_creation(layout: LinkLayout, owner: LinkRecord) -> str:
             return " && ".join(_list_commands(layout, owner, owner.link_class, _choose_place(layout, owner)))
         candidates = _find_by_subnets(layout, owner)
         if candidates:
-            return msg(
-                "its network is on {link} here, so once that has no IP interface: dladm rename-link {link} {name}",
-                link=candidates[0].carrier,
-                name=owner.name,
+            return after_drain(
+                msg(
+                    "its network is on {link} here, so once that has no IP interface: dladm rename-link {link} {name}",
+                    link=candidates[0].carrier,
+                    name=owner.name,
+                )
             )
     return f"dladm create-aggr {owner.aggregation.replace('+', ' ')} {owner.name}" if owner.aggregation else ""
 

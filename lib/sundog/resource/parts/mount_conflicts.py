@@ -2,6 +2,7 @@
 
 from typing import Sequence
 
+from sundog._cautions import interrupting_users
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
 from sundog.replication.store import is_in_copy, store_name
@@ -35,7 +36,7 @@ def find_mount_conflicts(run: Run, pool: str, mountpoints: Sequence[str]) -> lis
                 mountpoint=other.mountpoint,
                 tree=describe_tree(pool),
             )
-            remedy = f"zfs set mountpoint=none {other.name}"
+            remedy = interrupting_users(f"zfs set mountpoint=none {other.name}")
             problems.append(CodedProblem("mountpoint-in-use", what, remedy, is_latent=not other.mounted))
     return sorted(problems, key=lambda problem: problem.is_latent)[:MAX_LISTED]
 

@@ -10,6 +10,7 @@ import re
 import time
 from typing import Optional
 
+from sundog._cautions import interrupting_users
 from sundog.config.fields import Field, TablePath, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition, Problem, State
@@ -83,7 +84,7 @@ def is_mounted(host: Host, source: str, mountpoint: str) -> bool:
                 mountpoint=mountpoint,
                 expected=source,
             ),
-            f"umount {mountpoint}",
+            interrupting_users(f"umount {mountpoint}"),
         )
     return current is not None
 
@@ -250,6 +251,6 @@ def mountpoint_problems(host: Host, source: str, mountpoint: str) -> list[Proble
                 mountpoint=mountpoint,
                 expected=source,
             ),
-            f"umount {mountpoint}",
+            interrupting_users(f"umount {mountpoint}"),
         )
     ]

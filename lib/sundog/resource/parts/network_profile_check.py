@@ -4,6 +4,7 @@ nwamd(8) removes every address that it did not configure (nwamd_ncu_handle_if_st
 svc:/network/physical:nwam is enabled. Solaris 11.4 has neither that instance nor reactive profiles (netadm(8)).
 """
 
+from sundog._cautions import after_drain
 from sundog.kinds import Problem
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
@@ -21,6 +22,6 @@ def profile_problems(host: Host) -> list[Problem]:
         CodedProblem(
             "network-unusable",
             msg("{nwam} is enabled on this host, and removes addresses that it did not configure", nwam=NWAM),
-            f"svcadm disable {NWAM}; svcadm enable svc:/network/physical:default",
+            after_drain(f"svcadm disable {NWAM}; svcadm enable svc:/network/physical:default"),
         )
     ]

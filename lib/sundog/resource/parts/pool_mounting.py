@@ -5,6 +5,7 @@ The parameter `pool` may also be the top of a replicated dataset tree.
 
 from typing import Iterator, Sequence
 
+from sundog._cautions import interrupting_users
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import msg
 from sundog.replication.store import is_in_copy
@@ -165,7 +166,9 @@ def _describe_nested_mount(pool: str, mountpoint: str, mount: mnttab.Mount) -> M
             place=mount.place,
             other=msg("pool {pool}", pool=mount.source.partition("/")[0]) if is_zfs else mount.source,
         ),
-        msg("change one of the mount points: zfs set mountpoint=PLACE {source}", source=mount.source)
+        interrupting_users(
+            msg("change one of the mount points: zfs set mountpoint=PLACE {source}", source=mount.source)
+        )
         if is_zfs
-        else f"umount {mount.place}",
+        else interrupting_users(f"umount {mount.place}"),
     )

@@ -7,6 +7,7 @@ mounted later than before, so Sundog makes that change by itself only if there i
 
 from typing import Iterator
 
+from sundog._cautions import after_drain
 from sundog.config.replica_fields import ReplicatedDataset
 from sundog.errors import SundogError
 from sundog.kinds import Problem
@@ -95,7 +96,7 @@ def pool_problems(host: Host, dataset: ReplicatedDataset) -> Iterator[Problem]:
         yield CodedProblem(
             "storage-unusable",
             msg("pool {pool} is imported with {option} on this host", pool=pool, option=option),
-            f"zpool export {pool}",
+            after_drain(f"zpool export {pool}"),
         )
     yield from damage_problems(host.run, dataset)
     parent = dataset.rpartition("/")[0]

@@ -60,7 +60,7 @@ def blocking_volumes(host: Host, pool: str, everybody: bool = False) -> list[str
     blocking = served if everybody else coverage.select_uncovered(host, served)
     return [
         msg(
-            "{volume} is served as logical unit {unit} (to release it: stmfadm delete-lu -k {unit})",
+            "{volume} is served as logical unit {unit} (to disconnect its initiators: stmfadm delete-lu -k {unit})",
             volume=volume,
             unit=unit,
         )

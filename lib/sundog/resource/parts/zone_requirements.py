@@ -3,6 +3,7 @@
 import os
 from typing import Iterator, Mapping, Optional, Sequence
 
+from sundog._cautions import after_drain
 from sundog.kinds import Problem, accept
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
@@ -188,10 +189,12 @@ def used_link_problems(host: Host, name: str, borrowed: Sequence[str]) -> Iterat
                     name=name,
                     link_name=link_name,
                 ),
-                msg(
-                    "give the zone a VNIC over {link_name}; or, if the host does not need it: ipadm delete-ip "
-                    "{link_name}",
-                    link_name=link_name,
+                after_drain(
+                    msg(
+                        "give the zone a VNIC over {link_name}; or, if the host does not need it: ipadm delete-ip "
+                        "{link_name}",
+                        link_name=link_name,
+                    )
                 ),
             )
 

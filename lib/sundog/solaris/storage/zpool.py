@@ -3,6 +3,7 @@
 import re
 from typing import NamedTuple, Optional, Sequence
 
+from sundog._cautions import interrupting_users
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import msg
 from sundog.solaris.storage.zfs import ZFS
@@ -286,7 +287,7 @@ def import_error(pool: str, result: CommandResult, force: bool) -> SundogError:
     if "is imported on" in result.said or "currently imported" in result.said:
         return PoolInUse(
             msg("pool {pool} is imported on another host now", pool=pool),
-            msg("export it there: zpool export {pool}", pool=pool),
+            interrupting_users(msg("export it there: zpool export {pool}", pool=pool)),
             message,
         )
     if "in use from other system" in result.said or "in use from another system" in result.said:
@@ -297,9 +298,11 @@ def import_error(pool: str, result: CommandResult, force: bool) -> SundogError:
         )
         return PoolInUse(
             problem.format(pool=pool),
-            msg(
-                "run 'sundog group online', which forces the import only if that host is known to be off; or "
-                "export the pool on that host"
+            interrupting_users(
+                msg(
+                    "run 'sundog group online', which forces the import only if that host is known to be off; or "
+                    "export the pool on that host"
+                )
             ),
             message,
         )
@@ -314,7 +317,7 @@ def import_error(pool: str, result: CommandResult, force: bool) -> SundogError:
     if "already exists" in result.said:
         return PoolForeign(
             msg("another pool {pool} is imported on this host", pool=pool),
-            f"zpool status {pool}; zpool export {pool}",
+            interrupting_users(f"zpool status {pool}; zpool export {pool}"),
             message,
         )
     if _NO_POOL.search(result.said):

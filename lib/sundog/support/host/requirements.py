@@ -5,6 +5,7 @@ The rows follow the manuals and sources. Requirements that can only be tested by
 
 from typing import Any, Callable, Collection, NamedTuple
 
+from sundog._cautions import after_drain, with_orderly_reboot
 from sundog.errors import SundogError
 from sundog.messages import msg, strerror
 from sundog.resource import RESOURCES
@@ -111,14 +112,14 @@ REQUIREMENTS: tuple[HostRequirement, ...] = (
         msg("a host with writable /etc and /var"),
         "zoneadm list -cp",
         system_checks.check_writable,
-        msg("zonecfg -z global set file-mac-profile=none, and reboot"),
+        with_orderly_reboot(msg("zonecfg -z global set file-mac-profile=none, and reboot")),
     ),
     HostRequirement(
         "hostid",
         msg("a unique hostid, which ZFS uses to identify a pool's owner"),
         "hostid",
         system_checks.check_hostid,
-        msg("svcadm restart svc:/system/hostid, then reboot"),
+        with_orderly_reboot(msg("svcadm restart svc:/system/hostid, then reboot")),
         types=POOL,
     ),
     HostRequirement(
@@ -214,7 +215,7 @@ REQUIREMENTS: tuple[HostRequirement, ...] = (
         msg("a host that reboots after a panic"),
         "grep halt_on_panic /etc/system /etc/system.d/*",
         system_checks.check_reboot_after_panic,
-        msg("remove that line and reboot, or the host stays down after a self-reset"),
+        with_orderly_reboot(msg("remove that line and reboot, or the host stays down after a self-reset")),
         must=False,
     ),
     HostRequirement(
@@ -286,7 +287,7 @@ REQUIREMENTS: tuple[HostRequirement, ...] = (
         msg("a host whose addresses are managed only by ipadm"),
         "svcs network/physical",
         system_checks.check_network_profile,
-        "svcadm disable network/physical:nwam; svcadm enable network/physical:default",
+        after_drain("svcadm disable network/physical:nwam; svcadm enable network/physical:default"),
         types=IP,
     ),
     HostRequirement(

@@ -17,13 +17,16 @@ SENTENCES = {
     "autoboot": msg(
         "Zone {zone} boots with its host, outside the cluster. Run this on {nodes}; it does not stop the zone:"
     ),
-    "service-enabled": msg("The service is enabled on {nodes}. Only the cluster may start it, so run this there:"),
+    "service-enabled": msg(
+        "The service is enabled on {nodes}. Only the cluster may start it, so stop it there until the group starts:"
+    ),
     "root-pool": msg("A node boots from pool {name}, so the pool cannot move."),
     "local-pools": msg("Each node has its own pool {name}. Choose a replicated dataset instead."),
     "ambiguous": msg("Several pools are named {name}. Rename all but one."),
     "not-working": msg("Pool {name} is {state}. Check its disks with 'zpool import'."),
     "held-elsewhere": msg(
-        "Another host has not exported pool {pool}, and may still write to it. Export it there before you apply."
+        "Another host has not exported pool {pool}, and may still write to it. "
+        "Export it there before you apply, which interrupts its users."
     ),
     "outside-pool": msg("{path} is not in pool {pool}, so it would not move with the group."),
     "no-storage": msg("No data moves with the group. Every node must have the data itself."),

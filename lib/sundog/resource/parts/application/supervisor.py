@@ -10,6 +10,7 @@ import time
 from typing import Iterator, Mapping, Optional
 
 from sundog import platforms, polling
+from sundog._cautions import interrupting_users
 from sundog.errors import SundogError
 from sundog.kinds import Problem
 from sundog.messages import msg
@@ -109,7 +110,7 @@ def check_competing_services(server: Application) -> list[Problem]:
                 fmri=fmri,
                 title=server.title,
             ),
-            f"svcadm disable {fmri}",
+            interrupting_users(f"svcadm disable {fmri}"),
         )
         for fmri in _find_competing_services(server)
         if smf.is_enabled(server.shell.host.run, fmri)

@@ -87,7 +87,7 @@ def describe(subject: str, code: str, detail: str, lun: str = "") -> str:
         UNRECORDED: msg("the LUN of {volume} is not recorded yet, and would not survive a failover", volume=subject),
         UNCOVERED: msg(
             "{volume} is a logical unit of no iscsi-target, and would not survive a failover (add it to a target, or: "
-            "stmfadm delete-lu {guid})",
+            "stmfadm delete-lu {guid}, which disconnects its initiators)",
             volume=subject,
             guid=detail,
         ),
