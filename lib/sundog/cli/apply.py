@@ -278,7 +278,7 @@ def find_key_problem(path: str) -> str:
         load_key(path)
     except ConfigProblem as error:
         return msg(
-            "this host has no usable cluster key: {what}; copy it from a host that has it, or {remedy}",
+            "this host has no usable cluster key: {what}; {remedy}",
             what=error.what,
             remedy=error.remedy,
         )

@@ -374,7 +374,8 @@ def test_apply_without_a_cluster_key_prints_the_remedy(file: Path, capsys: pytes
     out = read_output(capsys)[0]
     assert out.startswith(
         f"this host has no usable cluster key: key file {file.parent}/key: No such file or directory; "
-        "copy it from a host that has it, or create one with: (umask 077; "
+        "copy it from another node, because a new key would cut this node off; "
+        "only for a new cluster, create one with: (umask 077; "
     )
     assert "installed" not in out
     assert sundog(file, "apply", str(file), "--into", str(file.parent / "etc"), "--json") == 0

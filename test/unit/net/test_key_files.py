@@ -42,8 +42,8 @@ def test_unusable_password_file_is_refused(tmp_path: Path, text: bytes, mode: in
     ("text", "mode", "said"),
     [
         (base64.b64encode(bytes(32)), 0o604, "mode 0604 gives access to users other than its owner; chmod 600 "),
-        (base64.b64encode(bytes(31)), 0o600, "31 bytes, not 32; create one with: "),
-        (b"?", 0o600, "not base64; create one"),
+        (base64.b64encode(bytes(31)), 0o600, "31 bytes, not 32; copy it from another node"),
+        (b"?", 0o600, "not base64; copy it from another node"),
     ],
 )
 def test_unusable_key_file_is_refused(tmp_path: Path, text: bytes, mode: int, said: str) -> None:
@@ -53,7 +53,9 @@ def test_unusable_key_file_is_refused(tmp_path: Path, text: bytes, mode: int, sa
 
 
 def test_missing_secret_is_reported_with_how_to_create_it(tmp_path: Path) -> None:
-    with pytest.raises(ConfigProblem, match="No such file or directory; create one with: .*openssl rand"):
+    with pytest.raises(
+        ConfigProblem, match="No such file or directory; copy it from another node.*new cluster.*openssl rand"
+    ):
         load_key(str(tmp_path / "key"))
     with pytest.raises(ConfigProblem, match="No such file or directory; write the password into it"):
         read_password(str(tmp_path / "password"))

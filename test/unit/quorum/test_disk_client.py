@@ -253,7 +253,9 @@ def test_label_of_the_previous_format_is_refused_with_a_remedy(partition):
     head = struct.pack(">8s8sI32s", b"SUNDOGL1", cluster_id("shop"), len(text), hashlib.sha256(text).digest())
     raw = (head + text).ljust(SIZE, b"\0")
     partition.write_bytes(raw)
-    with pytest.raises(DiskUnusable, match="label was written by another version.* --force sundog$"):
+    with pytest.raises(
+        DiskUnusable, match="label was written by another version.* --force sundog; .* stops all groups$"
+    ):
         disk(partition).exchange(block("n1", 1))
     with pytest.raises(DiskUnusable, match="belongs to the Sundog cluster shop.* --force sundog:shop$"):
         disk(partition, cluster="bank").exchange(block("n1", 1))

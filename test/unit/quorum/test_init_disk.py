@@ -133,7 +133,7 @@ def test_another_clusters_votes_are_erased_only_with_its_name(device):
     for force in ("", "sundog", "sundog:other"):
         with pytest.raises(DiskUnusable, match="the votes of the Sundog cluster shop.* --force sundog:shop$"):
             initialise(str(device), "other", NODES, KEY, force)
-    with pytest.raises(DiskUnusable, match="--force sundog$"):
+    with pytest.raises(DiskUnusable, match="--force sundog; .* stops all groups$"):
         initialise(str(device), "shop", NODES, KEY, "sundog:shop")
     initialise(str(device), "other", NODES, KEY, "sundog:shop", idle_s=0)
     with pytest.raises(DiskUnusable, match="belongs to the Sundog cluster other"):

@@ -76,7 +76,7 @@ def test_volume_of_the_groups_own_target_does_not_block_a_switchover(monkeypatch
         }
     )
     pool = zpool.Params(PoolName("tank"))
-    by_hand = "tank/c is served as logical unit 6c (to release it: stmfadm delete-lu -k 6c)"
+    by_hand = "tank/c is served as logical unit 6c (to disconnect its initiators: stmfadm delete-lu -k 6c)"
     assert zpool.holders(here, pool) == [by_hand] and system_checks.check_exported_volumes(here) == by_hand
     assert len(zpool.holders(here, pool, everybody=True)) == 3
 

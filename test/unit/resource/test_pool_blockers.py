@@ -64,7 +64,7 @@ def test_served_volume_is_listed_with_the_command_that_releases_it(monkeypatch: 
     here, script = host()
     script.answers = {"sh list-lu -v": (0, said, "")}
     assert stop_blockers.blocking_volumes(here, "tank", everybody=True) == [
-        "tank/a is served as logical unit 600144F00 (to release it: stmfadm delete-lu -k 600144F00)"
+        "tank/a is served as logical unit 600144F00 (to disconnect its initiators: stmfadm delete-lu -k 600144F00)"
     ]
 
 

@@ -143,7 +143,7 @@ def _occupied_error(device: str, contents: PartitionContents) -> DiskUnusable:
     )
     return DiskUnusable(
         msg("{device}: holds {contents}", device=device, contents=contents.text),
-        costing_a_vote(remedy) if contents.kind.startswith("sundog") else remedy,
+        costing_a_vote(remedy) if contents.kind == "sundog" else remedy,
     )
 
 
