@@ -13,6 +13,7 @@ class VirtualFailfast:
         self._machine = machine
         self.state = FailfastState(os.path.join(machine.paths.run, "deadline"))
         self.ignores = lambda datagram: False  # which requests are lost, as during a restart of failfast
+        self.is_hung = False  # until `revive`
         self.reply_s = 0.0  # the delay of each reply
         self._process = Process(machine)
         self._socket = self._process.create_socket(socket.AF_UNIX, socket.SOCK_DGRAM)
@@ -23,8 +24,12 @@ class VirtualFailfast:
     def has_expired(self):
         return self.state.at is not None and self._machine.clock.monotonic() >= self.state.at
 
+    def revive(self):
+        self.is_hung = False
+        self._check(self.state.at)
+
     def _serve(self, datagram, sender):
-        if self.has_expired or self.ignores(datagram):
+        if self.is_hung or self.has_expired or self.ignores(datagram):
             return
         before = self.state.at
         reply = self.state.handle_request(datagram)
@@ -45,7 +50,10 @@ class VirtualFailfast:
             self._process.call_later(self._machine.clock.delay_until(at), lambda: self._check(at))
 
     def _check(self, at):
-        if self.has_expired:
+        before = self.state.at
+        if self.is_hung:
+            return
+        if self.state._has_expired(self._machine.clock.monotonic()):
             self._machine.reset("failfast", self.state.expiry)
-        elif at == self.state.at:
-            self._set_timer(at)  # the clock has stood still
+        elif at == before:
+            self._set_timer(self.state.at)  # the clock has stood still, or a request was lost

@@ -36,6 +36,8 @@ RESETTING = "/etc/svc/volatile/resetting"
 LEASE = 0
 STOP = 1
 FINAL = 2
+#: The position at which the coordinator itself keeps the lease's deadline that it last requested.
+REQUESTED = 3
 LOCK_ALL_MEMORY = 3  # MCL_CURRENT | MCL_FUTURE
 
 _RECORD = struct.Struct(">dI")  # deadline (0: none), CRC-32 of it
@@ -68,12 +70,14 @@ class MappedDeadline:
         self._map = mmap.mmap(fd, mmap.PAGESIZE)
         os.close(fd)
         self._offset = which * _STRIDE
+        at = self._read()
+        # If an update was interrupted, a deadline was armed, so the safe assumption is one that expires soon.
+        self.at = now() + _MAX_WAIT_S if at is None else at or None
+
+    def _read(self) -> float | None:
+        """Return the time in the file, 0 if there is none, or None if the record is torn."""
         at, crc = _RECORD.unpack_from(self._map, self._offset)
-        blank = not any(self._map[self._offset : self._offset + _RECORD.size])
-        if not blank and zlib.crc32(struct.pack(">d", at)) != crc:
-            # An update was interrupted. A deadline was armed, so the safe assumption is one that expires soon.
-            at = now() + _MAX_WAIT_S
-        self.at = at or None
+        return float(at) if not (at or crc) or zlib.crc32(struct.pack(">d", at)) == crc else None
 
     def set(self, at: float | None) -> None:
         number = struct.pack(">d", at or 0.0)
@@ -249,6 +253,7 @@ class FailfastState:
         self.lease = MappedDeadline(path, LEASE)
         self.stop = MappedDeadline(path, STOP)
         self.final = MappedDeadline(path, FINAL)  # other nodes rely on it, so it is never extended or disarmed
+        self._requested = MappedDeadline(path, REQUESTED)
         self.expiry = DEFAULT_EXPIRY
         self.watchdog = BmcWatchdog()
         # True once SMF has asked failfast to stop
@@ -259,6 +264,19 @@ class FailfastState:
         """The earliest armed deadline, or None."""
         armed = [deadline.at for deadline in (self.lease, self.stop, self.final) if deadline.at is not None]
         return min(armed) if armed else None
+
+    def _has_expired(self, instant: float) -> bool:
+        """Return whether the host must be reset. Once that is true, it stays true.
+
+        A failfast that hung has missed requests. The coordinator's own record shows whether the lease is still valid,
+        without a wait that would delay the reset of a host whose lease is not.
+        """
+        if self.lease.at is not None and instant >= self.lease.at:
+            self.lease.set(max(self.lease.at, self._requested._read() or 0.0))
+        if self.at is None or instant < self.at:
+            return False
+        self.final.at = self.at
+        return True
 
     @property
     def is_idle(self) -> bool:
@@ -364,14 +382,14 @@ def serve(
 ) -> None:
     """Serve requests. Once a deadline has expired, call `expire` repeatedly until the host is down.
 
-    The clock is checked before any pending request: a host that was paused beyond its deadline must not get an
+    The clock is checked before any pending request: a host that was paused beyond its lease must not get an
     extension. Returns when SMF has asked failfast to stop and no deadline is armed.
     """
     poller = select.poll()
     poller.register(sock, select.POLLIN)
     while not (keeper.is_stopping and keeper.is_idle):
         instant = clock()
-        if keeper.at is not None and instant >= keeper.at:
+        if keeper._has_expired(instant):
             expire(keeper.expiry)
             if once:
                 return
@@ -436,7 +454,7 @@ def handle_sigterm(keeper: FailfastState, expire: Callable[[str], None] = reset_
     seconds, before the file systems are flushed and unmounted. So if a deadline is armed, the host is reset now.
     """
     if keeper.at is not None and os.path.exists(RESETTING):
-        keeper.lease.set(now())
+        keeper.final.set(now())
         expire("reset")  # a crash dump would be of no use
         return  # the main loop retries the reset
     wait_s = _MAX_WAIT_S if keeper.at is None else max(0.0, keeper.at - now()) / 2

@@ -201,6 +201,16 @@ def test_second_failfast_is_refused_without_harm_to_the_group_or_host(quick: Pro
     assert quick.lab.init_pids() == quick.inits and quick.owner("n2") == "n1"
 
 
+@pytest.mark.parametrize("remedy", ["KILL", "CONT"])
+def test_hung_failfast_is_revived_without_a_reset(quick: ProtectedSite, remedy: str) -> None:
+    pid = quick.host("n1")["failfast"]["pid"]
+    quick.sh("n1", f"kill -STOP {pid}")
+    time.sleep(2 * TIMEOUT_S)  # its deadline passes, and its socket fills
+    quick.sh("n1", f"kill -{remedy} {pid}")
+    quick.until("failfast answers again", lambda: quick.said("FAILFAST-BACK", "n1"))
+    assert quick.lab.init_pids() == quick.inits and quick.owner("n2") == "n1"
+
+
 def test_stop_that_hangs_ends_within_the_limit_of_the_shutdown_and_its_group_fails_over(quick: ProtectedSite) -> None:
     quick.sh("n1", f"touch {ENDLESS}")
     quick.sh("n1", "init 5", check=False)

@@ -52,7 +52,7 @@ def test_expiry_action_can_be_set_and_queried(kept):
     keeper = FailfastState(kept)
     assert keeper.handle_request(b"expiry x1 panic") == b"ok x1"
     assert keeper.handle_request(b"state x2") == b"ok x2 pid=%d expiry=panic watchdog=off" % os.getpid()
-    assert keeper.handle_request(b"expiry x3 halt") == b"bad expiry x3 halt"
+    assert keeper.handle_request(b"expiry x3 sleep") == b"bad expiry x3 sleep"
     assert keeper.expiry == "panic"
 
 
@@ -122,6 +122,27 @@ def test_a_host_that_wakes_after_its_deadline_is_reset_before_a_longer_one_is_re
     assert expired == [("panic", 100.0)]
     asker.close()
     sock.close()
+
+
+@pytest.mark.parametrize(("requested_at", "is_reset"), [(200.0, False), (100.5, True)])
+def test_failfast_that_hung_enforces_the_newest_deadline_of_the_coordinator(kept, requested_at, is_reset):
+    MappedDeadline(kept).set(100.0)
+    keeper = FailfastState(kept)
+    MappedDeadline(kept, server.REQUESTED).set(requested_at)
+    keeper.handle_request(b"arm 2 100.100000")  # it has waited in the socket
+    assert keeper._has_expired(101.0) == FailfastState(kept)._has_expired(101.0) == is_reset
+    assert keeper._has_expired(200.0)
+
+
+def test_torn_or_late_request_does_not_prevent_a_reset(kept):
+    keeper = FailfastState(kept)
+    keeper.lease.set(100.0)
+    requested = MappedDeadline(kept, server.REQUESTED)
+    requested.set(200.0)
+    requested._map[requested._offset] ^= 1
+    assert keeper._has_expired(101.0)
+    requested.set(200.0)
+    assert keeper._has_expired(101.0)
 
 
 LIBRARY = str(Path(server.__file__).parents[2])
@@ -343,7 +364,8 @@ def test_sigterm_during_a_reboot_that_bypasses_smf_resets_the_host(kept, tmp_pat
     assert expired == [] and keeper.is_stopping and keeper.at > now() + 3000
     resetting.touch()
     server.handle_sigterm(keeper, expired.append)
-    assert expired == ["reset"] and FailfastState(kept).at <= now()
+    MappedDeadline(kept, server.REQUESTED).set(now() + 3600)
+    assert expired == ["reset"] and FailfastState(kept)._has_expired(now())
 
 
 GROUPS = """

@@ -316,7 +316,7 @@ class LocalReportBuilder:
                 msg("failfast on {node} does not answer, so no group can start there", node=name),
                 msg(
                     "see '{command}' on {node}; if it is online, it hangs, and 'kill -9' of those "
-                    "processes makes {manager_name} restart it",
+                    "processes makes {manager_name} restart it, while the groups keep running",
                     command=commands.show_processes(commands.short_daemon_name("failfast")),
                     node=name,
                     manager_name=platforms.current().manager_name,

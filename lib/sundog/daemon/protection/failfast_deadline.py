@@ -1,11 +1,13 @@
 """Sends the lease deadline to failfast, and tracks whether failfast has acknowledged the current one."""
 
 import asyncio
+import os
 from typing import Callable, Optional
 
 from sundog import platforms, runtime
 from sundog.failfast import sockets
 from sundog.failfast.host_reset import reset_host
+from sundog.failfast.server import REQUESTED, MappedDeadline
 from sundog.messages import msg, strerror
 from sundog.system import host_speed
 from sundog.system.async_wait import wait_for
@@ -56,6 +58,7 @@ class DeadlineKeeper:
         self._sock, _ = sockets.bind_privately(own, runtime.current().create_socket)
         sockets.remove_if_exists(own)  # an earlier release bound the socket there
         sockets.hide_legacy_socket(peer)
+        self._requested = MappedDeadline(os.path.join(os.path.dirname(peer), "deadline"), REQUESTED)
 
     @property
     def enforced_at(self) -> Optional[float]:
@@ -144,7 +147,10 @@ class DeadlineKeeper:
         # The message is repeated if its reply is lost or late.
         if self._retry is None:
             self._retry = self.loop.call_later(_RETRY_S, self._retry_if_unacknowledged)
-        message = f"disarm {self._id}" if self.at in (None, float("inf")) else f"arm {self._id} {self.at:.6f}"
+        is_armed = self.at not in (None, float("inf"))
+        # The record never disarms failfast for good, because a later coordinator may not know it.
+        self._requested.set(self.at if is_armed else self.loop.time() + SILENT_AFTER_S)
+        message = f"arm {self._id} {self.at:.6f}" if is_armed else f"disarm {self._id}"
         try:
             self._sock.sendto(message.encode(), self.peer)
         except OSError as error:
