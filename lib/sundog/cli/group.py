@@ -579,10 +579,8 @@ def run_requests(session: Session, goals: Sequence[GroupGoal], timeout: Optional
             outcomes[goal.group] = GoalOutcome(False, error.what, code=error.code)
             late.append(goal.group)
     if timeout is not None:
-        wait_for_first_checks(session, outcomes)
-        started = [goal for goal in goals if goal.request != "offline" and outcomes[goal.group].ok]
-        groups = session.control.status()["groups"] if started else {}
-        for goal in started:
+        groups = wait_for_first_checks(session, outcomes)
+        for goal in [goal for goal in goals if goal.request != "offline" and outcomes[goal.group].ok]:
             outcomes[goal.group] = find_partial_start(goal, groups.get(goal.group)) or outcomes[goal.group]
     report_all(session, goals[0].request, outcomes, late)
 
@@ -699,8 +697,7 @@ def run_request(
         and name in earlier
         and earlier[name]["state"] == "online"
     ]
-    wait_for_first_checks(session, [group])
-    partial = find_partial_start(goal, session.control.status()["groups"].get(group))
+    partial = find_partial_start(goal, wait_for_first_checks(session, [group]).get(group))
     if partial is not None:
         raise Failed(partial.text, partial.remedy, code=partial.code)
     session.print_result(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import closing, suppress
-from typing import TYPE_CHECKING, Collection, Optional
+from typing import TYPE_CHECKING, Collection, Mapping, Optional
 
 from sundog import runtime
 from sundog.control.client import NoDaemon, ReplyStream
@@ -127,22 +127,27 @@ def is_waiting_for_node(goal: GroupGoal, now: Optional[GroupStatus]) -> bool:
     return goal.request != "offline" and now is not None and now["state"] == "offline"
 
 
-def wait_for_first_checks(session: ProcedureSession, groups: Collection[str]) -> None:
+def wait_for_first_checks(session: ProcedureSession, groups: Collection[str]) -> Mapping[str, GroupStatus]:
     """Wait while a check of these groups has yet to pass, and name the groups for which the wait is too short.
 
-    The request has succeeded, whatever happens here.
+    Return the last status of the groups. The request has succeeded, whatever happens here.
     """
     clock = runtime.current()
     until = clock.monotonic() + _FIRST_CHECKS_S
+    statuses: Mapping[str, GroupStatus] = {}
     with suppress(NoDaemon, KeyboardInterrupt):
-        while (pending := _describe_pending(session, groups)) and clock.monotonic() < until:
+        while groups:
+            statuses = session.control.status()["groups"]
+            pending = _describe_pending(statuses, groups)
+            if not pending or clock.monotonic() >= until:
+                for line in pending:
+                    session.warn(line)
+                break
             clock.sleep(_POLL_S)
-        for line in pending:
-            session.warn(line)
+    return statuses
 
 
-def _describe_pending(session: ProcedureSession, groups: Collection[str]) -> list[str]:
-    statuses = session.control.status()["groups"] if groups else {}
+def _describe_pending(statuses: Mapping[str, GroupStatus], groups: Collection[str]) -> list[str]:
     services = {name: one["service"] for name, one in statuses.items() if name in groups and "service" in one}
     return [
         msg("group {name} is {state} ({why})", name=name, state=word(one["label"]), why=describe_service_cause(one))
