@@ -145,7 +145,9 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         host_unit.start(host.run, params.service)
     elif params.zone:
         _start_in_zone(host, params, params.zone)
-    elif not is_settled(read_state(host, params), *RUNNING_STATES):
+    elif not is_settled(instance := read_state(host, params), *RUNNING_STATES):
+        if _has_failed_stop(host, params, instance):
+            _clear_maintenance(host, params)
         smf.enable(host.run, [params.service])
         wait_for_state(host, params, *RUNNING_STATES)
 
@@ -156,8 +158,9 @@ def _start_in_zone(host: Host, params: Params, zone: str) -> None:
     warning = service_control.describe_early_start(host.run, zone, params.service)
     if warning:
         log(f"sundog: {warning}")
-        if instance.state == smf.MAINTENANCE:  # it may have failed only because it started too early
-            _disable(host, params)
+    # It may have failed only because it started too early.
+    if (warning and instance.state == smf.MAINTENANCE) or _has_failed_stop(host, params, instance):
+        _clear_maintenance(host, params)
     smf.enable(_smf_of(host, params), [params.service])
     wait_for_state(host, params, *RUNNING_STATES)
 
@@ -196,12 +199,35 @@ def _disable(host: Host, params: Params) -> None:
     if instance is not None and not is_settled(instance, smf.DISABLED):
         with contextlib.suppress(SundogError):
             _continue_processes(host, params)
-        smf.disable(run, [params.service])
+        if not _has_failed_stop(host, params, instance):
+            smf.disable(run, [params.service])
         wait_for_state(host, params, smf.DISABLED)
 
 
+def _has_failed_stop(host: Host, params: Params, instance: smf.InstanceState) -> bool:
+    """Return whether a transient service went into maintenance when it was disabled, so that its effect may remain.
+
+    Disabling it again would clear that state without running a method. SMF has killed any other service's processes.
+    """
+    run = _smf_of(host, params)
+    return (
+        is_settled(instance, smf.MAINTENANCE)
+        and smf.read_property(run, params.service, "startd/duration") == "transient"
+        and not smf.is_enabled(run, params.service)
+    )
+
+
+def _clear_maintenance(host: Host, params: Params) -> None:
+    smf.disable(_smf_of(host, params), [params.service])
+    wait_for_state(host, params, smf.DISABLED)
+
+
 def kill_processes(host: Host, params: Params) -> None:
-    """Kill the processes of the service, including a stop method that hangs."""
+    """Kill the processes of the service, including a method that hangs. SMF would repeat an enabled service's start."""
+    if not params.unit and _read_zone_id(host, params) is not None:
+        with contextlib.suppress(SundogError):
+            if read_state(host, params).next_state == smf.ONLINE:
+                smf.disable(_smf_of(host, params), [params.service])
     if not params.zone:
         platforms.current().processes.kill_all(host.run, params.service)
     elif zone_id := _read_zone_id(host, params):

@@ -448,6 +448,28 @@ def test_a_service_in_maintenance_is_a_failure() -> None:
         service.start(here, SERVICE, PERMIT)
 
 
+def test_transient_service_whose_stop_method_has_failed_stays_unstopped(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(service, "POLL_INTERVALS_S", (0.0,))
+    properties = [(0, "transient\n", ""), (0, "false\n", "")]
+    here, script = host(svcs=svcs("maintenance"), svcprop=properties, svcadm=NOTHING, ctstat=NOTHING)
+    with pytest.raises(service.ServiceFailed):
+        service.stop(here, SERVICE)
+    assert f"svcadm disable -t {HTTP}" not in script.asked, "it would clear the failure without any stop method"
+
+
+def test_start_clears_the_failed_stop_of_a_transient_service() -> None:
+    states = [svcs("maintenance"), svcs("disabled"), svcs("online")]
+    here, script = host(svcs=states, svcprop=[(0, "transient\n", ""), (0, "false\n", "")], svcadm=NOTHING)
+    service.start(here, SERVICE, PERMIT)
+    assert [line.split()[1] for line in script.asked if "svcadm" in line] == ["disable", "enable"]
+
+
+def test_starting_service_is_disabled_before_its_processes_are_killed() -> None:
+    here, script = host(svcs=svcs("offline*", "online"), svcadm=NOTHING, ctstat=NOTHING)
+    service.kill_processes(here, SERVICE)
+    assert script.asked[1] == f"svcadm disable -t {HTTP}"
+
+
 def test_preflight_refuses_a_persistently_enabled_service() -> None:
     here, script = host(svcs=svcs("online"), svcprop=(0, "true\n", ""))
     assert "svcadm disable" in str(service.preflight(here, SERVICE)[0])

@@ -162,7 +162,7 @@ def test_service_that_failed_at_the_zones_boot_is_started_again_and_reported(mon
     monkeypatch.setattr(service_control, "wait_for_boot", lambda *_: None)
     here, script = host(
         zoneadm=RUNNING,
-        svcs=states("maintenance", "maintenance", "disabled", "online"),
+        svcs=states("maintenance", "disabled", "online"),
         svcprop=(0, "true\n", ""),
         ctstat=NOTHING,
         zlogin=NOTHING,
