@@ -3,6 +3,7 @@
 import asyncio
 
 from simulation.checks import exemptions
+from sundog.core.ledger._host_loss import IDLE_HOST, PAUSED
 from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED
 
 _POLL_S = 0.5
@@ -73,7 +74,10 @@ class RecoveryJudge:
         members = [one for one in self._cluster.machines if _is_member(one)]
         for name, entry in self._cluster.invariants.latest.groups.items():
             loss = entry.host_loss
-            is_held = loss is not None and (loss.restraint or entry.state == STOP_FAILED) and loss.count <= lost_hosts
+            if loss is None or loss.count > lost_hosts:
+                continue
+            is_paused = loss.restraint in (PAUSED, IDLE_HOST) and loss.count >= (2 if loss.by_stop else 3)
+            is_held = is_paused or entry.state == STOP_FAILED
             if is_held and members and name not in self._cleared:
                 self._cleared.add(name)
                 await self._faults.run_command(members[0], f"group clear {name}")

@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING
 
 from sundog.core.cause import codes
 from sundog.core.ledger import failure_causes
-from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, STOPPING, GroupEntry, Ledger
+from sundog.core.ledger._host_loss import IDLE_HOST, PAUSED
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.kinds import RESET
 
 if TYPE_CHECKING:
@@ -26,6 +27,7 @@ class CostChecker:
         self._world = world
         self._losses: Counter[str] = Counter()  # by group: the hosts that were lost while it started or stopped
         self._lost_by_stop_at: dict[str, float] = {}  # by group, if its latest loss was one
+        self._was_stopping: set[str] = set()  # the groups whose latest loss was not during a start
         self._stopping_since: dict[str, float] = {}
 
     def follow_ledger(self, before: Ledger, after: Ledger) -> None:
@@ -40,6 +42,7 @@ class CostChecker:
             has_left = new.force and (new.state == OFFLINE or new.epoch != old.epoch)
             if has_left and old.state not in (OFFLINE, ONLINE) and self._has_lost_owner(old):
                 self._losses[name] += 1
+                (self._was_stopping.discard if old.state == STARTING else self._was_stopping.add)(name)
                 self._lost_by_stop_at[name] = self._world.now if _awaits_reset(old) else _NEVER
 
     def _has_lost_owner(self, entry: GroupEntry) -> bool:
@@ -56,7 +59,8 @@ class CostChecker:
         if entry.host_loss is None:
             return False
         if entry.state == OFFLINE:
-            return self._losses[name] >= 2 and bool(entry.host_loss.restraint)
+            is_paused = entry.host_loss.restraint in (PAUSED, IDLE_HOST)
+            return is_paused and self._losses[name] >= (2 if name in self._was_stopping else 3)
         is_blocked = entry.state == STOP_FAILED and entry.cause.code != codes.STOP_FAILED_RESET
         return is_blocked and self._losses[name] >= 1 and owner is not None and owner.has_failed_stop
 

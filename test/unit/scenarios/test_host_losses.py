@@ -213,11 +213,11 @@ def test_start_that_panics_is_retried_on_an_idle_host_after_a_pause(tmp_path):
         panic_at_starts(shop)
         await run(shop, "group", "restart", "web", "--no-wait")
         await sleep(PAUSE_S)
-        assert lost == ["n1", "n2"]
+        assert len(lost) == 3
         assert "group-cost-host" in await read_problems(shop)
         starts = shop.count_starts("app", "mail")
         await sleep(PAUSE_S)
-        assert (len(lost), shop.count_starts("app", "mail")) == (3, starts)
+        assert (len(lost), shop.count_starts("app", "mail")) == (4, starts)
         repair(shop)
         await run(shop, "group", "clear", "web")
         await shop.expect_service(within_s=20)
@@ -238,6 +238,24 @@ def test_group_that_starts_beside_the_culprit_is_not_kept_down(tmp_path):
         assert (await read_problems(shop))["group-cost-host"]["group"] == "web"
 
     play(tmp_path, 2, scene, MAIL.replace("n2, n1", "n1, n2"))
+
+
+def test_power_cuts_during_two_consecutive_starts_do_not_keep_the_group_down(tmp_path):
+    async def scene(shop):
+        lost = watch_losses(shop)
+        for machine in shop.cluster.machines:
+            machine.resource("web", "data").start_s = 10.0
+        await run(shop, "group", "restart", "web", "--no-wait")
+        for node in ("n1", "n2"):
+            data = shop.cluster[node].resource("web", "data")
+            await shop.cluster.until(lambda data=data: data.is_active and not data.has_started, 90)
+            await sleep(5)
+            shop.cluster[node].reset()
+        await shop.expect_service(within_s=120)
+        await sleep(10)
+        assert lost == ["n1", "n2"] and "group-cost-host" not in await read_problems(shop)
+
+    play(tmp_path, 2, scene, MAIL)
 
 
 def test_power_cut_during_a_start_is_followed_by_a_failover(tmp_path):

@@ -42,7 +42,9 @@ def _blame_groups(owned: Mapping[str, GroupEntry]) -> dict[str, HostLoss]:
     suspects = {name: entry for name, entry in owned.items() if _is_suspect(entry)}
     most = max(map(_count_losses, suspects.values()), default=0)
     likeliest = {name: entry for name, entry in suspects.items() if _count_losses(entry) == most}
-    return {name: _add_loss(entry, PAUSED if len(likeliest) == 1 else ALONE) for name, entry in likeliest.items()}
+    # Two power cuts may hit two starts in a row, so a start is the culprit only if it has had another chance.
+    is_clear = len(likeliest) == 1 and (most >= 2 or all(entry.state == STOPPING for entry in likeliest.values()))
+    return {name: _add_loss(entry, PAUSED if is_clear else ALONE) for name, entry in likeliest.items()}
 
 
 def _count_losses(entry: GroupEntry) -> int:

@@ -6,7 +6,7 @@ from sundog.records import dataclass
 UNRESTRAINED = ""
 PAUSED = "paused"  # it starts on no node
 IDLE_HOST = "idle-host"  # the pause is over, and it starts only on a node that serves no other group
-ALONE = "alone"  # several groups are suspected, so it starts only while no other group starts on the node
+ALONE = "alone"  # the group is only suspected, so it starts only while no other group starts on the node
 
 
 @dataclass(frozen=True)

@@ -7,7 +7,8 @@ the same on every node, so the ledger keeps a record (`GroupEntry.host_loss`), w
 * After a failed stop, Sundog gives up nothing else that serves. It does not move the group while another of its
   applications works, and it resets no host that serves another group. A group that fails to stop there stays blocked,
   and its stop is retried after each pause.
-* After a second loss, the group starts only after a pause, and only on a host that serves no other group.
+* After a second loss, the group starts only after a pause, and only on a host that serves no other group. If that
+  loss was during a start, it may have been a power cut, so the group first gets one start beside no other start.
 
 This module answers from the ledger alone. The leader writes the record, and times the pauses
 (core/lead/_host_loss_records.py).
@@ -61,7 +62,7 @@ def start_objection(group: Group, node: str, ledger: Ledger) -> Optional[str]:
         return None
     neighbours = _list_neighbours(group, node, ledger)
     if loss.restraint == ALONE and any(other.state == STARTING for other in neighbours):
-        return msg("hosts were lost while it started beside other groups, so it waits until those have started")
+        return msg("hosts were lost while it started, so it waits until other groups have started")
     # Groups that one outage has held together must all be able to return.
     is_busy = any(other.host_loss is None or other.host_loss.count < 2 for other in neighbours)
     if loss.restraint == PAUSED or (loss.restraint == IDLE_HOST and is_busy):
