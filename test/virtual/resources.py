@@ -7,6 +7,8 @@ from sundog import resource
 from sundog.errors import SundogError
 from virtual import threads
 
+_SLOW_START_S = 20.0  # nothing kills a shorter start
+
 
 class Task(NamedTuple):
     """The parameters of `task`, a resource type without hooks that exists only in tests."""
@@ -38,7 +40,10 @@ class VirtualResource:
         self.is_active = True
         self.has_started = False
         self.during_start()
-        threads.sleep(self.start_s)
+        if self.start_s < _SLOW_START_S:
+            threads.sleep(self.start_s)
+        elif self.wait_for_kill(self.start_s):
+            raise SundogError("the start method was killed")
         if self.start_error:
             raise SundogError(self.start_error)
         self.has_started = True
@@ -57,7 +62,7 @@ class VirtualResource:
 
     def wait_for_kill(self, timeout_s=None):
         self._killed = threads.Event()
-        self._killed.wait(timeout_s)
+        return self._killed.wait(timeout_s)
 
     def kill(self):
         if self._killed is not None:

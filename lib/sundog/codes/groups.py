@@ -255,7 +255,7 @@ GROUPS: dict[str, JournalCode] = {
         WARNING,
         "owner",
         "a resource did not stop, so the node killed its processes, left it to the halt of its zone, or ended what "
-        "held its storage",
+        "held its storage; or it killed a slow start that delayed the stop",
         msg("correct the stop command, or repeat the job that was ended"),
     ),
     "STOP-FAILED": JournalCode(

@@ -11,8 +11,8 @@ from sundog.core.cause.sentences import render_cause
 from sundog.core.group.service_verdict import FAILED, INTERRUPTED, SERVING, UNVERIFIED, Verdict
 from sundog.core.lead import config_change_probation
 from sundog.core.ledger import maintenance
-from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry, Ledger
-from sundog.health._application_sentence import describe_applications
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOP_FAILED, GroupEntry, Ledger
+from sundog.health._application_sentence import DOWN, describe_applications
 from sundog.health._applications import assess_applications, is_blame_uncertain
 from sundog.health._legacy_reports import derive_verdict
 from sundog.health.evidence import Evidence, NodeReport
@@ -71,15 +71,17 @@ def read_with_quorum(group: str, evidence: Evidence) -> ServiceState:
     if is_owner_down(entry, evidence):
         waits = entry.reason if entry.cause.code == codes.WAITS_FOR_FENCE else msg("the failover is waiting")
         return _unknown(OWNER_DOWN, join("; ", (msg("its owner {owner} is down", owner=entry.owner), waits)))
-    if entry.state != ONLINE:
+    if entry.state not in (STARTING, ONLINE):
         return _read_transition(group, entry, evidence)
-    service = _read_online_group(group, entry, evidence)
+    service = (_read_online_group if entry.state == ONLINE else _read_transition)(group, entry, evidence)
     verdict = _find_verdict(group, entry, evidence)
     if verdict is None or service.state in (SERVING, UNKNOWN) or group not in evidence.cluster.groups:
         return service
     if is_blame_uncertain(evidence.cluster.groups[group], verdict.cause):
         return service
     applications = assess_applications(evidence.cluster.groups[group], verdict.resource_states)
+    if entry.state == STARTING and set(applications.values()) <= {DOWN}:
+        return service
     reason = join("; ", filter(None, (service.reason, describe_applications(applications))))
     return service._replace(reason=reason, applications=applications) if applications else service
 

@@ -110,6 +110,17 @@ def test_a_failed_start_does_not_export_the_pool_under_a_database_and_resets_no_
     assert site.lab.init_pids() == boots and not site.journal("STOP-FAILED")
 
 
+def test_move_kills_a_start_that_hangs_and_stops_the_database_before_its_pool(site: ServingSite) -> None:
+    here, other = site.places("files")
+    boots = site.lab.init_pids()
+    crash_into_a_slow_start(site, here)
+    site.sh("n1", f"sundog group move files --node {other} --force --no-wait")
+    site.until("the group has moved", lambda: site.state(other, DB) == "online", 90)
+    notes = site.lines(here, NOTES)
+    assert notes[-1] == "stop mounted" and notes.count("start mounted") == 1
+    assert site.lab.init_pids() == boots and not site.journal("STOP-FAILED")
+
+
 def test_stop_waits_for_a_restarting_database_even_across_a_coordinator_restart(site: ServingSite) -> None:
     here, _ = site.places("files")
     boots = site.lab.init_pids()

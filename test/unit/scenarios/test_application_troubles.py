@@ -1,10 +1,11 @@
 """Lasting faults of one application meet other troubles. Each test counts what the healthy applications lose."""
 
+import json
 from asyncio import sleep
 
 import pytest
 
-from virtual.containment.estate import FLAPS, HANGS, START_TIMEOUT_S, play
+from virtual.containment.estate import FLAPS, HANGS, play
 from virtual.containment.sequence import NO_ANSWER, NO_START
 from virtual.two_sites import SOURCE, run_on_sites
 
@@ -35,7 +36,87 @@ groups:
 WITH_WIKI = COMMANDS + "      wiki: {type: exec, start: /opt/wiki, probe: /opt/wiki ping, needs: [data]}\n"
 
 
-def test_move_awaits_one_hanging_start_before_it_stops_the_neighbours(tmp_path):
+AFTER_WEB = """
+  mail:
+    nodes: [NODES]
+    after: [web]
+    resources:
+      app: {type: exec, start: /opt/mail}
+"""
+
+
+def count_starts(estate, node, name):
+    return [method for method, _ in estate.find(estate.cluster[node], name).runs].count("start")
+
+
+@pytest.mark.parametrize("fault", ["crash", "hang"])
+def test_neighbour_is_recovered_while_the_stop_of_a_restart_hangs(tmp_path, fault):
+    async def scene(estate):
+        n1 = estate.cluster["n1"]
+        wiki = estate.find(n1, "web.wiki")
+        wiki.stop_hangs, wiki.survives_kill = True, False
+        estate.break_resource("web.wiki", NO_ANSWER, "n1")
+        await estate.cluster.until(lambda: "RESTARTING" in n1.codes(), 60)
+        await sleep(100)
+        estate.break_resource("web.shop", NO_START if fault == "crash" else NO_ANSWER, "n1")
+        await estate.cluster.until(lambda: count_starts(estate, "n1", "web.shop") > (3 if fault == "crash" else 1), 60)
+        estate.repair("web.shop")
+        await estate.cluster.until(lambda: estate.server("web.shop") == "n1", 60)
+        assert count_starts(estate, "n1", "web.wiki") == 1
+        estate.repair("web.wiki")
+        await estate.cluster.until(estate.all_serve, 560)  # the neighbour's restart has not put off the kill
+        assert not estate.interruptions["web.db"] and not n1.resets
+
+    optional = WITH_WIKI.replace("start: /opt/shop", "critical: false, start: /opt/shop")
+    play(tmp_path, optional, scene)
+
+
+def test_neighbours_are_checked_while_a_critical_application_hangs_in_the_first_start(tmp_path):
+    async def scene(estate):
+        n1, n2 = estate.cluster.machines
+        estate.break_resource("web.wiki", HANGS, "n2")
+        n1.power_off()
+        await estate.cluster.until(lambda: estate.server("web.shop") == "n2", 90)
+        await sleep(30)
+        web = json.loads((await n2.sundog("status", "--json")).out)["groups"]["web"]
+        assert web["state"] == "starting" and not count_starts(estate, "n2", "mail.app")
+        assert web["service"]["applications"] == {"db": "serving", "shop": "serving", "wiki": "down"}
+        estate.break_resource("web.shop", NO_ANSWER, "n2")
+        await estate.cluster.until(lambda: count_starts(estate, "n2", "web.shop") == 2, 60)
+
+    play(tmp_path, WITH_WIKI + AFTER_WEB, scene)
+
+
+def test_commands_and_later_groups_await_a_slow_critical_application(tmp_path):
+    async def scene(estate):
+        n1, n2 = estate.cluster.machines
+        estate.find(n2, "web.wiki").start_s = 90
+        assert (await n1.sundog("group", "offline", "mail", "web")).status == 0
+        assert (await n1.sundog("group", "online", "mail", "web", "--node", "n2", "--no-wait")).status == 0
+        await sleep(60)
+        assert not estate.server("mail.app") and "GROUP-ONLINE" not in n2.codes()
+        assert (await n1.sundog("group", "online", "web")).status == 0
+        assert estate.server("web.wiki") == "n2"
+        await estate.cluster.until(estate.all_serve, 10)
+        await sleep(60)
+        assert not {"SERVICE-DOWN", "GROUP-ILL", "RESOURCE-ILL"}.intersection(n2.codes())
+
+    play(tmp_path, WITH_WIKI + AFTER_WEB, scene)
+
+
+def test_shutdown_ends_a_hanging_start(tmp_path):
+    async def scene(estate):
+        n1 = estate.cluster["n1"]
+        estate.break_resource("web.wiki", HANGS, "n1")
+        await sleep(30)
+        n1.shut_down(False)
+        await estate.cluster.until(estate.all_serve, 20)
+        assert not n1.resets and estate.longest_outage_s("web.shop-http") < 10
+
+    play(tmp_path, ZONES, scene)
+
+
+def test_move_ends_a_hanging_start_before_it_stops_the_neighbours(tmp_path):
     async def scene(estate):
         estate.break_resource("web.wiki", HANGS, "n1")
         await sleep(10)
@@ -43,7 +124,7 @@ def test_move_awaits_one_hanging_start_before_it_stops_the_neighbours(tmp_path):
         await sleep(20)
         assert estate.longest_outage_s("web.shop-http") < 10
         assert estate.server("web.wiki-http") == "n2"
-        assert estate.longest_outage_s("web.wiki-http") < START_TIMEOUT_S + 20
+        assert estate.longest_outage_s("web.wiki-http") < 30
 
     play(tmp_path, OPTIONAL_WIKI, scene)
 
@@ -141,7 +222,7 @@ def test_failover_for_a_neighbour_leaves_the_zones_running_until_a_hanging_start
         estate.break_resource("web.wiki", HANGS, "n1")
         await sleep(10)
         estate.break_resource("web.shop-http", NO_START, "n1")
-        await estate.cluster.until(estate.all_serve, START_TIMEOUT_S + 20)
+        await estate.cluster.until(estate.all_serve, 60)
         assert estate.longest_outage_s("web.shop") < 10
 
     play(tmp_path, OPTIONAL_WIKI, scene)

@@ -139,6 +139,8 @@ class GroupAgent:
         self._explained: dict[str, bool] = {}  # False if the only sign is that a dependency is in maintenance
         self._assessed: dict[str, ServiceAssessed] = {}
         self._interrupted: set[str] = set()  # their dependents wait
+        # Online here, so that their applications are checked, but reported as starting (`Activated.is_partial`).
+        self._partly_started: set[str] = set()
         self._devices = pool_device_records.DeviceObservations()
         self._held_stops: set[str] = set()  # groups whose graceful stop waits for a replica to catch up
 
@@ -150,6 +152,8 @@ class GroupAgent:
             self._assessed.pop(group, None)
         else:
             self.local[group] = record
+        if record is None or record.state != "online":
+            self._partly_started.discard(group)
         self._update_active()
         unchanged = {report.group: report for report in self.reports if report.group != group}
         self.reports = tuple(
@@ -166,6 +170,8 @@ class GroupAgent:
 
     def _build_report(self, group: str, record: LocalGroup) -> GroupReport:
         report = self._devices.attach(record.to_report(group))
+        if group in self._partly_started:
+            return replace(report, state="starting")
         return replace(report, is_interrupted=True) if group in self._interrupted else report
 
     def handle_assessed(self, event: ServiceAssessed) -> None:
@@ -310,15 +316,25 @@ class GroupAgent:
     def handle_activated(self, event: Activated, now: float = float("-inf")) -> list[Effect]:
         """Record the result of a group's start."""
         record = self.local.get(event.group)
-        if record is None or record.epoch != event.epoch or record.state != "starting":
+        if record is None or record.epoch != event.epoch:
             return []
-        if event.ok:
+        if record.state == "starting":
+            if not event.ok:
+                finding = Cause(codes.RESOURCE_FAILED, resource=event.resource, detail=event.detail or event.reason)
+                return self._fail_group(event.group, record, finding)
+            self._partly_started.add(event.group)
             self._set_record(event.group, replace(record, state="online"))
             self._recovery.record_online(now, event.group)
-            text = msg("group {group} is online on {node}", group=event.group, node=self.name)
-            return [JournalMessage("GROUP-ONLINE", "notice", text, event.group, self.name)]
-        finding = Cause(codes.RESOURCE_FAILED, resource=event.resource, detail=event.detail or event.reason)
-        return self._fail_group(event.group, record, finding)
+        return [] if event.is_partial else self._finish_start(event.group)
+
+    def _finish_start(self, group: str) -> list[Effect]:
+        """Report the group as online. The failure of an application that has run does so too, to allow its recovery."""
+        if group not in self._partly_started:
+            return []
+        self._partly_started.remove(group)
+        self._set_record(group, self.local[group])
+        text = msg("group {group} is online on {node}", group=group, node=self.name)
+        return [JournalMessage("GROUP-ONLINE", "notice", text, group, self.name)]
 
     def handle_group_failed(self, now: float, event: GroupFailed, ledger: Ledger) -> list[Effect]:
         """Record that the service manager has given up on a resource.
@@ -336,7 +352,8 @@ class GroupAgent:
             and self._has_resource(event.group, event.resource)
         ):
             self._recovery.record_unit_failure(now, event)
-            return [self._log_unhealthy(event.group, finding)]
+            online = [] if event.at_start else self._finish_start(event.group)
+            return [*online, self._log_unhealthy(event.group, finding)]
         return self._fail_group(event.group, record, finding)
 
     def handle_identities(self, event: IdentitiesFound) -> list[Effect]:
@@ -398,7 +415,9 @@ class GroupAgent:
         finding = Cause(
             codes.RESOURCE_FAILED, resource=event.resource, monitor=event.monitor, detail=event.result.message
         )
-        return [self._log_unhealthy(event.group, finding)] if is_local and self._recovery.record_failure(event) else []
+        if not (is_local and self._recovery.record_failure(event)):
+            return []
+        return [*self._finish_start(event.group), self._log_unhealthy(event.group, finding)]
 
     def handle_healthy(self, event: ResourceHealthy) -> list[Effect]:
         """Record a good health check, and log it if the resource was unhealthy before."""

@@ -64,6 +64,8 @@ class Activated:
     reason: str = ""
     resource: str = field(default="", compare=False)  # the resource that `reason` is about, if there is one
     detail: str = field(default="", compare=False)  # `reason` without the name of that resource, if it begins with it
+    #: Some applications run, and a critical resource is still starting. Another event follows when that has ended.
+    is_partial: bool = False
 
 
 @dataclass(frozen=True)

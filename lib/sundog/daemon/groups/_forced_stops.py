@@ -8,7 +8,7 @@ from typing import Any, Callable
 from sundog import polling
 from sundog.config.model import Group, Resource
 from sundog.daemon.groups._stop_forces import StopForces
-from sundog.daemon.groups._stop_ladder import ForcedStop, find_zone, has_processes
+from sundog.daemon.groups._stop_ladder import ForcedStop, StartKill, find_zone, has_processes
 from sundog.daemon.groups.direct_stops import RETRY_INTERVAL_S, DirectStopper, DirectStopResult
 from sundog.daemon.groups.layered_stop import RETRY_PERIOD_S
 from sundog.daemon.groups.state_machine_types import DirectStop
@@ -26,7 +26,7 @@ MAX_LOGGED_HOLDERS = 20
 
 
 class ForcedStopper(DirectStopper):
-    """A direct stopper that also takes the order `ForcedStop`."""
+    """A direct stopper that also takes the orders `ForcedStop` and `StartKill`."""
 
     def __init__(
         self,
@@ -42,6 +42,9 @@ class ForcedStopper(DirectStopper):
         self._without_released = without_released
 
     async def stop_resources(self, group: Group, order: DirectStop) -> DirectStopResult:
+        if isinstance(order, StartKill):
+            await self._kill_start(group, order.resources[0])
+            return DirectStopResult("", "", False)
         if not isinstance(order, ForcedStop):
             return await super().stop_resources(group, order)
         resource = next(one for one in group.resources if one.name in order.resources)
@@ -52,6 +55,20 @@ class ForcedStopper(DirectStopper):
                 reason = msg("{resource}: {error}", resource=resource.name, error=str(error))
                 return DirectStopResult(reason, resource.name, isinstance(error, ProcessStuck), str(error))
         return DirectStopResult("" if is_stopped else order.reason, resource.name, False)
+
+    async def _kill_start(self, group: Group, name: str) -> None:
+        """A kill that fails is no failure of the stop, which then waits for the start's own timeout."""
+        resource = self._without_released(group).find_resource(name)
+        if resource is not None:
+            text = msg(
+                "the start of {resource} of group {group} delays a stop, so it is killed",
+                resource=name,
+                group=group.name,
+            )
+            self._write_entry(group, text)
+            with contextlib.suppress(SundogError):
+                await self._call(self._host.kill_unit, group, resource)
+                await self._call(self._host.kill_other_processes, group, resource)
 
     async def _force(self, group: Group, resource: Resource, order: ForcedStop) -> bool:
         """Return whether the stop may go on. Raises SundogError."""

@@ -4,10 +4,13 @@ An operation has one step at a time, which stops units (daemon/groups/_stop_step
 (daemon/groups/_start_step.py). The operation decides what follows a step, and how the core learns the result.
 
 Applications that do not need each other are independent. An operation leaves the resources outside its scope alone,
-even failed ones. If an application's start is slow while another application runs, the operation is detached: it only
-awaits that start, and the group is active again, so that the others are checked and recovered meanwhile.
+even failed ones. If one application holds an operation up while another runs, the operation is detached: it goes on
+by itself, and the group is active again, so that the others are checked and recovered meanwhile.
 """
 
+import math
+from abc import ABC, abstractmethod
+from dataclasses import replace
 from typing import Collection, Optional, Union
 
 from sundog.core.messages import events
@@ -20,15 +23,16 @@ from sundog.daemon.groups._stop_step import StopStep
 from sundog.daemon.groups.layered_stop import STUCK_S, StopResult
 from sundog.daemon.groups.state_machine_types import GroupAction, ResourcesResumed
 from sundog.messages import msg
+from sundog.system import host_speed
 from sundog.units import RUNNING, Unit
 
 #: A step gives its result, or else the next actions.
 Progress = Union[StartResult, StopResult, list[GroupAction]]
-#: An operation may be detached when its start has lasted this long.
+#: An operation may be detached when its step has lasted this long.
 DETACH_AFTER_S = 5.0
 
 
-class Operation:
+class Operation(ABC):
     """Stops the units in `scope`, and starts them again. The subclasses leave out one step, or wait between them."""
 
     stopping_phase = RESTARTING
@@ -44,12 +48,23 @@ class Operation:
         self.final_phase: Optional[str] = None  # set when the operation has ended
         self.is_detached = False
         self._stop_failure = ""  # why the stop before the start has failed
+        self._first_polled_at = math.inf  # after the request of the present step
 
     @property
     def phase(self) -> str:
         if self.step is None:
             return PAUSED
         return self.stopping_phase if isinstance(self.step, StopStep) else self.starting_phase
+
+    @property
+    def is_holding_down(self) -> bool:
+        """Return whether the units in `scope` must not start yet."""
+        return not (isinstance(self.step, StartStep) and self.step.has_requested)
+
+    @property
+    def is_awaited(self) -> bool:
+        """Return whether changes and commands wait for this operation even if it is detached."""
+        return self.is_holding_down
 
     def begin_stop(self) -> tuple[Unit, ...]:
         """Begin the stop, and return the units to stop first."""
@@ -59,16 +74,20 @@ class Operation:
     def begin_return(self, stop_failure: str) -> list[GroupAction]:
         """Start the units here again. `stop_failure` says why the preceding stop has failed, if it has."""
         self._stop_failure = stop_failure
+        self._first_polled_at = math.inf
         broken = [unit for unit in self._units.blocking_failures() if unit in self.scope]
         self.step = StartStep(self._units, self.epoch, self.scope, broken, self._resource)
         return self.step.begin()
 
     def poll(self, now: float) -> Progress:
         step = self.step
-        if not isinstance(step, StartStep):
-            return [] if step is None else step.poll(now)
-        progress = self._poll_start(step, now)
-        if progress == [] and step.has_lasted(now, DETACH_AFTER_S) and self._is_held_up_by_application():
+        if step is None:
+            return []
+        if isinstance(step, StopStep) or step.has_requested:
+            self._first_polled_at = min(self._first_polled_at, now)
+        progress = self._poll_start(step, now) if isinstance(step, StartStep) else step.poll(now)
+        is_slow = now >= self._first_polled_at + host_speed.scale(DETACH_AFTER_S)
+        if progress == [] and is_slow and not self.is_detached and self._is_held_up_by_application():
             self.is_detached = True
             return self._report_early()
         return progress
@@ -78,11 +97,17 @@ class Operation:
 
     def list_pending_resources(self) -> set[str]:
         """Return the resources whose start is still awaited."""
-        pending = self.step.list_pending() if isinstance(self.step, StartStep) else ()
+        pending = (
+            self.step.list_pending() if isinstance(self.step, StartStep) and self.step.has_requested else self.scope
+        )
         return {unit.resource for unit in pending if unit.resource}
 
     def poll_detached(self, now: float, taken: Collection[Unit]) -> list[GroupAction]:
-        """Follow the remaining starts. A later operation has `taken` over its own scope."""
+        """Follow the remaining units. A later operation has `taken` over its own scope."""
+        if self.is_holding_down:
+            if set(taken).isdisjoint(self.scope):
+                return self.advance(self.poll(now))
+            return self.advance(StartResult(False, _describe_interruption(self._resource)))
         step = self.step
         assert isinstance(step, StartStep)
         before = step.list_pending()
@@ -91,12 +116,19 @@ class Operation:
         if self.list_pending_resources():
             return self.advance(self._poll_start(step, now) if self._units.is_stuck(now, STUCK_S) else [])
         if lost:
-            reason = msg("{names} was stopped while the group was starting", names=lost[0])
-            return self.advance(StartResult(False, reason))
+            return self.advance(StartResult(False, _describe_interruption(lost[0])))
         failed = step.list_failed()
         return self.advance(step.describe_failure(failed[0]) if failed else StartResult(True))
 
-    def finish_clearing(self) -> list[GroupAction]:
+    def finish_direct_stop(self, now: float, result: StopResult, resource: str, detail: str) -> list[GroupAction]:
+        """Take the result of the step's direct stops. `resource` is the first that has failed, if one has."""
+        if isinstance(self.step, StopStep):
+            return self.advance(self.step.finish_direct_stop(now, result, resource))
+        if result.final:
+            return self.advance(StartResult(False, result.reason, resource, detail))
+        return self._finish_clearing()
+
+    def _finish_clearing(self) -> list[GroupAction]:
         """Request the start, now that the direct stops before it have ended."""
         return self.step.request() if isinstance(self.step, StartStep) else []
 
@@ -116,12 +148,12 @@ class Operation:
 
     def _is_held_up_by_application(self) -> bool:
         units = self._units
-        is_starting = any(units.states[unit].in_transition for unit in units.names)
+        is_busy = any(units.states[unit].in_transition for unit in units.names)
         down = {name for unit, name in units.names.items() if units.states[unit].state != RUNNING}
-        return is_starting and has_working_part(units.group, down) and self._may_detach()
+        return is_busy and has_working_part(units.group, down | self.list_pending_resources()) and self._may_detach()
 
     def _may_detach(self) -> bool:
-        return True
+        return not self.is_holding_down
 
     def _report_early(self) -> list[GroupAction]:
         """Return the result, if the core needs it before it recovers the resources that run."""
@@ -133,8 +165,13 @@ class Operation:
         self._stop_failure = result.reason
         return self.advance(StartResult(False))
 
+    @abstractmethod
     def _finish_start(self, result: StartResult) -> list[GroupAction]:
-        raise NotImplementedError
+        """Return the actions that report the result."""
+
+
+def _describe_interruption(resource: str) -> str:
+    return msg("{names} was stopped while the group was starting", names=resource)
 
 
 class Start(Operation):
@@ -145,8 +182,21 @@ class Start(Operation):
     def __init__(self, units: PartialGroup, epoch: int, scope: tuple[Unit, ...], dispensable: Collection[str]) -> None:
         super().__init__(units, epoch, scope)
         self._dispensable = dispensable
-        self._was_adopted = False
         self.result: Optional[events.Activated] = None
+
+    @property
+    def is_awaited(self) -> bool:
+        """Commands and other groups wait for each critical resource."""
+        pending = self.list_pending_resources()
+        return any(one.critical and one.name in pending for one in self._units.group.resources)
+
+    def poll_detached(self, now: float, taken: Collection[Unit]) -> list[GroupAction]:
+        actions = super().poll_detached(now, taken)
+        is_complete = self.final_phase is not None or not self.is_awaited
+        if is_complete and self.result is not None and self.result.is_partial:
+            self.result = replace(self.result, is_partial=False)
+            actions.append(self.result)
+        return actions
 
     def begin(self, previous_phase: str) -> list[GroupAction]:
         """Begin the start. Units that failed while the daemon was down start again, with their dependents.
@@ -160,7 +210,6 @@ class Start(Operation):
         must_wait = is_down and (is_unknown or bool(units.list_pending_services()))
         if previous_phase == IDLE:
             units.outcomes.permitted = set()
-        self._was_adopted = not is_down
         units.outcomes.refusals = {}
         units.forget_absent()
         self.step = StartStep(units, self.epoch, self.scope, units.failed_units() if previous_phase == HELD else ())
@@ -176,14 +225,12 @@ class Start(Operation):
         return names.issubset(self._dispensable) and can_start_without(self._units.group, names)
 
     def _may_detach(self) -> bool:
-        """Commands and other groups wait until the group is online, so a first start awaits each critical resource."""
-        group = self._units.group
-        pending = self.list_pending_resources()
-        is_awaited = any(one.critical and one.name in pending for one in group.resources)
-        return (not is_awaited or (self._was_adopted and not group.rules.before)) and self._can_do_without(pending)
+        """A start that waits for a service of the host may stall, so that another node takes over."""
+        is_delayed = isinstance(self.step, StartStep) and self.is_awaited and self.step.list_awaited_services()
+        return not is_delayed and self._can_do_without(self.list_pending_resources())
 
     def _report_early(self) -> list[GroupAction]:
-        self.result = events.Activated(self._units.group.name, self.epoch, True)
+        self.result = events.Activated(self._units.group.name, self.epoch, True, is_partial=self.is_awaited)
         return [self.result]
 
     def _finish_start(self, result: StartResult) -> list[GroupAction]:
@@ -239,12 +286,16 @@ class Restart(Operation):
         units.release([unit.resource for unit in scope], (resource,))
         return cls(units, epoch, tuple(unit for unit in units.all_units if unit in scope), resource)
 
-    def finish_clearing(self) -> list[GroupAction]:
+    def _may_detach(self) -> bool:
+        """In an active group, a stopped group's unit would count as an operator's request."""
+        return not self.is_holding_down or self._units.group.unit not in self.scope
+
+    def _finish_clearing(self) -> list[GroupAction]:
         direct_stop = None if self.step is None else self.step.direct_stop
         if direct_stop is not None and direct_stop.resources == (self._resource,):
             # A hung server ignores its stop command. It was killed, and another restart would interrupt its recovery.
             self._stop_failure = ""
-        return super().finish_clearing()
+        return super()._finish_clearing()
 
     def _finish_start(self, result: StartResult) -> list[GroupAction]:
         """The next poll reports a dependent that has failed. It is no reason to restart this resource again."""

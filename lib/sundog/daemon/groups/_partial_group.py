@@ -51,7 +51,7 @@ class PartialGroup(GroupUnits):
         self.outcomes.reset_errors({**{unit: code for unit, code in others.items() if unit not in scope}, **left})
         self.reported_failures.difference_update(scope)
         self.is_disable_reported = False
-        self._reset_timers()
+        self._reset_timers(scope)
 
     def record_command(self, unit: Unit) -> None:
         """Record that the service manager restarts or stops this unit and its dependents for an operator."""
@@ -114,6 +114,10 @@ class PartialGroup(GroupUnits):
         """Return the units that a restart of other resources does not start."""
         return {unit for unit, name in self.names.items() if name in self.starts.withheld} | self._not_added
 
+    def list_held_down(self) -> set[Unit]:
+        """Return the units that an operation has yet to start again."""
+        return set()
+
     def not_awaited(self, restarted: str) -> set[Unit]:
         """Return the units that the group does not wait for: those kept stopped or being added, and their dependents.
 
@@ -154,7 +158,7 @@ class PartialGroup(GroupUnits):
     def poll_adding(self) -> list[GroupAction]:
         findings = self.finish_additions()
         for unit in self.adding:
-            if unit in self._not_added:
+            if unit in self._not_added or unit in self.list_held_down():
                 continue
             if self.states[unit] == UnitStatus(FAILED):
                 self._not_added.add(unit)

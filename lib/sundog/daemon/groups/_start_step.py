@@ -46,7 +46,6 @@ class StartStep:
         self._is_deferred = True  # `begin` has not been called
         self._is_request_seen = False
         self._awaiting_since: Optional[float] = None
-        self._first_polled_at: Optional[float] = None  # after the request
         units.begin_order(scope, {unit: METHOD_FAILED for unit in broken if unit in units.names})
 
     def begin(self) -> list[GroupAction]:
@@ -64,7 +63,7 @@ class StartStep:
         self.direct_stop = None
         self.has_requested = True
         self._is_request_seen = group_unit not in scope
-        left_out = units.kept_stopped() | ({group_unit, *units.failed_units()} - scope)
+        left_out = units.kept_stopped() | units.list_held_down() | ({group_unit, *units.failed_units()} - scope)
         return [units.enable(tuple(unit for unit in units.all_units if unit not in left_out))]
 
     def list_failed(self) -> list[Unit]:
@@ -83,16 +82,11 @@ class StartStep:
             awaited.remove(units.group.unit)  # it needs all resources
         return (down & awaited) - units.not_awaited(self._restarted) - units.list_affected(failed)
 
-    def has_lasted(self, now: float, seconds: float) -> bool:
-        return self._first_polled_at is not None and now >= self._first_polled_at + host_speed.scale(seconds)
-
     def poll(self, now: float) -> StartProgress:
         """Return the next actions, or a result. That is a success if each unit runs, or `list_failed` explains it."""
         if not self.has_requested:
             return [] if self._is_deferred else self._poll_clearing(now)
         units = self._units
-        if self._first_polled_at is None:
-            self._first_polled_at = now
         if not self.list_pending():
             return StartResult(True)
         group_status = units.states[units.group.unit]

@@ -9,6 +9,9 @@
 If none of this helps, the resource is given up. A stop that can be aborted fails at once. One that must finish first
 stops the other applications, because a reset would give them no time. daemon/groups/_forced_stops.py carries the steps
 out.
+
+A unit cannot stop while its start method runs, so the slow start of an application or zone is killed, as its timeout
+would be. The resource is then stopped like any other whose start has failed.
 """
 
 from typing import Collection, NamedTuple, Optional, Union
@@ -20,6 +23,7 @@ from sundog.daemon.groups.unit_states import GroupUnits
 from sundog.messages import msg
 from sundog.records import dataclass
 from sundog.resource import hook, trait
+from sundog.system import host_speed
 from sundog.units import RUNNING, Unit, UnitStatus
 
 #: SMF runs a stop method three times, and each of them may hang until it is killed.
@@ -28,6 +32,8 @@ MAX_FORCED_STOPS = 5
 RETRIED_METHOD_S = 5.0
 #: The time that a resource in a zone gets even if the time for all of them has run out.
 MIN_STOP_IN_ZONE_S = 20.0
+#: A stop kills a start that has run for this long.
+LONGEST_AWAITED_START_S = 20.0
 
 
 class StopResult(NamedTuple):
@@ -45,6 +51,11 @@ class ForcedStop(DirectStop):
     reason: str = ""
     ends_with_zone: bool = False
     is_repeated: bool = False
+
+
+@dataclass(frozen=True)
+class StartKill(DirectStop):
+    """Kill the start method of the one resource in `resources`."""
 
 
 def has_processes(resource: Resource) -> bool:
@@ -70,6 +81,7 @@ class StopLadder:
         self._failures: dict[Unit, StopResult] = {}
         self._given_up: dict[Unit, float] = {}  # each with the time
         self._forced_at: dict[Unit, list[float]] = {}
+        self._start_killed_at: dict[Unit, float] = {}
         self._stopping_since: dict[Unit, float] = {}
         self._began_at: Optional[float] = None
 
@@ -121,6 +133,17 @@ class StopLadder:
             elif units._is_reset_near and has_processes(resource):
                 reason = msg("{name}: the host would be reset before its stop ends", name=resource.name)
                 self.record_failure(unit, StopResult(False, reason, final=True))
+
+    def choose_start_kill(self, now: float, disabled: Collection[Unit]) -> Optional[StartKill]:
+        """Return the next start to kill. The service manager would repeat that of a unit which is not `disabled`."""
+        units = self._units
+        limit_s = host_speed.scale(LONGEST_AWAITED_START_S) * units.timeout_multiplier
+        for unit, resource in self._resources.items():
+            is_due = min(units._measure_start_s(now, unit), now - self._start_killed_at.get(unit, -limit_s)) >= limit_s
+            if is_due and unit in disabled and (has_processes(resource) or resource.recovery_role == "container"):
+                self._start_killed_at[unit] = now
+                return StartKill(units.group.name, self._epoch, (resource.name,))
+        return None
 
     def choose_step(self, now: float, is_rest_down: bool) -> Union[ForcedStop, StopResult, None]:
         """Return the next forced stop, or the failure of the whole stop, or None if the other units go on.

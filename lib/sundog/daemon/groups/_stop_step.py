@@ -3,9 +3,9 @@
 from typing import Optional, Union
 
 from sundog.daemon.groups._partial_group import PartialGroup
-from sundog.daemon.groups._stop_ladder import ForcedStop, StopLadder
+from sundog.daemon.groups._stop_ladder import ForcedStop, StartKill, StopLadder
 from sundog.daemon.groups.layered_stop import LayeredStop, Leftovers, StopResult
-from sundog.daemon.groups.leftover_resources import infer_leftover_reason, plan_direct_stop
+from sundog.daemon.groups.leftover_resources import START_UNREPORTED, infer_leftover_reason, plan_direct_stop
 from sundog.daemon.groups.state_machine_types import DirectStop, GroupAction
 from sundog.units import RUNNING, STOPPED, Unit, UnitStatus
 
@@ -43,6 +43,8 @@ class StopStep:
                 units.group, self._epoch, {units.names[unit]: left[unit] for unit in step.units}
             )
             return [self.direct_stop]
+        if isinstance(step, StartKill):
+            units.outcomes.leftover_codes.setdefault(units.list_units(step.resources)[0], START_UNREPORTED)
         if isinstance(step, DirectStop):
             self.direct_stop = step
         return [] if step is None else [step]
@@ -53,6 +55,8 @@ class StopStep:
         if order is None:
             return result
         self.direct_stop = None
+        if isinstance(order, StartKill):
+            return []  # the next poll shows whether the start has ended
         for name in order.resources:
             unit = self._units.list_units([name])[0]
             has_failed = not result.ok and culprit in (name, "")

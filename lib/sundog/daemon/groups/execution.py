@@ -22,7 +22,7 @@ from sundog.daemon.groups._snapshots import MethodReport, SnapshotFeed
 from sundog.daemon.groups._stop_forces import StopForces
 from sundog.daemon.groups.external_stops import active_dependents
 from sundog.daemon.groups.host_service_watch import HostServiceWatch
-from sundog.daemon.groups.layered_stop import RETRY_PERIOD_S
+from sundog.daemon.groups.layered_stop import RETRY_PERIOD_S, StopResult
 from sundog.daemon.groups.readiness_queries import ReadinessQueries
 from sundog.daemon.groups.restart_tracking import HAS_STOPPED
 from sundog.daemon.groups.shutdown_query import ShutdownQuery
@@ -30,6 +30,7 @@ from sundog.daemon.groups.state_machine import (
     ACTIVATING,
     ACTIVE,
     DEACTIVATING,
+    HELD,
     IDLE,
     PAUSED,
     RESTARTING,
@@ -255,7 +256,7 @@ class GroupExecutor:
         """Return whether no start or stop of the group is in progress or being prepared."""
         track = self.tracks[group]
         preparation = self._preparations.get(group)
-        return not (track.is_stopping or track.is_starting) and (preparation is None or preparation.done())
+        return track._awaited_phase in (IDLE, HELD, ACTIVE, PAUSED) and (preparation is None or preparation.done())
 
     def _is_restarting(self, group: str) -> bool:
         """Return whether part of the group is already restarting, paused or starting again."""
@@ -350,7 +351,7 @@ class GroupExecutor:
             before
             or self._stop_checker.watch_stop(
                 track.group,
-                lambda: track.is_stopping,
+                lambda: track._has_stop_step,
                 lambda reason: self._handle_findings(track, track.fail_hopeless_stop(reason)),
             )
         )
@@ -656,5 +657,5 @@ class GroupExecutor:
 
     async def _run_direct_stops(self, track: GroupStateMachine, order: DirectStop) -> None:
         reason, resource, final, detail = await self.direct_stopper.stop_resources(track.group, order)
-        if track.direct_stop is order:
-            self._handle_findings(track, track.finish_direct_stop(not reason, reason, final, resource, detail))
+        result = StopResult(not reason, reason, final)
+        self._handle_findings(track, track._finish_direct_stop(order, result, resource, detail))

@@ -9,8 +9,8 @@ cannot be stopped are untouched. daemon/groups/_stop_ladder.py decides what foll
 A dependent that is only waiting does not count as down, because it may start between a poll and the next order. The
 group's own unit holds no resource, and is part of the first layer.
 
-A stop cannot finish before a start, or the stop of an earlier restart, has ended, and those may hang for minutes.
-Whatever runs keeps serving until then.
+A stop cannot finish before a start, or the stop of an earlier restart, has ended or is killed. Whatever runs keeps
+serving until then.
 """
 
 import math
@@ -110,6 +110,9 @@ class LayeredStop:
         due = [unit for unit in stoppable if unit not in self.ordered and not self._is_down(unit)]
         if due:
             return self._order(due)
+        kill = self._ladder.choose_start_kill(now, self.ordered)
+        if kill is not None:
+            return kill
         if any(unit in left and unit in units.names and self._is_down(unit) for unit in stoppable):
             return Leftovers(
                 tuple(
@@ -132,7 +135,7 @@ class LayeredStop:
         return [unit for unit in stoppable if unit in self.ordered or states.get(unit) != UnitStatus(RUNNING)]
 
     def _note_starts(self) -> None:
-        """Mark the start methods that are running, because they may be killed at their timeout before they report."""
+        """Mark the start methods that are running, because they may be killed before they report."""
         leftover_codes = self._outcomes.leftover_codes
         for unit in self._units.names:
             if self._units.states[unit] == _STARTING and leftover_codes.get(unit) == NO_KNOWN_START:

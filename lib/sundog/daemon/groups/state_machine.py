@@ -52,7 +52,7 @@ class GroupStateMachine(PartialGroup):
         self.activation: Optional[events.Activated] = None
         self.pause_failure = ""
         self._was_graceful = False
-        self._detached: list[Operation] = []  # earlier operations that still await a slow start
+        self._detached: list[Operation] = []  # earlier operations that a slow application holds up
         self._commands = GroupCommands(self)
         self._enabled_again_at = float("-inf")  # by an operator who had disabled the group's unit
         self.is_wanted = False  # the ledger wants the group online
@@ -67,6 +67,7 @@ class GroupStateMachine(PartialGroup):
 
     def _follow(self, actions: list[GroupAction]) -> list[GroupAction]:
         """Return the actions of the operation, and drop the operation if it has ended or is detached."""
+        self._detached = [one for one in self._detached if one.final_phase is None]
         operation = self._operation
         if operation is None:
             return actions
@@ -91,6 +92,26 @@ class GroupStateMachine(PartialGroup):
     def _stop_step(self) -> Optional[StopStep]:
         step = self._operation and self._operation.step
         return step if isinstance(step, StopStep) else None
+
+    def _list_operations(self) -> list[Operation]:
+        return self._detached if self._operation is None else [self._operation, *self._detached]
+
+    def _find_stop(self, unit: Unit) -> Optional[StopStep]:
+        steps = (one.step for one in self._list_operations() if unit in one.scope)
+        return next((step for step in steps if isinstance(step, StopStep)), None)
+
+    def list_held_down(self) -> set[Unit]:
+        return {unit for one in self._list_operations() if one.is_holding_down for unit in one.scope}
+
+    @property
+    def _awaited_phase(self) -> str:
+        """The phase, or in an active group that of a detached operation for which changes and commands wait."""
+        awaited = (one.phase for one in self._detached if one.is_awaited)
+        return next(awaited, ACTIVE) if self.phase == ACTIVE else self.phase
+
+    @property
+    def _has_stop_step(self) -> bool:
+        return any(isinstance(one.step, StopStep) for one in self._list_operations())
 
     @property
     def phase(self) -> str:
@@ -177,7 +198,8 @@ class GroupStateMachine(PartialGroup):
 
     def has_disabled(self, unit: Unit) -> bool:
         """Return whether the stop in progress has reached this unit, so that none of its dependents run."""
-        return self._stop_step is not None and unit in self._stop_step.layers.ordered
+        step = self._find_stop(unit)
+        return step is not None and unit in step.layers.ordered
 
     def has_paused(self, resources: Collection[str]) -> bool:
         scope = self._operation.scope if self._operation is not None else ()
@@ -310,8 +332,10 @@ class GroupStateMachine(PartialGroup):
         return self._pass_on(StopResult(False, reason))
 
     def fail_hopeless_stop(self, reason: str) -> list[GroupAction]:
-        """Fail the stop in progress, because it can never finish."""
-        return self._pass_on(StopResult(False, reason, final=True)) if self.is_stopping else []
+        """Fail the stops in progress, because they can never finish."""
+        stopping = [one for one in self._list_operations() if isinstance(one.step, StopStep)]
+        result = StopResult(False, reason, final=True)
+        return [action for one in stopping for action in self._follow(one.advance(result))]
 
     def interrupt_start(self, unit: Unit) -> list[GroupAction]:
         """Fail the start of the group, because something other than the coordinator stops this unit."""
@@ -324,6 +348,10 @@ class GroupStateMachine(PartialGroup):
         if isinstance(operation, (Start, Stop)):
             self._detached = []
             self.commanded.clear()
+        for earlier in self._detached:
+            if earlier.is_holding_down and not set(earlier.scope).isdisjoint(operation.scope):
+                # The earlier one ends, and nothing else would start the rest of its units again.
+                operation.scope = tuple(unit for unit in self._units if unit in (*operation.scope, *earlier.scope))
         return operation
 
     def _pass_on(self, progress: Progress) -> list[GroupAction]:
@@ -378,19 +406,23 @@ class GroupStateMachine(PartialGroup):
 
     def _may_retry_stop(self, unit: Unit) -> bool:
         """Return whether the service manager should repeat a stop method that has failed."""
-        step = self._stop_step
+        step = self._find_stop(unit)
         return step is None or not (self.is_stopping_gracefully or step.ladder.takes_over_retries(unit))
 
     def finish_direct_stop(
         self, ok: bool, reason: str, final: bool = False, resource: str = "", detail: str = ""
     ) -> list[GroupAction]:
         """Handle the end of a `DirectStop`. `final` means that the leftovers prevent any further start here."""
-        if self._stop_step is not None:
-            result = StopResult(ok, reason, final)
-            return self._pass_on(self._stop_step.finish_direct_stop(self._polled_at, result, resource))
-        if final:
-            return self._pass_on(StartResult(False, reason, resource, detail))
-        return [] if self._operation is None else self._operation.finish_clearing()
+        return self._finish_direct_stop(self.direct_stop, StopResult(ok, reason, final), resource, detail)
+
+    def _finish_direct_stop(
+        self, order: Optional[DirectStop], result: StopResult, resource: str, detail: str
+    ) -> list[GroupAction]:
+        """Pass the result to the operation that gave the order, unless another has replaced it."""
+        for one in self._list_operations():
+            if one.step is not None and one.step.direct_stop is order:
+                return self._follow(one.finish_direct_stop(self._polled_at, result, resource, detail))
+        return []
 
     def handle_service_problems(self, now: float, problems: Mapping[Unit, HostServiceProblem]) -> list[GroupAction]:
         """Take a new reading of the host's services, and return the resulting actions."""
@@ -449,7 +481,7 @@ class GroupStateMachine(PartialGroup):
         """Return an event for each failed unit of the online group that is neither reported nor being restarted."""
         if self.phase != ACTIVE and not isinstance(self._operation, Restart):
             return []
-        restarted = self._operation.scope if self._operation else ()
+        restarted = self.list_held_down().union(self._operation.scope if self._operation else ())
         return self._report_failures([unit for unit in self.blocking_failures() if unit not in restarted])
 
     def _report_failures(self, units: list[Unit]) -> list[events.GroupFailed]:
@@ -466,7 +498,7 @@ class GroupStateMachine(PartialGroup):
     def _poll_active(self) -> list[GroupAction]:
         actions: list[GroupAction] = list(self.report_failed_unit())
         if self.unaccepted and self._polled_at >= self._request_failed_at + _REQUEST_RETRY_S:
-            units = self.unaccepted - self.kept_stopped()
+            units = self.unaccepted - self.kept_stopped() - self.list_held_down()
             self.unaccepted = set()
             return [*actions, self.enable(tuple(unit for unit in self._units if unit in units))] if units else actions
         if self.states[self.group.unit] == UnitStatus(STOPPED) and self.group.unit not in self.unaccepted:

@@ -9,7 +9,7 @@ from sundog import platforms
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group.service_verdict import Stoppage
-from sundog.daemon.groups._phases import ACTIVATING, ACTIVE, DEACTIVATING, HELD, RETURNING
+from sundog.daemon.groups._phases import ACTIVATING, ACTIVE, DEACTIVATING, HELD, RESTARTING, RETURNING
 from sundog.daemon.groups._snapshots import GroupSnapshot
 from sundog.daemon.groups.restart_tracking import HAS_STOPPED
 from sundog.daemon.groups.state_machine import GroupStateMachine
@@ -113,7 +113,7 @@ class StoppageFinder:
         status = track.states.get(unit)
         if name in track.withheld:
             return describe_failure(name, track.withheld[name])
-        if track.late_starts.get(name) == RETURNING:
+        if track.late_starts.get(name) in (RESTARTING, RETURNING):
             return Cause(codes.RESOURCES_CHANGING, resource=name)
         if track.find_phase(name) == ACTIVE and name in track.failures:
             return describe_failure(name, track.failures[name])

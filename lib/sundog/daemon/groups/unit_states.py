@@ -1,7 +1,7 @@
 """The last polled states of one group's units, and the facts that follow from those states alone. Pure."""
 
 import math
-from typing import Mapping, Optional
+from typing import Collection, Mapping, Optional
 
 from sundog.config.model import Group
 from sundog.daemon.groups import progress
@@ -25,33 +25,45 @@ class GroupUnits:
         #: The problems of the host's services, or None before their first reading.
         self.service_problems: Optional[Mapping[Unit, HostServiceProblem]] = None
         self.is_reading_services = False
+        #: For each unit in transition, its status and since when the polls show it.
+        self._transitions: dict[Unit, tuple[UnitStatus, float]] = {}
         self._set_group(group)
-        self._reset_timers()
+        self._reset_timers(())
 
     def _set_group(self, group: Group) -> None:
         self.group = group
         self.names = {resource.unit(group.name): resource.name for resource in group.resources}
         self._units = (*self.names, group.unit)
 
-    def _reset_timers(self) -> None:
-        """Restart the timers of transitions and of inactivity, because a new order was given."""
+    def _reset_timers(self, scope: Collection[Unit]) -> None:
+        """Restart the timer of inactivity, and those of the stops in `scope`, because a new order was given."""
         self._effective_multiplier = self.timeout_multiplier  # a method keeps the timeout that it began with
         self.unchanged_since: Optional[float] = None
-        self._in_transition_since: dict[Unit, float] = {}
+        self._transitions = {
+            unit: seen for unit, seen in self._transitions.items() if unit not in scope or seen[0].state == WAITING
+        }
 
     def _update_states(self, now: float, states: UnitStates) -> None:
         self.states = self._own_states(states)
         self.enabling = {unit for unit in self.enabling if unit in self.states and not self.states[unit].is_requested}
         self._effective_multiplier = max(self._effective_multiplier, self.timeout_multiplier)
-        self._in_transition_since = {
-            unit: self._in_transition_since.get(unit, now)
+        self._transitions = {
+            unit: (status, self._find_transition_start(unit, status, now))
             for unit, status in self.states.items()
             if status.in_transition
         }
-        if self._in_transition_since:
+        if self._transitions:
             self.unchanged_since = None
         elif self.unchanged_since is None:
             self.unchanged_since = now
+
+    def _find_transition_start(self, unit: Unit, status: UnitStatus, default: float) -> float:
+        seen, since = self._transitions.get(unit, (status, default))
+        return since if seen == status else default
+
+    def _measure_start_s(self, now: float, unit: Unit) -> float:
+        """Return how long the unit's start method has run, or 0 if it does not run."""
+        return now - self._find_transition_start(unit, UnitStatus(WAITING, in_transition=True), now)
 
     def _own_states(self, states: UnitStates) -> dict[Unit, UnitStatus]:
         return {unit: states.get(unit, UnitStatus(STOPPED)) for unit in self._units}
@@ -102,7 +114,7 @@ class GroupUnits:
             limit_s = progress.stop_timeout_s(one) * self._effective_multiplier
             if (
                 self.states[unit] == UnitStatus(RUNNING, in_transition=True)
-                and now - self._in_transition_since[unit] >= limit_s
+                and now - self._transitions[unit][1] >= limit_s
             ):
                 return msg(
                     "{name}: {stop}, and has not finished after {limit_s:g} s",
@@ -120,8 +132,8 @@ class GroupUnits:
         one = self.group.find_resource(resource)
         if one is None or self.states.get(one.unit(self.group.name)) != UnitStatus(RUNNING, in_transition=True):
             return None
-        since = self._in_transition_since.get(one.unit(self.group.name))
-        return None if since is None else since + progress.kill_timeout_s(one) * self._effective_multiplier
+        seen = self._transitions.get(one.unit(self.group.name))
+        return None if seen is None else seen[1] + progress.kill_timeout_s(one) * self._effective_multiplier
 
     def has_resource(self, resource: str) -> bool:
         return resource in self.names.values()

@@ -170,7 +170,7 @@ class LocalReportBuilder:
         return tuple(problem._replace(message=clean(problem.message, _MAX_MESSAGE_CHARS)) for problem in kept)
 
     def _list_verdicts(self) -> dict[str, Verdict]:
-        """Return the verdict on each group that is online here, or that has failed and stops or starts here."""
+        """Return the verdict on each group that is online or partly started here, or has failed and stops or starts."""
         daemon = self._daemon
         verdicts = {}
         for name, entry in daemon.node.ledger.groups.items():
@@ -180,7 +180,9 @@ class LocalReportBuilder:
                 verdicts[name] = Verdict(FAILED, codes.Cause(codes.NODE_REBOOTED, self._name), entry.epoch)
                 continue
             verdict = daemon.find_verdict(name)
-            if entry.state != ONLINE and (verdict is None or verdict.state != FAILED):
+            track = daemon.execution.tracks.get(name)
+            is_partly_started = track is not None and track.phase == ACTIVE != track._awaited_phase
+            if entry.state != ONLINE and (verdict is None or not (verdict.state == FAILED or is_partly_started)):
                 continue
             if verdict is None:  # the coordinator has yet to adopt the group
                 verdict = Verdict(UNVERIFIED, codes.Cause(codes.CHECK_PENDING), entry.epoch)

@@ -25,7 +25,7 @@ def describe_progress(execution: GroupExecutor, group: str, owner_report: Option
     Of an operation on another node, only the awaited services of its host are known, from `owner_report`.
     """
     track = execution.tracks.get(group)
-    if track is None or track.phase not in _PHASE_LABELS:
+    if track is None or track._awaited_phase not in _PHASE_LABELS:
         awaited = owner_report.awaited_services.get(group, ()) if owner_report is not None else ()
         return _describe_waits([], awaited) if awaited else {}
     waits = [track.describe_progress()]
@@ -41,7 +41,7 @@ def describe_progress(execution: GroupExecutor, group: str, owner_report: Option
                     time=time.strftime("%H:%M:%S", clock),
                 )
             )
-    return {"doing": _PHASE_LABELS[track.phase], **_describe_waits(waits, track.list_awaited_services())}
+    return {"doing": _PHASE_LABELS[track._awaited_phase], **_describe_waits(waits, track.list_awaited_services())}
 
 
 def _describe_waits(steps: list[str], awaited: Sequence[HostServiceProblem]) -> GroupProgress:

@@ -142,8 +142,9 @@ def test_neighbours_serve_until_a_hanging_restart_lets_the_group_stop(tmp_path):
         await cluster.until(lambda: list_runs(owner, "shop").count("start") == 2)
         await asyncio.sleep(10)
         offline = asyncio.ensure_future(owner.sundog("group", "offline", "web"))
-        await asyncio.sleep(20)
+        await asyncio.sleep(8)
         assert owner.resource("web", "wiki").has_started
+        await cluster.until(offline.done, 6)  # the start is killed when it has run for 20 s
         assert (await offline).status == 0
         assert not owner.active_groups()
 
