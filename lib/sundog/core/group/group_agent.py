@@ -316,16 +316,15 @@ class GroupAgent:
     def handle_activated(self, event: Activated, now: float = float("-inf")) -> list[Effect]:
         """Record the result of a group's start."""
         record = self.local.get(event.group)
-        if record is None or record.epoch != event.epoch:
-            return []
-        if record.state == "starting":
-            if not event.ok:
-                finding = Cause(codes.RESOURCE_FAILED, resource=event.resource, detail=event.detail or event.reason)
-                return self._fail_group(event.group, record, finding)
+        if record is None or record.epoch != event.epoch or record.state != "starting":
+            return self._finish_start(event.group) if record is not None and record.epoch == event.epoch else []
+        if event.ok:
             self._partly_started.add(event.group)
             self._set_record(event.group, replace(record, state="online"))
             self._recovery.record_online(now, event.group)
-        return [] if event.is_partial else self._finish_start(event.group)
+            return [] if event.is_partial else self._finish_start(event.group)
+        finding = Cause(codes.RESOURCE_FAILED, resource=event.resource, detail=event.detail or event.reason)
+        return self._fail_group(event.group, record, finding)
 
     def _finish_start(self, group: str) -> list[Effect]:
         """Report the group as online. The failure of an application that has run does so too, to allow its recovery."""

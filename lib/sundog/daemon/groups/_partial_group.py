@@ -114,7 +114,7 @@ class PartialGroup(GroupUnits):
         """Return the units that a restart of other resources does not start."""
         return {unit for unit, name in self.names.items() if name in self.starts.withheld} | self._not_added
 
-    def list_held_down(self) -> set[Unit]:
+    def _list_held_down(self) -> set[Unit]:
         """Return the units that an operation has yet to start again."""
         return set()
 
@@ -158,7 +158,7 @@ class PartialGroup(GroupUnits):
     def poll_adding(self) -> list[GroupAction]:
         findings = self.finish_additions()
         for unit in self.adding:
-            if unit in self._not_added or unit in self.list_held_down():
+            if unit in self._not_added or unit in self._list_held_down():
                 continue
             if self.states[unit] == UnitStatus(FAILED):
                 self._not_added.add(unit)

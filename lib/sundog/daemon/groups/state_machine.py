@@ -100,7 +100,7 @@ class GroupStateMachine(PartialGroup):
         steps = (one.step for one in self._list_operations() if unit in one.scope)
         return next((step for step in steps if isinstance(step, StopStep)), None)
 
-    def list_held_down(self) -> set[Unit]:
+    def _list_held_down(self) -> set[Unit]:
         return {unit for one in self._list_operations() if one.is_holding_down for unit in one.scope}
 
     @property
@@ -481,7 +481,7 @@ class GroupStateMachine(PartialGroup):
         """Return an event for each failed unit of the online group that is neither reported nor being restarted."""
         if self.phase != ACTIVE and not isinstance(self._operation, Restart):
             return []
-        restarted = self.list_held_down().union(self._operation.scope if self._operation else ())
+        restarted = self._list_held_down().union(self._operation.scope if self._operation else ())
         return self._report_failures([unit for unit in self.blocking_failures() if unit not in restarted])
 
     def _report_failures(self, units: list[Unit]) -> list[events.GroupFailed]:
@@ -498,7 +498,7 @@ class GroupStateMachine(PartialGroup):
     def _poll_active(self) -> list[GroupAction]:
         actions: list[GroupAction] = list(self.report_failed_unit())
         if self.unaccepted and self._polled_at >= self._request_failed_at + _REQUEST_RETRY_S:
-            units = self.unaccepted - self.kept_stopped() - self.list_held_down()
+            units = self.unaccepted - self.kept_stopped() - self._list_held_down()
             self.unaccepted = set()
             return [*actions, self.enable(tuple(unit for unit in self._units if unit in units))] if units else actions
         if self.states[self.group.unit] == UnitStatus(STOPPED) and self.group.unit not in self.unaccepted:
