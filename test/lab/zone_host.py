@@ -33,6 +33,7 @@ class SiteZone(NamedTuple):
     pool: str
     number: int  # of its address and its VNIC
     link: str = "net2"  # in the lab, a host reaches no zone on the link of its own address, net0
+    has_address: bool = True  # in its file; a guest may set its own
 
     @property
     def address(self) -> str:
@@ -45,7 +46,9 @@ class SiteZone(NamedTuple):
     def list_subcommands(self) -> list[str]:
         """zadm keeps the settings of a brand in `attr` resources, and names a guest's disk twice."""
         attributes = {"dns-domain": "example.com", "resolvers": "10.0.0.53"}
-        network = [f"physical=vnic{self.number}", f"global-nic={self.link}", f"allowed-address={self.address}/24"]
+        network = [f"physical=vnic{self.number}", f"global-nic={self.link}"]
+        if self.has_address:
+            network.append(f"allowed-address={self.address}/24")
         resources = [("net", network)]
         if self.brand == "lx":
             attributes["kernel-version"] = "4.4"

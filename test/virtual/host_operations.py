@@ -37,6 +37,10 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
                     findings[check.group.name].append(Finding(LINK_DOWN, one.name, ERROR, "interface net0 is failed"))
         return findings
 
+    def _list_links_down(self, resources):
+        threads.sleep(0.02)
+        return {key: [] if self.machine.has_link else ["net0"] for key in resources}
+
     def cancel_checks(self):
         self.pools_answer.set()
 

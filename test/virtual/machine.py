@@ -13,9 +13,9 @@ from typing import NamedTuple, Optional
 from sundog.cli import main as cli
 from sundog.daemon.main import MISCONFIGURED, DaemonPaths, DaemonRun
 from sundog.errors import SundogError
-from sundog.kinds import MOVE
 from sundog.monitord.health_state import BAD, GOOD, ProbeResult
 from sundog.monitord.loop import CheckLoop
+from sundog.unavailability import Unavailability
 from sundog.units import RUNNING, STOPPED, WAITING, Unit, UnitStatus
 from virtual import threads
 from virtual.failfast import VirtualFailfast
@@ -24,7 +24,10 @@ from virtual.process import Host, Process, until
 from virtual.resources import VirtualResource
 
 _RESTART_S = 0.3
-NO_LINK = ProbeResult(BAD, "the address is inaccessible: net0 has no link", MOVE)
+_NO_LINK_TEXT = "the address is inaccessible: net0 has no link"
+NO_LINK = ProbeResult(
+    GOOD, _NO_LINK_TEXT, warning=_NO_LINK_TEXT, unavailable=Unavailability("no-connection", _NO_LINK_TEXT)
+)
 
 
 class Ran(NamedTuple):

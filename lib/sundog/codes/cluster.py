@@ -67,8 +67,8 @@ CLUSTER: dict[str, JournalCode] = {
         860,
         WARNING,
         "the node",
-        "the node gets no answers in the network of a group's address, although another node does. Its groups "
-        "with an address there fail over",
+        "the node misses its link or the answers in a group's network, although another node does not. Its groups "
+        "in that network fail over",
         msg("check the node's switch port, its VLAN, the switch's uplink and the packet filter"),
     ),
     "NETWORK-BACK": JournalCode(861, NOTICE, "the node", "the node no longer counts as cut off from that network"),

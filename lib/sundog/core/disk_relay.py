@@ -14,6 +14,7 @@ from typing import Iterable, Mapping, Optional, TypeVar
 
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.member import eviction
+from sundog.core.member._gaps import keep_newest
 from sundog.core.member.reachability import Contact, Contacts, find_missed_neighbours
 from sundog.core.messages.effects import Effect, Send, WriteDisk
 from sundog.core.messages.events import ContactsListed, FrameReceived
@@ -28,6 +29,8 @@ _REPEAT_BEATS = 2.5
 _LINKED_BEATS = 2.5
 #: A member counts as relayed after this fraction of the timeout, so that a short fault changes no ledger.
 _RELAYED_FRACTION = 0.5
+#: A note has at most this many gaps of each contact, so that it fits its slot.
+_MAX_GAPS = 8
 
 Kind = TypeVar("Kind")
 
@@ -67,15 +70,20 @@ class DiskRelay:
         note = self._recent_note(now)
         return self._is_asking or self._is_relaying or (note is not None and (note.is_asking or note.is_relaying))
 
+    def _needs_contacts(self, now: float) -> bool:
+        note = self._recent_note(now)
+        return self._is_asking or (note is not None and note.is_asking)
+
     def list_peer_contacts(self, now: float, subnet: str) -> dict[str, Contacts]:
         """Return the other node's contacts under its name, if they are fresh. Time in transit is no silence."""
         note = self._peer_note
-        if note is None or not self._is_fresh(now, note) or subnet not in note.contacts:
+        if note is None or not note.contacts or not self._is_fresh(now, note):
             return {}
         age_s = now - note.echo_at
+        changes = note.changes.get(subnet, {})
         contacts = {
-            address: Contact(last_s, first_s, is_router, silent_after_s + age_s).aged(age_s)
-            for address, (last_s, first_s, is_router, silent_after_s) in note.contacts[subnet].items()
+            address: Contact(last_s, first_s, is_router, silent_after_s + age_s, changes.get(address, ())).aged(age_s)
+            for address, (last_s, first_s, is_router, silent_after_s) in note.contacts.get(subnet, {}).items()
         }
         return {} if self._partner is None else {self._partner: contacts}
 
@@ -189,6 +197,11 @@ class DiskRelay:
     def _build_note(self, now: float) -> DiskNote:
         answered = self._peer_note
         leadership = self._state.leadership if self._is_relaying else None
+        contacts = {
+            subnet: {address: contact.aged(now - self._listed_at) for address, contact in by_address.items()}
+            for subnet, by_address in self._contacts.items()
+            if self._needs_contacts(now)
+        }
         return DiskNote(
             run=self._run,
             written_at=now,
@@ -198,9 +211,13 @@ class DiskRelay:
             is_relaying=self._is_relaying,
             hears_reader=self._is_linked,
             contacts={
-                subnet: {address: contact.aged(now - self._listed_at) for address, contact in contacts.items()}
-                for subnet, contacts in self._contacts.items()
-                if self.is_in_use(now)
+                subnet: {address: contact[:4] for address, contact in by_address.items()}
+                for subnet, by_address in contacts.items()
+            },
+            changes={
+                subnet: {address: keep_newest(one.changes_s, _MAX_GAPS) for address, one in by_address.items()}
+                for subnet, by_address in contacts.items()
+                if supports(self._state.ledger.format, Feature.NETWORK_GAPS)
             },
             elections=() if leadership is None else (Elected(leadership.ballot, self._state.ledger.version),),
             grants=self._list_frames(Grant),

@@ -527,7 +527,7 @@ class DaemonRun:
         )
         run_replication = functools.partial(self.host.manager.set_daemon_running, "replication")
         daemon.replication = ReplicationComponent(daemon, daemon.peers, run_replication, paths.var)
-        daemon.network_watch = NetworkWatch(daemon, self.host.list_next_hops, paths.var)
+        daemon.network_watch = NetworkWatch(daemon, self.host.list_next_hops, paths.var, self.host._list_links_down)
         daemon.drills = DrillController(daemon, self.host.has_drill_leftovers, paths.var)
         daemon.host_shutdown = HostShutdown(daemon, daemon.peers, self.host.shut_down, paths.run, paths.var)
         daemon.layouts = LayoutReports(rollout, daemon.peers, str(self.boot.incarnation), daemon.start_task)

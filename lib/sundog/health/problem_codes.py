@@ -83,6 +83,9 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "network-lost": ProblemType(
         WARNING, "network", 15, "a node is cut off from a network in which clients reach its groups"
     ),
+    "network-impaired": ProblemType(
+        WARNING, "network", 15, "a node misses its routers or a link, and no other node is known to be better off"
+    ),
     "link-lost": ProblemType(WARNING, "link", 15, "a heartbeat link does not work between nodes that are up"),
     "link-loses-data": ProblemType(WARNING, "link", 15, "a link passes small packets but not large ones"),
     "fence-device-failed": ProblemType(WARNING, "fence-device", 15, "a fence device failed its last test"),

@@ -24,7 +24,8 @@ These optional hooks must not change anything:
   systems that the next start must not mount.
 * `holders(host, params) -> list[str]`: one sentence for each process or mount that would block a stop.
 * `lost(host, params) -> str`: why the resource and those on it cannot stop without a host reset; "" if they can.
-* `links_down(host, params) -> list[str]`: the resource's datalinks that are down, if its preflight tolerates that.
+* `links_down(host, params) -> list[str]`: the resource's datalinks that are down, on an owner or a standby. If
+  another node's are up, the group fails over (core/member/reachability.py).
 * `settles_s(params)`: the time after its start during which the resource may still be coming up.
 * `can_die(params) -> bool`: whether SMF restarts the instance when its processes exit. Such a restart counts against
   `recovery.restarts`.

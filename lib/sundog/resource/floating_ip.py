@@ -10,9 +10,10 @@ from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import DIGITS, LETTERS, Cidr, Field, ZoneName, strangers
 from sundog.errors import ConfigProblem, SundogError
-from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
+from sundog.kinds import Activity, Condition, Permit, Problem, State
 from sundog.messages import join, msg
 from sundog.platforms.problems import CodedProblem
+from sundog.resource.parts._lost_links import describe_lost_link
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.net.addresses import is_same_address, to_number
@@ -293,14 +294,12 @@ def probe(host: Host, params: Params) -> State:
     if existing.state == "tentative":
         return State(Condition.UNKNOWN, msg("{existing} is tentative", existing=existing.name))
     if existing.state == "inaccessible":  # the interface has no link (ipadm_addr.c: IFF_RUNNING is off)
-        return State(
-            Condition.FAILED,
+        return describe_lost_link(
             msg(
                 "address {address} is inaccessible: {interface} has no link",
                 address=params.address,
                 interface=existing.interface,
-            ),
-            MOVE,
+            )
         )
     if existing.state == "duplicate":
         arp_entry = describe_arp_entry(host, params.address)
@@ -310,6 +309,25 @@ def probe(host: Host, params: Params) -> State:
             + (msg(": {output}", output=arp_entry) if arp_entry else ""),
         )
     return State(Condition.FAILED, msg("address {address} is {state}", address=params.address, state=existing.state))
+
+
+def links_down(host: Host, params: Params) -> list[str]:
+    """Return the interface for the address if it has no link, or its IPMP group has failed. Raises CommandFailed."""
+    from sundog.solaris.net._link_states import is_down, list_links
+
+    addresses = ipadm.list_addresses(host.run)
+    existing = find_address_object(params, addresses)
+    neighbours = (
+        entry for state in ("ok", "inaccessible") for entry in _subnet_addresses(params.address, addresses, state)
+    )
+    if existing is not None:
+        name = existing.interface
+    elif params.interface is not None:
+        name = choose_interface(params, addresses, host.run)[0]
+    else:
+        name = next((entry.interface for entry in neighbours), "")
+    is_inaccessible = any(entry.interface == name and entry.state == "inaccessible" for entry in addresses)
+    return [name] if name and (is_inaccessible or is_down(list_links(host), name)) else []
 
 
 def duplicate_warning(host: Host, existing: AddressObject, params: Params) -> str:

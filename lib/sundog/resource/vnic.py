@@ -15,10 +15,11 @@ from sundog.messages import join, msg
 from sundog.method_args import decode_value
 from sundog.platforms.problems import CodedProblem
 from sundog.resource.floating_ip import InterfaceName, address_label
+from sundog.resource.parts._lost_links import describe_lost_link
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
+from sundog.solaris.net._link_states import Datalink, is_down, list_links
 from sundog.solaris.net.dladm import DLADM
-from sundog.solaris.parsable_output import split_fields
 from sundog.system.run import CommandFailed, CommandResult
 
 TITLE = "virtual network interface"
@@ -93,12 +94,6 @@ class Params(NamedTuple):
     over: Annotated[InterfaceName, "the underlying datalink, which has the same name on every host"]
     mac: Annotated[Optional[MacAddress], "the MAC address", "a different one on each host"] = None
     vlan: Annotated[Optional[VlanId], "the VLAN ID", "the VLAN of the underlying datalink"] = None
-
-
-class Datalink(NamedTuple):
-    kind: str
-    state: str
-    over: str
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:
@@ -184,15 +179,6 @@ def run_dladm(host: Host, *args: str) -> CommandResult:
     return host.run([DLADM, *args], timeout_s=DLADM_TIMEOUT_S)
 
 
-def list_links(host: Host) -> dict[str, Datalink]:
-    """Return all datalinks of the host by name. Raises CommandFailed."""
-    result = run_dladm(host, "show-link", "-p", "-o", "link,class,state,over")
-    if not result.ok:
-        raise CommandFailed(result)
-    rows = [split_fields(line) for line in result.out.splitlines()]
-    return {row[0]: Datalink(*row[1:4]) for row in rows if len(row) == 4}
-
-
 def find_vnic(listed: Mapping[str, Datalink], params: Params) -> Optional[Datalink]:
     """Return the VNIC's link.
 
@@ -212,11 +198,17 @@ def probe(host: Host, params: Params) -> State:
     own_link = find_vnic(datalinks, params)
     if own_link is None:
         return State(Condition.OFFLINE, msg("there is no {vnic} on this host", vnic=params.vnic))
-    if "down" in (own_link.state, datalinks[params.over].state if params.over in datalinks else "down"):
-        return State(
-            Condition.FAILED, msg("{over}, which carries {vnic}, is down", over=params.over, vnic=params.vnic), MOVE
-        )
+    detail = msg("{over}, which carries {vnic}, is down", over=params.over, vnic=params.vnic)
+    if params.over not in datalinks:
+        return State(Condition.FAILED, detail, MOVE)
+    if own_link.state == "down" or is_down(datalinks, params.over):
+        return describe_lost_link(detail)
     return State(Condition.ONLINE, msg("{vnic} is over {over}", vnic=params.vnic, over=params.over))
+
+
+def links_down(host: Host, params: Params) -> list[str]:
+    """Return the underlying link if it is down. Raises CommandFailed."""
+    return [str(params.over)] if is_down(list_links(host), params.over) else []
 
 
 def holders(host: Host, params: Params, everybody: bool = False) -> list[str]:

@@ -630,23 +630,26 @@ def brings(host: Host, params: Params) -> dict[str, str]:
 def links_down(host: Host, params: Params) -> list[str]:
     """Return the datalinks of this host that the zone may use and that are down. Raises CommandFailed.
 
-    With `lower-link=auto`, that is any physical link or aggregation. While one of them is up, those without an IP
-    interface count as spare ports.
+    With `lower-link=auto`, that is the link below each anet of a running zone, and else any physical link or
+    aggregation. While one of those is up, the ones without an IP interface count as spare ports.
     """
-    from sundog.resource import vnic
     from sundog.solaris.net import ipadm
+    from sundog.solaris.net._link_states import is_down, list_links
 
     text = zone_file.read_text(config_path(params)) or ""
     wanted = zone_file.links(text)
     is_automatic = zone_file.has_automatic_link(text) or (zone_file.has_template_network(text) and is_solaris(host.run))
-    present = vnic.list_links(host) if wanted or is_automatic else {}
-    if is_automatic:
+    present = list_links(host) if wanted or is_automatic else {}
+    below_anets = [link.over for name, link in present.items() if name.startswith(f"{params.zone}/")]
+    if is_automatic and below_anets:
+        wanted += below_anets
+    elif is_automatic:
         ports = [name for name, link in present.items() if link.kind in ("phys", "aggr")]
         if any(present[name].state == "up" for name in ports):
             interfaces = ipadm.list_interfaces(host.run)
             ports = [name for name in ports if interfaces.get(name, "disabled") != "disabled"]
         wanted += ports
-    return [name for name in dict.fromkeys(wanted) if name in present and present[name].state == "down"]
+    return [name for name in dict.fromkeys(wanted) if is_down(present, name)]
 
 
 def lacks(params: Params, files: Mapping[str, str]) -> list[Problem]:

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from sundog.config.fields import Cidr
-from sundog.kinds import MOVE, Condition, Permit
+from sundog.kinds import Condition, Permit
 from sundog.resource import floating_ip
 from sundog.resource.floating_ip import TargetZoneName
 from sundog.resource.parts import network_profile_check, zone_address
@@ -133,7 +133,7 @@ def test_address_of_exclusive_ip_zone_is_only_checked(monkeypatch: pytest.Monkey
     floating_ip.stop(here, INSIDE)
     assert not [line for line in script.asked if line.startswith("ipadm") and "show-addr" not in line]
     script.answers["zlogin web1"] = (0, address_row("inaccessible", name="v4"), "")
-    assert floating_ip.probe(here, INSIDE).cure == MOVE
+    assert floating_ip.probe(here, INSIDE).unavailable.code == "no-connection"
     monkeypatch.setattr(zone_address, "BOOT_TIMEOUT_S", 0.0)
     with pytest.raises(zone_address.ZoneNotUp, match="exclusive-IP zone"):
         floating_ip.start(here, INSIDE, PERMIT)
@@ -302,3 +302,19 @@ def test_pulled_cable_is_not_reported_as_a_wrong_subnet(row: str, code: str, adv
     script.answers = {"ipadm show-addr": (0, f"{row}\n", "")}
     (problem,) = floating_ip.preflight(here, IP)
     assert problem.code == code and advice in problem.remedy
+
+
+@pytest.mark.parametrize(
+    ("addresses", "links", "down"),
+    [
+        ("net0/v4:static:ok:10.0.0.1/24", "net0:phys:up: net1:phys:down:", []),
+        ("net0/v4:static:inaccessible:10.0.0.1/24", "net0:phys:down:", ["net0"]),
+        ("ipmp0/v4:static:inaccessible:10.0.0.1/24", "net0:phys:up:", ["ipmp0"]),
+        ("ipmp0/v4:static:ok:10.0.0.1/24", "net0:phys:down: net1:phys:up:", []),
+        ("pub0/v4:static:ok:10.0.0.1/24", "net0:phys:down: pub0:vnic:up:net0", ["pub0"]),
+        ("net1/v4:static:inaccessible:192.168.7.1/24", "net1:phys:down:", []),
+    ],
+)
+def test_link_of_the_address_is_known_without_the_address(addresses: str, links: str, down: list[str]) -> None:
+    here, _ = host(ipadm=(0, f"{addresses}\n", ""), dladm=(0, links.replace(" ", "\n"), ""))
+    assert floating_ip.links_down(here, floating_ip.Params(Cidr("10.0.0.100/24"))) == down

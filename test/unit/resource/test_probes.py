@@ -9,7 +9,7 @@ from typing import Any, Optional
 import pytest
 
 from sundog.config.fields import Cidr, Command, FileName, Fmri, PoolName, ZoneName
-from sundog.kinds import MOVE, RESET, RESTART, Condition, Permit
+from sundog.kinds import RESET, RESTART, Condition, Permit
 from sundog.resource import exec as exec_
 from sundog.resource import floating_ip, service, zone, zpool
 from sundog.resource.parts import pool_mount_check
@@ -147,7 +147,7 @@ NAME = "net0/" + floating_ip.address_label("10.0.0.100")
     [
         ("ok", ONLINE, RESTART),
         ("tentative", UNKNOWN, RESTART),
-        ("inaccessible", FAILED, MOVE),
+        ("inaccessible", ONLINE, RESTART),
         ("duplicate", FAILED, RESTART),
         ("down", FAILED, RESTART),
     ],

@@ -72,7 +72,10 @@ def test_commands_with_different_input_do_not_share_a_result():
 
 
 def test_only_the_runner_calls_readiness_hooks():
-    """A type may call its own hooks. The reviews validate cluster.yaml, in a layer below the types."""
+    """A type may call its own hooks. The reviews validate cluster.yaml, in a layer below the types.
+
+    The network watch needs the names of the links that are down, not findings.
+    """
     looked_up = re.compile(rf'(?<!run_)(hook|getattr)\(.*"({HOOKS})"|module\(.*\)\.({HOOKS})\b')
     called = re.compile(rf"(?<!alert)(?<!monitor)(?<!self\.zone)\.({HOOKS})\(")
     callers = [
@@ -80,7 +83,7 @@ def test_only_the_runner_calls_readiness_hooks():
         for name, source in read_sources().items()
         if looked_up.search(source) or (not name.startswith("resource/") and called.search(source))
     ]
-    assert callers == ["config/host_review.py"]
+    assert callers == ["config/host_review.py", "resource/parts/_lost_links.py"]
 
 
 def test_the_sources_of_node_findings_have_one_reader():

@@ -11,7 +11,7 @@ import pytest
 
 from sundog.config.fields import AbsPath, Address, BadValue, Duration
 from sundog.errors import ConfigProblem
-from sundog.kinds import MOVE, Condition, Permit
+from sundog.kinds import Condition, Permit
 from sundog.polling import wait_until
 from sundog.resource import hostname, vnic
 from sundog.resource.floating_ip import InterfaceName, address_label
@@ -68,7 +68,7 @@ def test_vnic_is_deleted_with_its_interface_unless_it_has_an_address() -> None:
     [
         (BARE, Condition.OFFLINE, ""),
         (MADE, Condition.ONLINE, "its group does not run here"),
-        (MADE.replace("up", "down"), Condition.FAILED, "its group does not run here"),
+        (MADE.replace("up", "down"), Condition.ONLINE, "its group does not run here"),
         (BARE.replace("up", "down"), Condition.OFFLINE, "link net0, which shop0 needs, is down"),
         ("net7:phys:up:\n", Condition.OFFLINE, "no link"),
     ],
@@ -77,7 +77,8 @@ def test_vnic_health_follows_the_underlying_link(links: str, condition: Conditio
     here, script = host(dladm=NOTHING)
     script.answers["dladm show-link"] = (0, links, "")
     state = vnic.probe(here, NIC)
-    assert state.condition is condition and (state.cure == MOVE) is (condition is Condition.FAILED)
+    assert state.condition is condition and bool(state.unavailable) is (links == MADE.replace("up", "down"))
+    assert vnic.links_down(here, NIC) == (["net0"] if "down" in links else [])
     said = " ".join(map(str, vnic.preflight(here, NIC)))
     assert problem in said and bool(problem) is bool(said)
 
@@ -98,7 +99,7 @@ def test_vnic_lent_to_a_zone_is_found_under_either_name(listed: str) -> None:
     with pytest.raises(vnic.VnicInUse, match="zone"):
         vnic.stop(here, NIC)
     script.answers["dladm show-link"] = (0, listed.replace("up", "down"), "")
-    assert vnic.probe(here, NIC).cure == MOVE
+    assert vnic.probe(here, NIC).unavailable is not None
 
 
 def test_zones_own_link_of_the_same_name_is_no_conflict() -> None:

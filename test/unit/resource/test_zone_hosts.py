@@ -264,6 +264,12 @@ def test_links_down_reports_only_the_zones_links(file: Path, state: str, down: A
     assert zone.links_down(here, ZONE) == down
 
 
+def test_persistent_vnic_is_down_with_the_link_below_it(file: Path) -> None:
+    file.write_text("create -b\nset ip-type=exclusive\nadd net; set physical=mail0; end\n")
+    here, _ = host(dladm=(0, "net0:phys:down:\nmail0:vnic:up:net0\nwiki0:vnic:up:net0\n", ""))
+    assert zone.links_down(here, ZONE) == ["mail0"]
+
+
 @pytest.mark.parametrize(
     "text",
     ["create -b\nadd anet; set lower-link=auto; end", "create -b\nadd anet; end", "create -t SYSdefault", "create"],
@@ -274,6 +280,7 @@ def test_links_down_reports_only_the_zones_links(file: Path, state: str, down: A
         ("net0:phys:down: net1:phys:up: net2:phys:down:", ["net0"]),
         ("net0:phys:up: net1:phys:up: net2:phys:down:", []),  # a spare port without a cable
         ("net2:phys:down: net3:phys:unknown: stub0:etherstub:up:", ["net2"]),
+        (f"net0:phys:down: net1:phys:up: {ZONE.zone}/net0:vnic:up:net1", []),  # the zone runs on the other link
     ],
 )
 def test_automatic_lower_link_may_be_any_link_in_use(file: Path, monkeypatch, text: str, links: str, down: Any) -> None:

@@ -4,7 +4,6 @@ import asyncio
 from functools import partial
 
 from sundog.config.model import NEW_CLUSTER_TIMEOUT_S
-from sundog.kinds import MOVE
 from sundog.monitord.health_state import BAD, ProbeResult
 from virtual.cluster import VirtualCluster, run_cluster
 from virtual.shapes import DISK, WITNESS, build_nodes
@@ -89,8 +88,6 @@ class Service:
         self.cut_power(machine)
 
     def _run_check(self, machine, run_check, order):
-        if order.resource == "ip" and not self.has_public_network:
-            return ProbeResult(BAD, "net0 has no link", MOVE)
         if order.resource == "query" and (not self.has_backend or self.is_stuck(machine)):
             return ProbeResult(BAD, "the backend does not answer")
         return run_check(order)

@@ -187,10 +187,12 @@ async def networks_cut_twice(service, seconds):
 
 async def public_switch_away(service, seconds):
     service.cluster.partition(*([one.name] for one in service.machines), link="public")
-    no_link = _on_all_hosts(service, "network", "ip: net0 has no link")
-    no_preflight = _on_all_hosts(service, "problems", "ip: net0 has no link")
-    with no_link, no_preflight, _changed([service], "has_public_network", False):
+    for machine in service.machines:
+        machine.set_link(False)
+    with _changed([service], "has_public_network", False):
         await asyncio.sleep(seconds)
+    for machine in service.machines:
+        machine.set_link(True)
     service.cluster.heal()
 
 

@@ -110,12 +110,13 @@ class NeighbourContact(TypedDict):
     first_s: Annotated[float, "Seconds since the first answer after the previous silence."]
     is_router: Annotated[bool, "True for a router."]
     silent_after_s: Annotated[float, "The neighbour counts as silent after this many seconds."]
+    changes_s: Annotated[list[float], "Seconds since the record began, and since each recent gap began and ended."]
 
 
 class NetworkContactsReply(Reply):
     """The neighbours from which a node expects answers."""
 
-    contacts: Annotated[dict[str, dict[str, NeighbourContact]], "By subnet and address."]
+    contacts: Annotated[dict[str, dict[str, NeighbourContact]], "By subnet and address, or by datalink."]
 
 
 class ProbeFactsReply(Reply):

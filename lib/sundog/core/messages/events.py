@@ -284,7 +284,7 @@ class Rechecked:
 class ContactsListed:
     """This node's contacts by subnet and neighbour, each with the fields of `reachability.Contact`."""
 
-    contacts: Mapping[str, Mapping[str, tuple[float, float, bool, float]]]
+    contacts: Mapping[str, Mapping[str, tuple[float, float, bool, float, tuple[float, ...]]]]
 
 
 @dataclass(frozen=True)

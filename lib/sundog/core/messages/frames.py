@@ -281,7 +281,7 @@ class DiskNote:
     is_asking: bool  # the writer misses its neighbours, and needs the reader's contacts
     is_relaying: bool
     hears_reader: bool  # the writer gets the reader's heartbeats or grants on a network or a serial line
-    contacts: Mapping[str, Mapping[str, tuple[float, float, bool, float]]]  # as in `ContactsListed`
+    contacts: Mapping[str, Mapping[str, tuple[float, float, bool, float]]]  # as in `ContactsListed`, without the last
     elections: tuple[Elected, ...] = ()
     grants: tuple[Grant, ...] = ()
     refusals: tuple[Refused, ...] = ()
@@ -289,6 +289,8 @@ class DiskNote:
     requests: tuple[Ask, ...] = ()
     replies: tuple[Told, ...] = ()
     timeout_s: float = field(default=0.0, metadata=formats.IN_SIXTH)  # the writer's, unless its ledger has timeouts
+    # The `changes_s` of each contact.
+    changes: Mapping[str, Mapping[str, tuple[float, ...]]] = field(default_factory=dict, metadata=formats.IN_SIXTH)
 
     @property
     def frames(self) -> tuple[Body, ...]:

@@ -25,8 +25,11 @@ def move_objection(group: Group, node: str, entry: GroupEntry, lost: LostNetwork
     loss = find_loss(group, node, lost)
     if loss is None or entry.state != ONLINE or node == entry.owner:
         return None
-    if entry.is_unhealthy and find_loss(group, entry.owner, lost) is None:
+    of_owner = find_loss(group, entry.owner, lost)
+    if of_owner is None and entry.is_unhealthy:
         return None
+    if of_owner is not None and of_owner.subnet == loss.subnet and node in of_owner.better_nodes:
+        return None  # the node has been flapping, but does better than the owner now
     return describe_loss(loss)
 
 

@@ -21,6 +21,7 @@ from sundog.kinds import Activity
 from sundog.messages import msg
 from sundog.platforms.addresses import NextHop
 from sundog.resource.parts import activity_checks
+from sundog.resource.parts._lost_links import find_links_down
 from sundog.resource.parts.preflight import (
     GroupCheck,
     cache_commands,
@@ -60,6 +61,10 @@ class HostOperations(GroupHost):
     def list_next_hops(self) -> list[NextHop]:
         """Return the next hops of this host's routes."""
         return []
+
+    def _list_links_down(self, resources: Mapping[tuple[str, str], Resource]) -> dict[tuple[str, str], list[str]]:
+        """Return the datalinks that are down, for each of these resources by its group and name."""
+        return {}
 
     def file_system_id(self, path: str) -> str:
         """Return a value that distinguishes the file system of `path` from its clones, or "" if none is known."""
@@ -132,6 +137,10 @@ class LocalHostOperations(LocalStopForces, HostOperations):
 
     def list_next_hops(self) -> list[NextHop]:
         return self.platform.addresses.list_next_hops(self.host.run)
+
+    def _list_links_down(self, resources: Mapping[tuple[str, str], Resource]) -> dict[tuple[str, str], list[str]]:
+        host = Host(cache_commands(self.host.run))
+        return {key: find_links_down(host, one) for key, one in resources.items()}
 
     def file_system_id(self, path: str) -> str:
         try:

@@ -29,6 +29,7 @@ from sundog.daemon.node_findings import HostFindingsContext, list_fence_tests, l
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.quorum.pinger import Pinger
+from sundog.daemon.reachability.network_watch import NetworkWatch
 from sundog.daemon.tasks import in_thread
 from sundog.daemon.timestamps.group_state_times import GroupTimestamps
 from sundog.errors import SundogError
@@ -58,6 +59,7 @@ class LocalReportContext(HostFindingsContext, Protocol):
     group_timestamps: GroupTimestamps
     health_tracker: HealthTracker
     host_health: HostHealth
+    network_watch: NetworkWatch
     pinger: Pinger
     rollout: ConfigRollout
     shutdown_wait_reason: str
@@ -106,6 +108,7 @@ class LocalReportBuilder:
             *self._alert_problems(),
             *find_ping_target_problems(self._name, daemon.pinger.state()),
             *find_lossy_link_problems(daemon.cluster, self._name, daemon._list_lossy_addresses()),
+            *daemon.network_watch._list_problems(),
             *daemon.data_errors.problems(),
             *daemon.drills.problems(),
             *replica_problems.find_node_problems(self._name, replicas, daemon.node.ledger),

@@ -13,8 +13,12 @@ async def exchange_health(call: ClientCall, node: str, message: str) -> Answer:
 
 
 async def list_network_contacts(call: ClientCall) -> Answer:
+    await call.daemon.network_watch._renew_contacts()
     contacts = {
-        subnet: {address: contact._asdict() for address, contact in by_address.items()}
+        subnet: {
+            address: {**contact._asdict(), "changes_s": list(contact.changes_s)}
+            for address, contact in by_address.items()
+        }
         for subnet, by_address in call.daemon.network_watch.list_contacts().items()
     }
     return {"ok": True, "contacts": contacts}

@@ -4,28 +4,23 @@ Replies are expected only from a neighbour that has once replied to this host, b
 lists those neighbours, so that a fault that outlasts the coordinator is still noticed. Times are on the loop's clock.
 """
 
+import asyncio
 import contextlib
 from functools import partial
-from typing import Mapping, NamedTuple, Optional
+from typing import Mapping, Optional
 
 from sundog.atomic_files import write_atomically
 from sundog.core.member.membership import NEVER
 from sundog.core.member.reachability import SILENT_AFTER_S, Contact
 from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.reachability._answer_log import AnswerLog
 from sundog.daemon.reachability.client_networks import ClientNetwork, Neighbour
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.net.echo import EchoSockets
 
-
-class _AnswerRun(NamedTuple):
-    """Answers without a silence between them. Before the first answer, both times are the start of the wait."""
-
-    first_at: float
-    last_at: float
-
-    def with_answer(self, at: float, silent_after_s: float) -> "_AnswerRun":
-        return _AnswerRun(at if at - self.last_at > silent_after_s else self.first_at, max(at, self.last_at))
+#: A ping counts as missed after this time, until a late reply arrives.
+REPLY_WAIT_S = 0.4
 
 
 def _key(subnet: str, neighbour: Neighbour) -> str:
@@ -39,8 +34,9 @@ class ContactTracker:
         self._echo = EchoSockets(daemon.loop, self._record_reply)
         self._sequence = 0
         self._requests: dict[tuple[str, int], str] = {}  # of the current round: address and sequence -> key
-        self._replies: dict[str, _AnswerRun] = {}
-        self._heartbeats: dict[str, _AnswerRun] = {}
+        self._replies: dict[str, AnswerLog] = {}
+        self._heartbeats: dict[str, AnswerLog] = {}
+        self._unanswered: dict[str, Neighbour] = {}  # in the current round
         self._round_at = NEVER
         self._saved: set[str] = set()
         with contextlib.suppress(OSError, ValueError), open(path, encoding="ascii") as file:
@@ -62,22 +58,45 @@ class ContactTracker:
 
     def run_round(self, networks: Mapping[str, ClientNetwork]) -> None:
         """Ping the neighbours, and note their latest heartbeats."""
-        replies = self._replies if self.is_current else {}
-        heartbeats = self._heartbeats if self.is_current else {}
-        self._round_at = self._daemon.loop.time()
-        waiting = _AnswerRun(self._round_at, self._round_at)
+        self._record_misses()
+        now = self._daemon.loop.time()
+        replies, heartbeats = (
+            logs if self.is_current else {key: log.restart(now) for key, log in logs.items()}
+            for logs in (self._replies, self._heartbeats)
+        )
+        self._round_at = now
         self._replies = {}
         self._heartbeats = {}
         self._requests = {}
+        self._unanswered = {}
         self.socket_error = None
         for subnet, network in networks.items():
             for neighbour in network.neighbours:
                 key = _key(subnet, neighbour)
                 if neighbour.is_pinged and self._ping(key, neighbour):
-                    self._replies[key] = replies.get(key, waiting)
+                    self._replies[key] = replies.get(key) or AnswerLog(now)
+                    self._unanswered[key] = neighbour
                 if neighbour.node in self._daemon.cluster.nodes:
-                    heard_at = self._daemon.node.last_heard_by_link(neighbour.node).get(neighbour.link, NEVER)
-                    self._heartbeats[key] = heartbeats.get(key, waiting).with_answer(heard_at, self._heartbeat_gap_s)
+                    self._heartbeats[key] = heartbeats.get(key) or AnswerLog(now)
+                    self._record_heartbeats(self._heartbeats[key], neighbour)
+
+    def _record_heartbeats(self, log: AnswerLog, neighbour: Neighbour) -> None:
+        heard_at = self._daemon.node.last_heard_by_link(neighbour.node).get(neighbour.link, NEVER)
+        if heard_at > log.last_at:
+            log.record_answer(heard_at, self._heartbeat_gap_s)
+        elif self._round_at > log.last_at + self._heartbeat_gap_s:
+            log.record_miss(log.last_at)
+
+    def _record_misses(self) -> None:
+        if self.is_current and self._daemon.loop.time() >= self._round_at + REPLY_WAIT_S:
+            for key in self._unanswered:
+                self._replies[key].record_miss(self._round_at)
+
+    async def _ping_again(self) -> None:
+        """Give the neighbours that have not answered in this round another chance, and wait for their replies."""
+        for key, neighbour in self._unanswered.items():
+            self._ping(key, neighbour)
+        await asyncio.sleep(REPLY_WAIT_S)
 
     def _ping(self, key: str, neighbour: Neighbour) -> bool:
         """Send an echo request, and return whether there is a socket for it."""
@@ -93,20 +112,22 @@ class ContactTracker:
     def _record_reply(self, address: str, sequence: int) -> None:
         key = self._requests.get((address, sequence), "")
         if key in self._replies:
-            self._replies[key] = self._replies[key].with_answer(self._round_at, SILENT_AFTER_S)
+            self._replies[key].record_answer(self._round_at, SILENT_AFTER_S)
+            self._unanswered.pop(key, None)
             self._responders.add(key)
 
     def list_contacts(self, subnet: str, network: ClientNetwork) -> dict[str, Contact]:
         """Return the contacts in one network. Pings count before heartbeats, because they test both directions."""
         now = self._daemon.loop.time()
+        self._record_misses()
         contacts = {}
         for neighbour in network.neighbours:
             key = _key(subnet, neighbour)
             is_pinged = key in self._replies and key in self._responders
-            run = self._replies[key] if is_pinged else self._heartbeats.get(key)
+            log = self._replies[key] if is_pinged else self._heartbeats.get(key)
             gap_s = SILENT_AFTER_S if is_pinged else self._heartbeat_gap_s
-            if run is not None:
-                contacts[neighbour.address] = Contact(now - run.last_at, now - run.first_at, neighbour.is_router, gap_s)
+            if log is not None:
+                contacts[neighbour.address] = log.to_contact(now, neighbour.is_router, gap_s)
         return contacts
 
     async def save_responders(self) -> None:

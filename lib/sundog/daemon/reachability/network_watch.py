@@ -1,41 +1,53 @@
 """Collects the evidence for core/member/reachability.py, and passes its findings on.
 
-A finding fails the health check of the addresses in that network as a fault of the host, like a pulled cable, and the
-heartbeats report it for placement. Other nodes are asked for their contacts only while this node misses its own. In a
-pair, the contacts also travel through the quorum disk (core/disk_relay.py).
+A finding fails the health checks of the resources in that network as a fault of the host, for as long as the answers
+are missing, and the heartbeats report it for placement. Other nodes are asked for their contacts only while this node
+misses its own.
 """
 
 import asyncio
+import contextlib
 import os
-from typing import Callable, Mapping, NamedTuple, Optional, Protocol
+from typing import Callable, Iterator, Mapping, NamedTuple, Optional, Protocol
 
 from sundog.config.model import Cluster
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.member.membership import NEVER
-from sundog.core.member.reachability import Contact, Contacts, NetworkLoss, find_missed_neighbours, judge_network
+from sundog.core.member.reachability import (
+    LINK_PATIENCE_S,
+    Contacts,
+    NetworkLoss,
+    find_missed_neighbours,
+    judge_network,
+)
 from sundog.core.messages.check_result import failed_check
 from sundog.core.messages.events import ContactsListed, NetworksChecked
 from sundog.core.messages.frames import LostNetwork
 from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.monitors.check_results import NetworkFault
+from sundog.daemon.monitors.check_results import Key, NetworkFault
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
+from sundog.daemon.reachability._links import LINK_PREFIX, LinkTracker, ListLinksDown
+from sundog.daemon.reachability._peer_contacts import PeerContacts
 from sundog.daemon.reachability.client_networks import ClientNetwork, find_client_networks, find_served_subnets
 from sundog.daemon.reachability.contacts import ContactTracker
-from sundog.daemon.tasks import in_thread, sleep_aligned
+from sundog.daemon.tasks import Alarm, in_thread, sleep_aligned
 from sundog.errors import SundogError
-from sundog.json_types import Answer
+from sundog.health.problem import Problem
 from sundog.kinds import MOVE
 from sundog.messages import msg, strerror
 from sundog.peer_requests import PeerClient
 from sundog.platforms.addresses import NextHop
 from sundog.system import host_speed
+from sundog.system.async_wait import wait_for
 
 RESPONDERS_FILE = "neighbours"
 ROUND_INTERVAL_S = 2.0
 ROUTES_INTERVAL_S = 30.0
-_REPLY_TIMEOUT_S = 3.0
-#: While a router is down, every node asks every other. The pause between two comparisons grows with their number.
+#: A node in trouble judges this long after each round of pings, and this often once a lost link is due for a verdict.
+_STEP_S = 0.5
+#: While a router is down, every node asks every other. The pause between two requests grows with their number.
 _PAUSE_PER_NODE_S = 0.25
+_LONGEST_PAUSE_S = 3.5
 
 
 class NetworkWatchContext(Coordinator, Protocol):
@@ -45,36 +57,70 @@ class NetworkWatchContext(Coordinator, Protocol):
 
 
 class _Finding(NamedTuple):
-    fault: NetworkFault
+    users: list[Key]
+    fault: Optional[NetworkFault]  # None between two gaps
     better_nodes: tuple[str, ...]
 
 
 class NetworkWatch:
-    """`list_next_hops` blocks. `directory` survives a reboot."""
+    """`list_next_hops` and `_list_links_down` block. `directory` survives a reboot."""
 
     def __init__(
-        self, daemon: NetworkWatchContext, list_next_hops: Callable[[], list[NextHop]], directory: str
+        self,
+        daemon: NetworkWatchContext,
+        list_next_hops: Callable[[], list[NextHop]],
+        directory: str,
+        _list_links_down: ListLinksDown = lambda resources: {},
     ) -> None:
         self._daemon = daemon
         self._list_next_hops = list_next_hops
         self._tracker = ContactTracker(daemon, os.path.join(directory, RESPONDERS_FILE))
+        self._links = LinkTracker(daemon, _list_links_down)
+        self._link_alarm = Alarm(daemon.loop)
+        self._links_read_at = NEVER
+        self._judge_alarm = Alarm(daemon.loop)
+        self._peer_contacts = PeerContacts(daemon, daemon.peers, self._judge_soon)
         self._networks: Mapping[str, ClientNetwork] = {}
-        self._findings: dict[str, _Finding] = {}  # by subnet
+        self._findings: dict[str, _Finding] = {}  # by the key in `list_contacts`
         self._reported: tuple[LostNetwork, ...] = ()
         self._errors: set[str] = set()
 
     def start(self) -> None:
         if not self._daemon.cluster.single:
             # These are separate tasks, so that neither a slow command nor a silent node delays the pings.
-            for work in (self._follow_routes, self._keep_in_touch, self._compare_periodically):
+            for work in (self._follow_routes, self._follow_links, self._keep_in_touch, self._judge_periodically):
                 self._daemon.start_task(work())
 
     def is_cut_off(self, group: str) -> bool:
-        return any(group in loss.groups for loss in self._reported)
+        """Return whether the group's network is missing now. Between two gaps, only placement avoids this node."""
+        return any(name == group for one in self._findings.values() if one.fault for name, _ in one.users)
 
     def list_contacts(self) -> dict[str, Contacts]:
-        """Return this node's contacts by subnet."""
-        return {subnet: self._tracker.list_contacts(subnet, network) for subnet, network in self._networks.items()}
+        """Return this node's contacts by subnet, and the entries for its links."""
+        contacts = {subnet: self._tracker.list_contacts(subnet, network) for subnet, network in self._networks.items()}
+        return {**contacts, **self._links.list_contacts()}
+
+    def _list_problems(self) -> Iterator[Problem]:
+        """Yield a warning for each network whose routers or link are in trouble, although no node is better off."""
+        daemon = self._daemon
+        names = {loss.subnet for loss in self._reported}
+        for key, own in reversed(self.list_contacts().items()):  # a lost link explains a silent router
+            name = key.removeprefix(LINK_PREFIX)
+            if name in names or not any(own[address].is_router for address in find_missed_neighbours(own)):
+                continue
+            names.add(name)
+            if key in self._links.troubled:
+                link = self._links.troubled[key].datalink
+                text = msg("link {link} of {node} is down, or keeps going down", link=link, node=daemon.name)
+            else:
+                text = msg(
+                    "{node} misses answers from the routers of network {network}", node=daemon.name, network=name
+                )
+            code = "network-impaired" if supports(daemon.node.ledger.format, Feature.NETWORK_GAPS) else "network-lost"
+            remedy = msg(
+                "check the router, the switches and the cables; groups move only if another node is better off"
+            )
+            yield Problem(code, name, daemon.name, text, remedy)
 
     # ---- evidence
 
@@ -102,107 +148,170 @@ class NetworkWatch:
             await self._tracker.save_responders()
             await sleep_aligned(ROUND_INTERVAL_S)
 
+    async def _follow_links(self) -> None:
+        while True:
+            await self._link_alarm.wait()
+            await self._read_links()
+
+    def _read_links_soon(self) -> None:
+        self._link_alarm.set(self._daemon.loop.time())
+
+    async def _renew_contacts(self) -> None:
+        """Read the links for another node. A slow command must not withhold the other contacts from that node."""
+        with contextlib.suppress(asyncio.TimeoutError):
+            await wait_for(self._read_links(), host_speed.scale(ROUND_INTERVAL_S))
+
+    async def _read_links(self) -> bool:
+        """Return whether the state of the links is known now."""
+        self._links_read_at = self._daemon.loop.time()
+        try:
+            await self._links.read()
+        except SundogError as error:
+            self._log_error_once("links", error.what)
+            return False
+        if self._share_contacts() or self._findings:
+            self._judge_soon()
+        return True
+
     async def _keep_in_touch(self) -> None:
         try:
             while True:
                 self._tracker.run_round(self._networks)
-                self._share_contacts()
+                is_needed = self._share_contacts() or bool(self._links.troubled)
+                if is_needed or self._findings:
+                    self._judge_alarm.set(self._daemon.loop.time() + _STEP_S)
+                if is_needed or self._daemon.loop.time() >= self._links_read_at + self._links.interval_s:
+                    self._read_links_soon()
                 if self._tracker.socket_error is not None:
                     self._log_error_once("socket", strerror(self._tracker.socket_error))
                 await sleep_aligned(ROUND_INTERVAL_S)
         finally:
             self._tracker.close()
 
-    def _share_contacts(self) -> None:
+    def _share_contacts(self) -> bool:
+        """Give the contacts to the core if either node of a pair may need them, and return whether one may."""
         daemon = self._daemon
         contacts = self.list_contacts()
-        if daemon.node.disk_relay.is_in_use(daemon.loop.time()) or any(map(find_missed_neighbours, contacts.values())):
+        is_missing = any(map(find_missed_neighbours, contacts.values()))
+        is_needed = is_missing or daemon.node.disk_relay._needs_contacts(daemon.loop.time())
+        if is_needed:
             daemon.submit(ContactsListed(contacts))
+        return is_needed
 
     def _log_error_once(self, subject: str, error: str) -> None:
         if subject not in self._errors:
             self._errors.add(subject)
-            text = msg("the routers of the groups' networks cannot be checked: {error}", error=error)
+            text = msg("the groups' networks cannot be checked: {error}", error=error)
             self._daemon.log("NETWORK-UNCHECKED", "warning", text)
-
-    async def _compare_periodically(self) -> None:
-        daemon = self._daemon
-        while True:
-            await sleep_aligned(ROUND_INTERVAL_S)
-            if not supports(daemon.node.ledger.format, Feature.LOST_NETWORKS):
-                continue
-            asked_at = daemon.loop.time()
-            replies: Mapping[str, Answer] = {}
-            if any(map(find_missed_neighbours, self.list_contacts().values())):
-                within_s = host_speed.scale(_REPLY_TIMEOUT_S)
-                replies = await daemon.peers.ask_all({"op": "network-contacts"}, daemon.peers.up(), within_s)
-            if self._tracker.is_current:
-                self._judge(replies, daemon.loop.time() - asked_at)
-            await asyncio.sleep(_PAUSE_PER_NODE_S * len(replies))
 
     # ---- findings
 
-    def _judge(self, replies: Mapping[str, Answer], age_s: float) -> None:
-        daemon = self._daemon
-        earlier = self._findings
-        self._findings = {}
-        for subnet, own in self.list_contacts().items():
-            others = {node: _read_contacts(reply, subnet, age_s) for node, reply in replies.items()}
-            for node, theirs in daemon.node.disk_relay.list_peer_contacts(daemon.loop.time(), subnet).items():
-                others[node] = others.get(node) or theirs
-            loss = judge_network(own, others, subnet in earlier, daemon.cluster.timing.timeout_s)
-            if loss is not None:
-                fault = earlier[subnet].fault if subnet in earlier else self._begin_fault(subnet, loss)
-                self._findings[subnet] = _Finding(fault, loss.better_nodes)
-        for subnet in sorted(earlier.keys() - self._findings.keys()):
-            text = msg("{node} no longer counts as cut off from network {network}", node=daemon.name, network=subnet)
-            daemon.log("NETWORK-BACK", "notice", text, node=daemon.name)
-        if earlier or self._findings:
-            self._publish()
-        if earlier.keys() - self._findings.keys():
-            daemon.network_changed()
+    def _judge_soon(self) -> None:
+        self._judge_alarm.set(self._daemon.loop.time())
 
-    def _begin_fault(self, subnet: str, loss: NetworkLoss) -> NetworkFault:
+    async def _judge_periodically(self) -> None:
         daemon = self._daemon
+        while True:
+            await self._judge_alarm.wait()
+            pause_s = min(1 + _PAUSE_PER_NODE_S * len(daemon.cluster.nodes), _LONGEST_PAUSE_S)
+            due_in_s = LINK_PATIENCE_S - self._links.down_for_s
+            if due_in_s > -LINK_PATIENCE_S:
+                self._judge_alarm.set(daemon.loop.time() + (due_in_s if due_in_s > 0 else _STEP_S) + 0.01)
+                pause_s = pause_s if due_in_s > 0 else _STEP_S
+            if any(map(find_missed_neighbours, self.list_contacts().values())):
+                self._peer_contacts.ask(pause_s)
+            losses = self._find_losses()
+            new = {key for key, loss in losses.items() if loss.better_nodes and not self._has_better_nodes(key)}
+            confirmed = new
+            if new:
+                confirmed = await self._confirm(new)
+                losses = self._find_losses()
+            if self._tracker.is_current:
+                self._update_findings(losses, confirmed)
+
+    def _has_better_nodes(self, key: str) -> bool:
+        return key in self._findings and bool(self._findings[key].better_nodes)
+
+    async def _confirm(self, keys: set[str]) -> set[str]:
+        """Renew this node's evidence, which may be older than the other's. Return the keys for which that worked."""
+        links = {key for key in keys if key.startswith(LINK_PREFIX)}
+        if links and await self._read_links():
+            return links
+        await self._tracker._ping_again()
+        return keys - links
+
+    def _find_losses(self) -> dict[str, NetworkLoss]:
+        cluster = self._daemon.cluster
+        losses = {}
+        for key, own in self.list_contacts().items():
+            others = self._peer_contacts.list_by_node(key)
+            if key.startswith(LINK_PREFIX):  # a node without these groups does not watch their links
+                groups = [cluster.groups[name] for name, _ in self._list_users(key) if name in cluster.groups]
+                others = {node: one for node, one in others.items() if any(node in group.nodes for group in groups)}
+            loss = judge_network(own, others, key in self._findings, cluster.timing.timeout_s)
+            if loss is not None:
+                losses[key] = loss
+        return losses
+
+    def _list_users(self, key: str) -> list[Key]:
+        if key in self._links.troubled:
+            return sorted(self._links.troubled[key].users)
+        return [(group, name) for group, names in self._networks[key].resources.items() for name in names]
+
+    def _update_findings(self, losses: Mapping[str, NetworkLoss], confirmed: set[str]) -> None:
+        earlier = self._findings
+        findings = {}
+        for key, loss in losses.items():
+            better_nodes = loss.better_nodes if key in confirmed or self._has_better_nodes(key) else ()
+            fault = earlier[key].fault if key in earlier and loss.silent_s else None
+            if better_nodes or key in earlier:
+                fault = fault or (self._build_fault(key, loss) if better_nodes else None)
+                findings[key] = _Finding(self._list_users(key), fault, better_nodes)
+        self._findings = findings
+        if findings != earlier:
+            self._publish()
+        if any(one.fault and (key not in findings or not findings[key].fault) for key, one in earlier.items()):
+            self._daemon.network_changed()
+
+    def _build_fault(self, key: str, loss: NetworkLoss) -> NetworkFault:
         text = msg(
             "{node} is cut off from network {network}, which {other} still reaches",
-            node=daemon.name,
-            network=subnet,
+            node=self._daemon.name,
+            network=key.removeprefix(LINK_PREFIX),
             other=loss.better_nodes[0],
         )
-        daemon.log("NETWORK-LOST", "warning", text, node=daemon.name)
-        now = daemon.loop.time()
+        if key in self._links.troubled:
+            text = msg("{link} has no link: {finding}", link=self._links.troubled[key].datalink, finding=text)
+        now = self._daemon.loop.time()
         return NetworkFault(failed_check(text, MOVE), now, now - loss.silent_s)
 
     def _publish(self) -> None:
         """Pass the findings on. The leader must know the better nodes for as long as it sees a failed check."""
-        lost = tuple(
-            LostNetwork(subnet, tuple(self._networks[subnet].resources), finding.better_nodes)
-            for subnet, finding in self._findings.items()
-        )
-        ended = tuple(LostNetwork(old.subnet, old.groups) for old in self._reported if old.subnet not in self._findings)
-        self._report(lost + ended)
-        self._daemon.health_tracker.set_network_faults(
-            {
-                (group, resource): finding.fault
-                for subnet, finding in self._findings.items()
-                for group, resources in self._networks[subnet].resources.items()
-                for resource in resources
-            }
-        )
-        self._report(lost)
+        daemon = self._daemon
+        known = {loss.subnet for loss in self._reported}
+        lost: dict[str, LostNetwork] = {}
+        faults: dict[Key, NetworkFault] = {}
+        for key, finding in reversed(self._findings.items()):  # a lost link explains a silent router
+            name = key.removeprefix(LINK_PREFIX)
+            if finding.fault is not None and name not in known and name not in lost:
+                daemon.log("NETWORK-LOST", "warning", finding.fault.result.message, node=daemon.name)
+            if finding.fault is not None:
+                faults = {**dict.fromkeys(finding.users, finding.fault), **faults}
+            other = lost.get(name, LostNetwork(name, ()))
+            groups = tuple(sorted({*other.groups, *(group for group, _ in finding.users)}))
+            lost[name] = LostNetwork(name, groups, other.better_nodes or finding.better_nodes)
+        current = tuple(sorted(lost.values(), key=lambda loss: not loss.better_nodes))  # placement reads the first
+        ended = tuple(LostNetwork(old.subnet, old.groups) for old in self._reported if old.subnet not in lost)
+        self._report(current + ended)
+        daemon.health_tracker.set_network_faults(faults)
+        self._report(current)
+        for loss in ended:
+            text = msg(
+                "{node} no longer counts as cut off from network {network}", node=daemon.name, network=loss.subnet
+            )
+            daemon.log("NETWORK-BACK", "notice", text, node=daemon.name)
 
     def _report(self, lost: tuple[LostNetwork, ...]) -> None:
         if lost != self._reported:
             self._reported = lost
             self._daemon.submit(NetworksChecked(lost))
-
-
-def _read_contacts(reply: Answer, subnet: str, age_s: float) -> Optional[Contacts]:
-    """Return the contacts in another node's reply, which is at most `age_s` old, or None if it failed."""
-    if not reply["ok"]:
-        return None
-    return {
-        address: Contact(row["last_s"], row["first_s"], row["is_router"], row["silent_after_s"]).aged(age_s)
-        for address, row in reply["contacts"].get(subnet, {}).items()
-    }

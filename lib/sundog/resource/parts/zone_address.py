@@ -10,8 +10,9 @@ from typing import Mapping, Optional, Sequence
 
 from sundog import polling
 from sundog.errors import SundogError
-from sundog.kinds import MOVE, RESTART, Condition, State
+from sundog.kinds import Condition, State
 from sundog.messages import msg
+from sundog.resource.parts._lost_links import describe_lost_link
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.net.addresses import is_same_address
@@ -124,12 +125,10 @@ def check_address(host: Host, zone: str, address: str) -> State:
     existing = next((entry for entry in list_addresses(host, zone) if is_same_address(entry.address, address)), None)
     if existing is None:
         return State(Condition.FAILED, msg("zone {zone} has no address {address}", zone=zone, address=address))
-    condition = {"ok": Condition.ONLINE, "tentative": Condition.UNKNOWN}.get(existing.state, Condition.FAILED)
-    return State(
-        condition,
-        msg("{existing} in zone {zone} is {state}", existing=existing.name, zone=zone, state=existing.state),
-        MOVE if existing.state == "inaccessible" else RESTART,
-    )
+    detail = msg("{existing} in zone {zone} is {state}", existing=existing.name, zone=zone, state=existing.state)
+    if existing.state == "inaccessible":
+        return describe_lost_link(detail)
+    return State({"ok": Condition.ONLINE, "tentative": Condition.UNKNOWN}.get(existing.state, Condition.FAILED), detail)
 
 
 def wait_for_address(host: Host, zone: str, address: str) -> None:

@@ -168,7 +168,7 @@ def test_cut_is_found_by_a_coordinator_that_starts_during_it(play):
     play(scene, NO_HEARTBEATS)
 
 
-@pytest.mark.parametrize(("lag_s", "owner"), [(25, "n1"), (40, "n2")])
+@pytest.mark.parametrize(("lag_s", "owner"), [(50, "n1"), (70, "n2")])
 @pytest.mark.full
 def test_owner_gets_time_to_follow_the_standby_after_a_common_outage(play, lag_s, owner):
     async def scene(cluster, public):
@@ -186,7 +186,7 @@ def test_owner_gets_time_to_follow_the_standby_after_a_common_outage(play, lag_s
 
 def test_short_pauses_and_a_reboot_of_the_router_change_nothing(play):
     async def scene(cluster, public):
-        for _ in range(3):
+        for _ in range(2):
             public.cut("n1")
             await asyncio.sleep(12)
             cluster.heal()

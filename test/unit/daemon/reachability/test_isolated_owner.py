@@ -4,8 +4,6 @@ import asyncio
 
 import pytest
 
-from sundog.kinds import MOVE
-from sundog.monitord.health_state import BAD, ProbeResult
 from sundog.platforms.addresses import NextHop
 from virtual.cluster import run_cluster
 from virtual.process import Host
@@ -73,9 +71,7 @@ def pull_cables(cluster, node):
 
 
 def lose_link(cluster, node):
-    machine = cluster[node]
-    machine.check_results["db.ip"] = ProbeResult(BAD, "net0 has no link", MOVE)
-    machine.smf.network = machine.smf.problems = {"db": "ip: net0 has no link"}
+    cluster[node].set_link(False)
 
 
 def is_serving(cluster, node):
@@ -109,7 +105,7 @@ def test_group_moves_once_to_the_standby_that_hears_the_router(play, source, own
         await check_stays(cluster, other(owner))
         cluster.heal()
         await check_stays(cluster, other(owner), 30)
-        assert not any(block.note for block in cluster.devices["disk1"].blocks.values())
+        assert not any(block.note.frames or block.note.contacts for block in cluster.devices["disk1"].blocks.values())
 
     play(scene, source, owner)
 
