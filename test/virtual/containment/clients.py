@@ -37,8 +37,9 @@ class Clients:
 
     def is_answering(self, machine, application):
         resources, members = self._needed[machine.name, str(application)]
-        if not all(one.is_active and one.has_started for one in resources):
-            return False
+        for resource in resources:  # this runs for every request, and is faster than `all`
+            if not (resource.is_active and resource.has_started):
+                return False
         return not any(self._is_defective(machine, one) for one in members)
 
     def is_served(self, application):

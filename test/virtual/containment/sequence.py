@@ -45,6 +45,12 @@ _RETURN_S = 60.0
 #: has this `timing.timeout`, these intervals, fewer checks and no alerts. Recovery keeps its limits and pauses.
 _SLOW_TIMEOUT_S = 60.0
 _SLOW_INTERVALS = {
+    "sundog.daemon._owner_readiness._POLL_S": 30.0,
+    "sundog.daemon.drills.controller.CHECK_INTERVAL_S": 600.0,
+    "sundog.daemon.health_reports.disk_space.CHECK_INTERVAL_S": 600.0,
+    "sundog.daemon.history_sync._IDLE_INTERVAL_S": 600.0,
+    "sundog.daemon.protection.host_health.CHECKS_PER_PERIOD": 0.1,
+    "sundog.daemon.scsi_reservations.CHECK_INTERVAL_S": 600.0,
     "sundog.daemon.config.secret_replication._OFFER_INTERVAL_S": 600.0,
     "sundog.daemon.fence_devices._power_on_retries.WATCH_INTERVAL_S": 30.0,
     "sundog.daemon.fence_devices.device_tests.WATCH_INTERVAL_S": 30.0,
