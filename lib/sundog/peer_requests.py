@@ -121,6 +121,7 @@ class PeerClient:
         self._key = key
         self._members = members
         self._is_down = is_down
+        self._find_relayed_node: Callable[[], Optional[str]] = lambda: None
         self._message_ids = message_ids
         self._idle: dict[tuple[object, ...], IdleConnections] = {}  # by event loop and addresses of the node
         self._paths = _path_health.PathHealth()
@@ -183,7 +184,15 @@ class PeerClient:
 
     async def _exchange(self, node: str, request: Mapping[str, Any], within_s: float) -> Answer:
         with error_texts(self._message_ids):
-            return await self._send(node, ask_for_ids(request) if self._message_ids else request, within_s)
+            try:
+                return await self._send(node, ask_for_ids(request) if self._message_ids else request, within_s)
+            except Unreachable as error:
+                if isinstance(error, PeerTooOld) or node != self._find_relayed_node():
+                    raise
+            raise Unreachable(
+                msg("{observer} reaches {node} only through a quorum device", observer=self.name, node=node),
+                msg("repair a heartbeat link, or run the command on {node}", node=node),
+            )
 
     async def _send(self, node: str, request: Mapping[str, Any], within_s: float) -> Answer:
         cluster = self.cluster()
@@ -192,7 +201,7 @@ class PeerClient:
         ports = self._list_ports(node)
         addresses = [(address, ports[address]) for address in self._paths.sort(ports)]
         idle = self._idle.setdefault((asyncio.get_running_loop(), *addresses), IdleConnections())
-        is_brief = request.get("op") in _QUERIES and self._is_down(node)
+        is_brief = request.get("op") in _QUERIES and self._is_down(node) or node == self._find_relayed_node()
         connect_timeout_s = _DOWN_CONNECT_TIMEOUT_S if is_brief else _CONNECT_TIMEOUT_S
         try:
             return await exchange(node, addresses, self._key, request, within_s, idle, connect_timeout_s)

@@ -9,8 +9,8 @@ CLUSTER: dict[str, JournalCode] = {
         2,
         WARNING,
         "the old leader",
-        "the leader lost quorum, its clock jumped, it lacks the active configuration, or it gave way to the owner "
-        "in a split. It makes no more decisions, and its groups keep running until its lease expires",
+        "the leader lost quorum, its clock jumped, or it lacks the active configuration. "
+        "It makes no more decisions, and its groups keep running until its lease expires",
         msg("run 'sundog quorum status' to find the voters or heartbeat links that do not respond"),
     ),
     "LEASE-LOST": JournalCode(

@@ -136,6 +136,9 @@ def _forecast_wan_loss(cluster: Cluster, third_places: set[str]) -> WanLoss:
     resets = [node.name for node in cluster.nodes.values() if node.site not in able]
     if cluster.arbiter is not None:
         clauses = [msg("loss of the WAN: each site that reaches the ping targets continues, which risks a split brain")]
+    elif able and third_places and len(cluster.nodes) == 2:
+        resets = []
+        clauses = [msg("loss of the WAN: both nodes continue while they reach the third place")]
     elif alone:
         clauses = [msg("loss of the WAN: site {site} keeps quorum", site=alone[0])]
     elif able:

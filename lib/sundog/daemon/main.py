@@ -525,6 +525,7 @@ class DaemonRun:
         daemon.peers = PeerClient(
             lambda: rollout.cluster, self.name, self.key, daemon.members, message_ids=True, is_down=daemon.is_down
         )
+        daemon.peers._find_relayed_node = daemon._find_relayed_node
         run_replication = functools.partial(self.host.manager.set_daemon_running, "replication")
         daemon.replication = ReplicationComponent(daemon, daemon.peers, run_replication, paths.var)
         daemon.network_watch = NetworkWatch(daemon, self.host.list_next_hops, paths.var, self.host._list_links_down)

@@ -11,6 +11,7 @@ from sundog.core.node import Node
 from sundog.core.placement import cut_off_nodes, standby_forecast
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.vote import device_polling, site_votes, voters
+from sundog.health._relayed_node import find_relayed_node
 from sundog.health.evidence import DISTRUSTED, NOT_ADMITTED, REINITIALISED, SILENT, ClusterView, NodeReport
 
 # Multiples of timing.timeout, the time after which the leader counts a vote as lost. At that moment no report lists a
@@ -115,6 +116,8 @@ def _lost_votes(node: Node, now: float) -> dict[str, str]:
             continue  # each node pings the targets itself, and reports the result
         if name in ledger.distrusted and ledger.distrusted[name] == (seen or named):
             lost[name] = DISTRUSTED
+        elif name == find_relayed_node(node, now):
+            continue  # it has a problem of its own, and would still vote if this node failed
         elif name != voters.ARBITER and ages.get(name, float("inf")) > node.cluster.timing.timeout_s:
             lost[name] = SILENT
         elif not named:

@@ -60,6 +60,7 @@ class _CauseRules:
             "vote-lost": self._explain_lost_vote,
             "vote-unreachable": self._explain_lost_vote,
             "link-lost": self._explain_lost_link,
+            "report-missing": lambda one: self._find("all-links-lost", node=one.node),
             "ping-target-lost": lambda one: self._find_dead_network([one.name], one.node),
             "fence-device-failed": lambda one: self._find_silent_site(one.node or ""),
             "alert-channel-failed": self._explain_failed_channel,
@@ -77,7 +78,7 @@ class _CauseRules:
             "check-unknown": self._explain_check,
             "no-standby": self._explain_missing_standby,
             "standby-not-ready": lambda one, group, entry: self._find_node_fault(group, one.node or ""),
-            "replica-failing": lambda one, group, entry: self._find("node-down", node=one.node),
+            "replica-failing": lambda one, group, entry: self._find_unreached(one.node),
             "replica-behind": self._explain_lag,
             "replica-unknown": self._explain_unknown_lag,
         }
@@ -146,7 +147,7 @@ class _CauseRules:
                 "vote-unreachable", name=device, node=problem.node
             )
         losses = (self._find("network-lost", name=one, node=problem.node) for one in self._list_subnets(problem.name))
-        return next(filter(None, losses), None)
+        return next(filter(None, losses), None) or self._find("all-links-lost")
 
     def _explain_failed_channel(self, problem: Problem) -> Optional[Problem]:
         """Return the silent site that has the channel's server, in a subnet that no other site shares."""
@@ -234,17 +235,22 @@ class _CauseRules:
 
     def _explain_missing_standby(self, problem: Problem, group: Group, entry: GroupEntry) -> Optional[Problem]:
         failed_on = {failure.node for failure in entry.failures}
+        split = self._find("all-links-lost") if entry.replica else None
         faults = [
             self._find_node_fault(group, node)
             or self._find(*_COPY_FAULTS, "replica-behind", name=group.name, node=node)
-            or (self._find("failure-recorded", name=group.name) if node in failed_on else None)
+            or (self._find("failure-recorded", name=group.name) if node in failed_on else split)
             for node in expected_standbys(group, entry)
         ]
         return faults[0] if faults and all(faults) else None
 
+    def _find_unreached(self, standby: Optional[str]) -> Optional[Problem]:
+        return self._find("node-down", node=standby) or self._find("all-links-lost")
+
     def _explain_lag(self, problem: Problem, group: Group, entry: GroupEntry) -> Optional[Problem]:
         return (
-            self._find("node-down", "replicad-down", node=problem.node)
+            self._find_unreached(problem.node)
+            or self._find("replicad-down", node=problem.node)
             or self._find(*_COPY_FAULTS, name=group.name, node=problem.node)
             or self._find("replicad-down", node=entry.replica.source if entry.replica else "")
             or self._find("replica-paused", name=group.name)

@@ -95,6 +95,7 @@ class Evidence(NamedTuple):
     observer: str = ""  # the node that has this evidence
     has_listened: bool = True  # False: its coordinator has just started, so silence means nothing yet
     missing_votes: tuple[str, ...] = ()  # as in the status
+    relayed_node: Optional[str] = None  # the member that the observer reaches only through a quorum device
 
     def is_up(self, node: str) -> bool:
         """Return whether the node sends heartbeats and, if there is quorum to admit it, has joined the cluster."""

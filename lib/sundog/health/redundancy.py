@@ -8,6 +8,7 @@ from sundog.core.placement.group_placement import expected_standbys
 from sundog.core.placement.survivor_forecast import ClusterCondition, find_failover_obstacles
 from sundog.core.vote import site_votes, voters
 from sundog.health import replica_problems, service_state
+from sundog.health._relayed_node import describe_relay
 from sundog.health.evidence import (
     DISTRUSTED,
     NOT_ADMITTED,
@@ -60,6 +61,8 @@ def read_faults(evidence: Evidence) -> ClusterCondition:
             lost.add(voter)
     fence_errors = collect_fence_errors({node: report.fence_tests for node, report in reports.items()})
     paths = frozenset((node, peer, link) for node, report in reports.items() for peer, link in report.silent_links)
+    if evidence.relayed_node is not None:
+        paths |= {(evidence.observer, evidence.relayed_node, link) for link in evidence.cluster.links}
     return ClusterCondition(evidence.leader, frozenset(lost), paths, frozenset(unreached), fence_errors)
 
 
@@ -183,6 +186,17 @@ def _link_problems(evidence: Evidence, reports: Reports) -> Iterator[Problem]:
         for peer, link in report.silent_links:
             if evidence.is_up(peer) and not _is_disk_unreached(link, reports, node, peer):
                 pairs.setdefault(link, set()).add(frozenset([node, peer]))
+    if (other := evidence.relayed_node) and evidence.is_up(other):
+        yield Problem(
+            "all-links-lost",
+            other,
+            other,
+            describe_relay(evidence.observer, other),
+            msg(
+                "check the cables and switches of both nodes, and see 'sundog link list'; "
+                "until a link works, losing the quorum device stops every group"
+            ),
+        )
     for link, broken in pairs.items():
         common = frozenset.intersection(*broken)
         culprit = min(common) if len(common) == 1 else None

@@ -22,7 +22,8 @@ def count_votes(evidence: Evidence, problems: Sequence[Problem]) -> VoteCount:
     """Count the voters in the ledger. A new cluster has none there yet, and needs all configured ones."""
     admitted = evidence.ledger.voters
     names = tuple(sorted(admitted or voters.configured_names(evidence.cluster)))
-    lost = {problem.name for problem in problems if problem.code in ("node-down", "node-detached", "vote-lost")}
+    codes = ("node-down", "node-detached", "all-links-lost", "vote-lost")
+    lost = {problem.name for problem in problems if problem.code in codes}
     if not evidence.has_quorum:
         lost.update(evidence.missing_votes)
     needed = voters.majority(admitted) if admitted else len(names)

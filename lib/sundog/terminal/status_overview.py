@@ -280,7 +280,7 @@ def long_lease_lines(status: ClusterStatus) -> list[str]:
     template = (
         msg("{node} may still have a long lease: its groups fail over only after {wait_s:g} s of silence")
         if timeouts["lease_s"] < timeouts["wait_s"]
-        else msg("{node} has a long lease of {wait_s:g} s, because no other node can take over")
+        else msg("{node} has a long lease of {wait_s:g} s, so that it outlasts a brief loss of quorum")
     )
     return [template.format(node=node, wait_s=timeouts["wait_s"]) for node in timeouts.get("long_leases", ())]
 

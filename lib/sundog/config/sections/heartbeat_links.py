@@ -227,27 +227,25 @@ def _serial_ends(name: str, link: ParsedSection, top: ParsedSection, report: Pro
 def check_redundancy(top: ParsedSection, report: ProblemCollector, lans: int) -> None:
     """Check that there is a LAN link, and that the failure of one link does not look like the failure of a node."""
     links = top.record("links")
-    holders = top.record("quorum").record("holders").names
-    if len(links.names) == 1 and len(top.record("nodes").names) > 1:
-        disk_note = (
-            msg(" (the quorum disk distinguishes an isolated node from a failed one, but cannot renew a lease)")
-            if holders
-            else ""
+    node_count = len(top.record("nodes").names)
+    if len(links.names) == 1 and node_count > 1:
+        # A witness is probably reached over that link too.
+        has_disk = any(one.value("type") == "disk" for _, one in top.record("quorum").record("holders").records())
+        template = (
+            msg("link {link} is the only heartbeat link: when it fails, only the quorum disk connects the nodes")
+            if node_count == 2 and has_disk
+            else msg("link {link} is the only heartbeat link: when it fails, nodes reset themselves")
         )
         report.say(
             top["links"].key,
-            msg(
-                "link {link} is the only heartbeat link: when it fails, nodes reset themselves{disk_note}",
-                link=next(iter(links.names)),
-                disk_note=disk_note,
-            ),
+            template.format(link=next(iter(links.names))),
             msg("add a second link over other switches, or a serial line"),
             RISK,
         )
     elif not lans and links.names:
         report.say(
             top["links"].key,
-            msg("no link is a LAN: a serial line is slow, and a disk cannot renew a lease"),
+            msg("no link is a LAN: a serial line is slow, and a disk carries no configuration"),
             msg("add a link of type lan"),
         )
 

@@ -85,7 +85,7 @@ class ActiveTimeouts(TypedDict):
     lease_s: Annotated[float, "The length of a lease; the longest, if they differ."]
     wait_s: Annotated[float, "The wait before the groups of a silent node start elsewhere; the longest."]
     long_leases: NotRequired[
-        Annotated[list[str], "The nodes that may hold a long lease, because no other node could take over from them."]
+        Annotated[list[str], "The nodes that may hold a long lease, which outlasts a brief loss of quorum."]
     ]
 
 

@@ -294,7 +294,7 @@ def _long_lease_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
     for node in sorted(old.long_leases.keys() ^ new.long_leases.keys()):
         if node in new.long_leases:
             text = msg(
-                "{node} has a long lease of {wait_s:g} s, because no other node can take over",
+                "{node} has a long lease of {wait_s:g} s, so that it outlasts a brief loss of quorum",
                 node=node,
                 wait_s=new.long_leases[node].wait_s,
             )

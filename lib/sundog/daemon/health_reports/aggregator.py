@@ -22,6 +22,7 @@ from sundog.daemon.health_reports.local_report import LocalReportBuilder
 from sundog.daemon.status.quorum import QuorumContext, explain_no_leader, list_missing_votes
 from sundog.daemon.timestamps.service_times import ServiceTimes
 from sundog.health import assessment, core_evidence, evidence_codec, redundancy, service_state, unfenced_vms
+from sundog.health._relayed_node import find_relayed_node
 from sundog.health.assessment import Assessment
 from sundog.health.evidence import ClusterView, Evidence, NodeReport
 from sundog.health.problem import Notice, Problem, overall_health, sort_worst_first
@@ -122,6 +123,11 @@ class HealthAggregator:
         self._reports[self._name] = self._own_report(now)
         has_quorum = core_evidence.has_quorum(node, now)
         rebooted = frozenset(self._find_rebooted_members() if has_quorum else ())
+        relayed_node = find_relayed_node(node, now)
+        if relayed_node is not None and self._latest is not None and self._latest.evidence.relayed_node is None:
+            # The ledger goes on changing, and the last report would soon contradict it.
+            self._unheard.add(relayed_node)
+            self._unheard_until = now + REPORT_LIFETIME_S
         doubted = self._follow_unheard_nodes(now, has_quorum) | rebooted
         reports = {name: report for name, report in self.current_reports().items() if name not in doubted}
         evidence = Evidence(
@@ -134,6 +140,7 @@ class HealthAggregator:
             older=tuple(sorted(self.older)),
             rebooted=rebooted,
             observer=self._name,
+            relayed_node=relayed_node,
             has_listened=has_quorum or now - self._started_at >= node.links.patience_s,
             virtual_machines={
                 name: VirtualMachine(item.report.hypervisor, item.report.system_uuid)

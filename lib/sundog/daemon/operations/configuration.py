@@ -5,6 +5,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Mapping, Optional, Sequence
 
+from sundog.config.model import Cluster
 from sundog.control._change_effects import describe_effects
 from sundog.core.messages.requests import QueryQuorum
 from sundog.daemon.components import Daemon
@@ -20,6 +21,7 @@ from sundog.daemon.operations.method_logs import collect_output
 from sundog.daemon.status.forecast_inputs import query_conditions
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
+from sundog.health._relayed_node import describe_relay
 from sundog.messages import join, msg
 
 _REMOVAL_POLL_S = 0.2
@@ -74,7 +76,7 @@ async def diff_config(
     change = plan.diff
     shown = rollout.visible_change(new, change)
     same = new.digest == ledger.config_digest
-    refusal = str(plan.refusal or (keep_running and _refuse_stops(plan)) or "")
+    refusal = str(plan.refusal or (keep_running and _refuse_stops(plan)) or await _refuse_in_split(daemon, new) or "")
     hosts = await node_checks.check_all_nodes(daemon, new) if check and not same and not refusal else {}
     times = await past_versions_and_durations.group_durations(daemon, old.groups)
     not_ready: Mapping[str, Mapping[str, str]] = {}
@@ -172,6 +174,18 @@ def _refuse_stops(plan: ChangePlan) -> Optional[ConfigProblem]:
     )
 
 
+async def _refuse_in_split(daemon: Daemon, new: Cluster) -> Optional[ConfigProblem]:
+    """Return an error if a member could not fetch a new configuration, which does not fit on a quorum device."""
+    node = daemon._find_relayed_node()
+    if node is None or new.digest == daemon.node.ledger.config_digest:
+        return None
+    if (await daemon.peers.ask_all({"op": "versions", "here": True}, [node]))[node].get("ok"):
+        return None  # only the heartbeats are blocked
+    return ConfigProblem(
+        describe_relay(daemon.name, node), msg("repair a heartbeat link, or shut one of the nodes down first")
+    )
+
+
 async def _apply(
     daemon: Daemon,
     source: str,
@@ -190,6 +204,8 @@ async def _apply(
     new = await rollout.parse_config(source, files)
     if daemon.node.leader is None and new.digest == daemon.node.ledger.config_digest:
         await daemon.request(QueryQuorum())  # only a leader knows whether this configuration is still active
+    if (problem := await _refuse_in_split(daemon, new)) is not None:
+        raise problem
     refusal = node_checks.format_errors(await node_checks.check_all_nodes(daemon, new)) if check else ""
     if refusal:
         raise ConfigProblem(msg("nothing was applied: {reason}", reason=refusal))

@@ -86,7 +86,9 @@ async def _confirm_votes(
     """Also count as silent each voter that acknowledges no further write of the leader, who writes once per beat."""
     daemon = call.daemon
     timing = daemon.cluster.timing
-    unconfirmed = daemon.node.ledger.voters.keys() - present.silent_voters - {voters.ARBITER, leaving}
+    unconfirmed = (
+        daemon.node.ledger.voters.keys() - present.silent_voters - {voters.ARBITER, leaving, *_list_split_pair(call)}
+    )
     began_at = daemon.loop.time()
     wait_s = min(timing.timeout_s / 2, _MAX_VOTE_WAIT_S)
     while unconfirmed:
@@ -120,11 +122,18 @@ async def _query_current_faults(call: ClientCall) -> survivor_forecast.ClusterCo
     if voters.ARBITER in store_ids and daemon.pinger.state().get("reached"):
         answering.add(voters.ARBITER)
     peer_links = ((node, *peer_link.partition("/")) for node, peer_links in silent.items() for peer_link in peer_links)
+    known = read_faults(daemon.assess_health().evidence)
     return replace(
-        read_faults(daemon.assess_health().evidence),
-        silent_voters=frozenset(store_ids.keys() - answering),
-        silent_paths=frozenset((node, peer, link) for node, peer, _, link in peer_links),
+        known,
+        silent_voters=frozenset(store_ids.keys() - answering - _list_split_pair(call)),
+        silent_paths=known.silent_paths.union((node, peer, link) for node, peer, _, link in peer_links),
     )
+
+
+def _list_split_pair(call: ClientCall) -> set[str]:
+    """Return the nodes that reach each other only through a quorum device. Each would vote if the other failed."""
+    other = call.daemon._find_relayed_node()
+    return set() if other is None else {call.daemon.name, other}
 
 
 HANDLERS = {

@@ -68,6 +68,7 @@ def test_the_answers_become_a_configuration():
         (answers_for(3, fence="none"), {"node-power": "survives", "two-nodes": "stops", "paused-node": "data-at-risk"}),
         (answers_for(3, fence="scsi", fence_disks="/dev/rdsk/c0t1d0s2"), {"node-power": "survives"}),
         (answers_for(3, links="lan2"), {"one-link": "stops"}),
+        (answers_for(2, links="lan2", **DISK), {"one-link": "survives"}),
         (answers_for(4, tie_breaker="none"), {"one-link": "survives", "two-nodes": "stops"}),
         (answers_for(9), {"two-nodes": "survives"}),
         (answers_for(1), {"one-node": "stops"}),

@@ -28,7 +28,8 @@ def describe_survival(cluster: Cluster, values: Mapping[str, Any]) -> dict[str, 
         two_nodes = _lose_nodes(cluster, tolerance, 2)
         outcomes["two-nodes"] = node_loss if two_nodes == SURVIVES else two_nodes
     if len(cluster.nodes) > 1:
-        outcomes["one-link"] = SURVIVES if len(values["links"]) > 1 else STOPS
+        has_disk_link = len(cluster.nodes) == 2 and "disk" in kinds
+        outcomes["one-link"] = SURVIVES if len(values["links"]) > 1 or has_disk_link else STOPS
         if kinds - {"node", "zookeeper"}:
             outcomes["tie-breaker"] = SURVIVES if tolerance.may_fail else STOPS
         if "ping" in kinds:
