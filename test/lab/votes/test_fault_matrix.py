@@ -52,14 +52,9 @@ def wait_for_single_owner(site: ReusableSite) -> str:
     )
 
 
-def wait_for_lost_lease(site: ReusableSite) -> None:
-    """Wait until the isolated or dead node has no lease. The other node may already be the owner."""
-    site.until("only one node has a lease", lambda: sum(bool(site.status(node).get("lease_s")) for node in NODES) == 1)
-
-
 @pytest.mark.smoke
 def test_isolated_host_without_quorum_stops_before_the_other_starts(site: ReusableSite) -> None:
-    site.lab.disk("n1", DISK, "fail")  # with the disk's vote, the owner would win
+    site.lab.disk("n1", DISK, "fail")  # otherwise the disk would serve as a link
     site.lab.cut("n1")
     site.until("n2 has the address", lambda: site.has_address("n2"), 60)
     assert site.lab.init_pids().get("n1") != site.inits["n1"]
@@ -70,12 +65,16 @@ def test_isolated_host_without_quorum_stops_before_the_other_starts(site: Reusab
     assert ADDRESS not in site.sh("n1", "ipadm show-addr")
 
 
-def test_owner_wins_a_split_against_an_idle_leader(site: ReusableSite) -> None:
+def test_owner_and_an_idle_leader_stay_members_through_the_disk(site: ReusableSite) -> None:
     site.led_by_others()
     assert site.status("n2")["leader"] == "n2"
     site.lab.cut("n1")
-    site.until("n1 has evicted n2", lambda: site.said("NODE-DOWN", "n1"))
-    wait_for_lost_lease(site)
+    site.until("both have missed the links for a timeout", lambda: all(site.said("LINK-LOST", node) for node in NODES))
+    for node in NODES:
+        status = site.status(node)
+        assert status["lease_s"] and status["leader"] == "n2"
+        assert "all-links-lost" in [problem["code"] for problem in status["problems"]]
+    assert not site.said("NODE-DOWN")
     assert wait_for_single_owner(site) == "n1"
     site.lab.heal()
     site.until_leases_are_short("n2")

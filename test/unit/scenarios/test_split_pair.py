@@ -10,6 +10,8 @@ from virtual.alerts import ALERTS
 from virtual.cluster import run_cluster
 from virtual.two_sites import run_on_sites
 
+pytestmark = pytest.mark.slow
+
 NODES = ("n1", "n2")
 CAUSE = "only through a quorum device"
 PROMPT_S = 10.0
@@ -109,6 +111,7 @@ def test_requests_that_need_the_other_node_are_refused_with_the_cause(tmp_path):
 def test_requests_that_need_only_the_leader_work_on_both_nodes(tmp_path):
     async def scene(cluster):
         for node, group, other in (("n1", "db", "n2"), ("n2", "web", "n1")):
+            await run(cluster, node, f"group restart {group}")
             await run(cluster, node, f"group offline {group}")
             assert not cluster.owner(group)
             await run(cluster, node, f"group online {group} --node {other}")
@@ -116,6 +119,25 @@ def test_requests_that_need_only_the_leader_work_on_both_nodes(tmp_path):
             assert cluster.owner(group) == node
 
     play(tmp_path, scene)
+
+
+def test_drain_stops_nothing_for_a_node_that_cannot_be_checked(tmp_path):
+    async def scene(cluster):
+        assert CAUSE in await run(cluster, "n2", "node drain n1 --reason test", 1)
+        assert (cluster.owner("web"), cluster.entry("n1").epoch) == ("n1", 1)
+
+    play(tmp_path, scene)
+
+
+def test_operator_fences_the_other_node(tmp_path):
+    async def scene(cluster):
+        cluster["n2"].reboot_s = 120
+        await run(cluster, "n1", "fence off n2 --yes --force")
+        await asyncio.sleep(8)
+        assert await list_root_causes(cluster["n1"]) == ["node-down"]
+        await cluster.until(lambda: cluster.owner("db") == "n1", 40)  # after its long lease
+
+    play(tmp_path, scene, has_fencing=True)
 
 
 def test_group_that_has_failed_over_to_the_other_node_is_not_called_failed(tmp_path):
@@ -139,7 +161,10 @@ def test_reboot_hands_the_groups_over_and_the_node_joins_again(tmp_path, node, o
         causes = await list_root_causes(cluster[other])
         assert "node-down" in causes and "all-links-lost" not in causes
         await asyncio.sleep(20)
-        assert [await list_root_causes(cluster[name]) for name in NODES] == [["all-links-lost"]] * 2
+        assert [(await list_root_causes(cluster[name]))[0] for name in NODES] == ["all-links-lost"] * 2
+        cluster.heal()
+        await asyncio.sleep(8)
+        assert [await list_root_causes(cluster[name]) for name in NODES] == [[], []]
         assert cluster.owner("web") == cluster.owner("db") == other
 
     play(tmp_path, scene)
