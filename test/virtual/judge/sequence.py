@@ -108,10 +108,15 @@ class JudgedSequence(Storm):
         await RecoveryJudge(self).check()
 
     async def _inject(self, number, fault, machine, lasts_s):
+        episode = super()._inject(number, fault, machine, lasts_s)
+        is_other = self._is_cabled and fault not in (None, *(one.__name__ for one in self.faults.of_network))
+        await (self.run_other_fault(episode) if is_other else episode)
+
+    async def run_other_fault(self, episode):
+        """Await a fault or command that may stop groups for another reason than the network."""
         span = [self.cluster.scheduler.now, math.inf]
-        if self._is_cabled and fault not in (None, *(one.__name__ for one in self.faults.of_network)):
-            self.other_faults.append(span)
-        await super()._inject(number, fault, machine, lasts_s)
+        self.other_faults.append(span)
+        await episode
         span[1] = self.cluster.scheduler.now
 
     def _vary(self, machine):
