@@ -49,6 +49,7 @@ class Shutdown:
         self.fast_executor = fast
         self.adopted = begun
         self.loop = daemon.loop
+        self._started_at = self.loop.time()  # a new coordinator does not know the age of the lease that it inherits
         self.is_requested = False  # the service manager has asked the coordinator to stop
         self.handover_lock = asyncio.Lock()
 
@@ -108,7 +109,7 @@ class Shutdown:
         while (due_at := daemon.failfast_settings.shutdown_deadline) is not None:
             now = self.loop.time()
             # Only a long lease gets this old. A short one may be renewed at its last moment, after an election.
-            if now > daemon.node.leased_from + daemon.cluster.timing.timeout_s:
+            if now > max(daemon.node.leased_from, self._started_at) + daemon.cluster.timing.timeout_s:
                 due_at = min(due_at, daemon.deadline.enforced_at or due_at)
             margin_s = min(_STORAGE_STOP_S, start_stop_timeouts.shutdown_s(daemon.cluster) / 4)
             for track in daemon.execution.tracks.values():
