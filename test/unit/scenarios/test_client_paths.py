@@ -3,6 +3,7 @@
 import pytest
 
 from sundog.core.disk_relay import DiskRelay
+from sundog.core.lead import timeout_change
 from sundog.core.member import reachability
 from sundog.daemon.reachability import network_watch
 from sundog.daemon.reachability.network_watch import NetworkWatch
@@ -71,7 +72,7 @@ def test_judge_notices_a_pair_that_does_not_talk_through_its_disk(tmp_path, monk
 
 
 def test_judge_notices_a_lease_that_is_too_short_for_a_shutdown(tmp_path, monkeypatch):
-    monkeypatch.setattr("sundog.core.lead.timeout_change.find_stopping_owners", lambda *arguments: set())
+    monkeypatch.setattr(timeout_change, "_long_lease_s", lambda cluster, *others: cluster.timing.timeout_s)
     expect_violation(tmp_path, shut_everything_down, "reset in a shutdown", "cabled pair with a witness")
 
 
