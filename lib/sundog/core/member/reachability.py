@@ -103,14 +103,28 @@ def judge_network(
     return None
 
 
+def _has_lost_routers_too(theirs: Contacts, down_s: float) -> bool:
+    """Return whether another node lost its routers as this node's link went down, and has not long had them back.
+
+    One switch has then failed for both, although the other node's cable ends elsewhere.
+    """
+    routers = [address for address, contact in theirs.items() if contact.is_router]
+    return any(
+        abs(gap.began_s - down_s) < SILENT_AFTER_S
+        and gap.ended_s < RETURN_PATIENCE_S
+        and (gap.ended_s == _gaps.OPEN or gap.length_s > LINK_PATIENCE_S)
+        for gap in (_list_common_gaps(theirs, routers, inf) if routers else ())
+    )
+
+
 def _list_essential(own: Contacts) -> list[list[str]]:
     """Return the sets of neighbours of which at least one must answer."""
     routers = [address for address, contact in own.items() if contact.is_router]
     return [addresses for addresses in (list(own), routers) if addresses]
 
 
-def _list_common_gaps(own: Contacts, addresses: list[str]) -> list[Gap]:
-    gaps = [Gap(WINDOW_S, _gaps.OPEN)]
+def _list_common_gaps(own: Contacts, addresses: list[str], within_s: float = WINDOW_S) -> list[Gap]:
+    gaps = [Gap(within_s, _gaps.OPEN)]
     for contact in (own[address] for address in addresses):
         unrecorded = [Gap(contact.last_s, _gaps.OPEN)] if contact.is_silent else []
         gaps = _gaps.intersect(gaps, _gaps.list_gaps(contact.changes_s) if contact.changes_s else unrecorded)

@@ -17,6 +17,7 @@ from sundog.core.member.reachability import (
     LINK_PATIENCE_S,
     Contacts,
     NetworkLoss,
+    _has_lost_routers_too,
     find_missed_neighbours,
     judge_network,
 )
@@ -26,7 +27,7 @@ from sundog.core.messages.frames import LostNetwork
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.monitors.check_results import Key, NetworkFault
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
-from sundog.daemon.reachability._links import LINK_PREFIX, LinkTracker, ListLinksDown
+from sundog.daemon.reachability._links import LINK, LINK_PREFIX, LinkTracker, ListLinksDown
 from sundog.daemon.reachability._peer_contacts import PeerContacts
 from sundog.daemon.reachability.client_networks import ClientNetwork, find_client_networks, find_served_subnets
 from sundog.daemon.reachability.contacts import ContactTracker
@@ -245,13 +246,24 @@ class NetworkWatch:
         losses = {}
         for key, own in self.list_contacts().items():
             others = self._peer_contacts.list_by_node(key)
-            if key.startswith(LINK_PREFIX):  # a node without these groups does not watch their links
-                groups = [cluster.groups[name] for name, _ in self._list_users(key) if name in cluster.groups]
-                others = {node: one for node, one in others.items() if any(node in group.nodes for group in groups)}
+            if key in self._links.troubled:
+                rivals = self._list_rivals(key, own[LINK].last_s)
+                others = {node: contacts for node, contacts in others.items() if node in rivals}
             loss = judge_network(own, others, key in self._findings, cluster.timing.timeout_s)
             if loss is not None:
                 losses[key] = loss
         return losses
+
+    def _list_rivals(self, key: str, down_s: float) -> set[str]:
+        """Return the nodes whose link says something about this one. A node without its groups does not watch it."""
+        groups = self._daemon.cluster.groups
+        nodes = {node for name, _ in self._list_users(key) if name in groups for node in groups[name].nodes}
+        return nodes - {
+            node
+            for subnet in self._networks
+            for node, theirs in self._peer_contacts.list_by_node(subnet).items()
+            if _has_lost_routers_too(theirs, down_s)
+        }
 
     def _list_users(self, key: str) -> list[Key]:
         if key in self._links.troubled:

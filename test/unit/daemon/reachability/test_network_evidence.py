@@ -135,6 +135,18 @@ def test_switch_whose_ports_return_one_by_one_moves_nothing(play, source, order)
     play(scene, source)
 
 
+def test_switch_that_has_the_router_and_only_the_owner_moves_nothing(play):
+    async def scene(cluster, cabling):
+        with cabling.pull_cables("n1"):
+            with cabling.drop_traffic("router"):
+                await asyncio.sleep(20)
+            await asyncio.sleep(15)
+        await asyncio.sleep(5)
+        assert not list_harm(cluster)
+
+    play(scene)
+
+
 def test_router_that_is_off_is_a_warning(play):
     async def scene(cluster, cabling):
         with cabling.drop_traffic("router"):
