@@ -22,6 +22,7 @@ from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.health_reports import disk_space
+from sundog.daemon.health_reports._impaired_networks import find_network_problems
 from sundog.daemon.health_reports._lossy_links import find_lossy_link_problems
 from sundog.daemon.health_reports.pool_data_errors import DataErrorMonitor
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
@@ -108,7 +109,7 @@ class LocalReportBuilder:
             *self._alert_problems(),
             *find_ping_target_problems(self._name, daemon.pinger.state()),
             *find_lossy_link_problems(daemon.cluster, self._name, daemon._list_lossy_addresses()),
-            *daemon.network_watch._list_problems(),
+            *find_network_problems(self._name, daemon.network_watch._list_impaired(), daemon.node.ledger.format),
             *daemon.data_errors.problems(),
             *daemon.drills.problems(),
             *replica_problems.find_node_problems(self._name, replicas, daemon.node.ledger),

@@ -8,10 +8,9 @@ misses its own.
 import asyncio
 import contextlib
 import os
-from typing import Callable, Iterator, Mapping, NamedTuple, Optional, Protocol
+from typing import Callable, Mapping, NamedTuple, Optional, Protocol
 
 from sundog.config.model import Cluster
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.member.membership import NEVER
 from sundog.core.member.reachability import (
     LINK_PATIENCE_S,
@@ -33,7 +32,6 @@ from sundog.daemon.reachability.client_networks import ClientNetwork, find_clien
 from sundog.daemon.reachability.contacts import ContactTracker
 from sundog.daemon.tasks import Alarm, in_thread, sleep_aligned
 from sundog.errors import SundogError
-from sundog.health.problem import Problem
 from sundog.kinds import MOVE
 from sundog.messages import msg, strerror
 from sundog.peer_requests import PeerClient
@@ -101,27 +99,16 @@ class NetworkWatch:
         contacts = {subnet: self._tracker.list_contacts(subnet, network) for subnet, network in self._networks.items()}
         return {**contacts, **self._links.list_contacts()}
 
-    def _list_problems(self) -> Iterator[Problem]:
-        """Yield a warning for each network whose routers or link are in trouble, although no node is better off."""
-        daemon = self._daemon
-        names = {loss.subnet for loss in self._reported}
-        for key, own in reversed(self.list_contacts().items()):  # a lost link explains a silent router
-            name = key.removeprefix(LINK_PREFIX)
-            if name in names or not any(own[address].is_router for address in find_missed_neighbours(own)):
-                continue
-            names.add(name)
-            if key in self._links.troubled:
-                link = self._links.troubled[key].datalink
-                text = msg("link {link} of {node} is down, or keeps going down", link=link, node=daemon.name)
-            else:
-                text = msg(
-                    "{node} misses answers from the routers of network {network}", node=daemon.name, network=name
-                )
-            code = "network-impaired" if supports(daemon.node.ledger.format, Feature.NETWORK_GAPS) else "network-lost"
-            remedy = msg(
-                "check the router, the switches and the cables; groups move only if another node is better off"
-            )
-            yield Problem(code, name, daemon.name, text, remedy)
+    def _list_impaired(self) -> dict[str, str]:
+        """Return the networks whose routers or link are in trouble without a finding, each with that link or ""."""
+        impaired = {}
+        for key, own in self.list_contacts().items():  # links come last, and explain a silent router
+            if any(own[address].is_router for address in find_missed_neighbours(own)):
+                link = self._links.troubled.get(key)
+                impaired[key.removeprefix(LINK_PREFIX)] = link.datalink if link else ""
+        for loss in self._reported:
+            impaired.pop(loss.subnet, None)
+        return impaired
 
     # ---- evidence
 
