@@ -7,6 +7,7 @@ from sundog.alert import Message
 from sundog.alert.parts.sanitize import sanitized
 from sundog.health._application_sentence import describe_applications
 from sundog.incident import render
+from sundog.incident.model import SERVES, Incident
 from sundog.incident.outcome_sentences import join_names
 
 Service = Mapping[str, Any]
@@ -25,6 +26,8 @@ class GroupStates:
         else:
             services = {name: one["service"] for name, one in status.get("groups", {}).items() if "service" in one}
         self._unserved = {name: one for name, one in services.items() if one["state"] not in _SETTLED}
+        problems = status.get("problems", ()) if status else ()
+        self._relayed_nodes = {one["node"] for one in problems if one["code"] == "all-links-lost"}
 
     def select_unserved(self, groups: Sequence[str]) -> list[str]:
         """Return those of the groups that should serve, and are not known to."""
@@ -34,6 +37,16 @@ class GroupStates:
         """Return the last known node of each group whose state is unknown, unless it was stopped."""
         known = {name: one.get("last_known") or {} for name, one in self._unserved.items()}
         return {name: last["node"] for name, last in known.items() if last.get("node") and last["state"] != "stopped"}
+
+    def _presume_recoveries(self, incident: Incident) -> Incident:
+        """Count as serving each group that has come online on a node whose word on its health cannot arrive."""
+        unheard = {name for name, node in self.list_last_owners().items() if node in self._relayed_nodes}
+        return incident._replace(
+            groups=tuple(
+                one._replace(state=SERVES) if one.group in unheard and one.code == "GROUP-ONLINE" else one
+                for one in incident.groups
+            )
+        )
 
     def is_premature(self, message: Message) -> bool:
         """Return whether the message announces a recovery that the status does not confirm."""

@@ -233,7 +233,10 @@ class IncidentTracker:
     def _report(self, cluster: str, incident: Incident, now: float) -> DueMessage:
         name = incident.id
         note = self._notes[name]
-        message = incident_message(cluster, incident, note.messages, self._causes.select(incident))
+        presumed = self._groups._presume_recoveries(incident)
+        message = incident_message(cluster, presumed, note.messages, self._causes.select(incident))
+        if presumed != incident:
+            message = self._groups.keep_open(message)
         if not note.messages:
             message = add_omitted_count(message, self._count_omitted(incident))
         is_recent_outage = now < self._worse_since.pop(name, -math.inf) + MAX_DELAY_S

@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from sundog.config.site_loss import forecast_site_losses
+from sundog.monitord.health_state import BAD, ProbeResult
 from virtual import shapes
 from virtual.alerts import ALERTS
 from virtual.cluster import run_cluster
@@ -143,12 +144,19 @@ def test_operator_fences_the_other_node(tmp_path):
 def test_group_that_has_failed_over_to_the_other_node_is_not_called_failed(tmp_path):
     async def scene(cluster):
         cluster["n1"].resource("web", "app").start_error = "it is broken"
-        cluster["n1"].smf.end_processes("web", "app")
-        await cluster.until(lambda: cluster.is_online("web", "n2"), 20)
+        cluster["n1"].check_results["web.page"] = ProbeResult(BAD, "it hangs")
+        await cluster.until(lambda: cluster.is_online("web", "n2"), 60)
         status = await cluster["n1"].status()
         assert (status["health"], status["groups"]["web"]["service"]["state"]) == ("degraded", "unknown")
+        await asyncio.sleep(20)
+        message = [mail.message for mail in cluster.mailbox if mail.sender == "n1" and mail.message.groups][-1]
+        assert message.level == "unknown" and "not confirmed to serve: web" in message.subject, message.subject
+        cluster.heal()
+        await asyncio.sleep(30)
+        assert "error" not in {mail.message.severity for mail in cluster.mailbox}
+        assert [mail.message for mail in cluster.mailbox if mail.message.key == message.key][-1].resolved
 
-    play(tmp_path, scene)
+    play(tmp_path, scene, ALERTS)
 
 
 @pytest.mark.parametrize("node, other", (NODES, NODES[::-1]))
