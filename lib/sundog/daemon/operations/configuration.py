@@ -204,8 +204,8 @@ async def _apply(
     new = await rollout.parse_config(source, files)
     if daemon.node.leader is None and new.digest == daemon.node.ledger.config_digest:
         await daemon.request(QueryQuorum())  # only a leader knows whether this configuration is still active
-    if (problem := await _refuse_in_split(daemon, new)) is not None:
-        raise problem
+    if (split := await _refuse_in_split(daemon, new)) is not None:
+        raise split
     refusal = node_checks.format_errors(await node_checks.check_all_nodes(daemon, new)) if check else ""
     if refusal:
         raise ConfigProblem(msg("nothing was applied: {reason}", reason=refusal))
