@@ -108,5 +108,7 @@ def test_nodes_that_shut_down_together_hand_over_no_votes() -> None:
     world.run(0.5).ask("leave", "web", at="n1")
     asked = world.submit(QueryShutdown("n3"), at="n3")
     assert "the shutdown of n1 has not finished" in world.await_reply(asked).text
-    world.run(until=lambda: world.entry("web").state == "offline")
+    world.run(
+        until=lambda: world.entry("web").state == "offline" and not world.invariants.latest.long_leases, within_s=20
+    )
     assert not world.await_reply(world.submit(QueryShutdown("n3"), at="n3")).text and world.has_all_voters()
