@@ -48,6 +48,7 @@ def test_r2_detects_endless_retries_of_a_running_group(monkeypatch: pytest.Monke
 
 def test_r6_detects_a_group_without_a_link_beside_a_repaired_host(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(failure_clearing, "find_evidence", lambda *_: None)
+    monkeypatch.setattr(failover, "_choose_retry_target", lambda *_: None)  # a retry would also end the wait
     with pytest.raises(InvariantViolation, match="^R6: web stays on n2"):
         test_repaired_hosts.link_drops_on_one_node_and_later_on_the_other()
 

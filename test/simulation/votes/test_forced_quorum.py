@@ -272,10 +272,14 @@ def test_force_is_refused_while_there_is_quorum_or_an_election_may_succeed() -> 
 def test_force_is_refused_while_another_node_is_heard_on_a_link_or_a_disk() -> None:
     world = lose_all_but(three(), "n2", "n3").cut("n3", "n2", one_way=True).run(30 * L)
     assert try_force(world, "n3") == forced_quorum.STILL_HEARD
-    world = World(1).nodes("n1", "n2").disk().group("db", on="n1").settle().run(5)
-    world.cut("n2").run(30 * L)
-    outside = "n2" if world.leader() == "n1" else "n1"
-    assert try_force(world, outside) == forced_quorum.STILL_HEARD and world.invariants.latest.forced is None
+    world = World(1).nodes("n1", "n2", "n3", "n4").disk().group("db", on="n1").settle().run(5)
+    world.cut("n4").run(30 * L)
+    assert try_force(world, "n4") == forced_quorum.STILL_HEARD and world.invariants.latest.forced is None
+
+
+def test_force_is_refused_on_both_nodes_of_a_pair_that_talk_through_their_disk() -> None:
+    world = World(1).nodes("n1", "n2").disk().group("db", on="n1").settle().run(5).cut("n2").run(30 * L)
+    assert try_force(world, "n1") == try_force(world, "n2") == forced_quorum.HAS_QUORUM
 
 
 def test_force_is_refused_while_a_lost_node_may_run_an_earlier_version(monkeypatch: pytest.MonkeyPatch) -> None:
