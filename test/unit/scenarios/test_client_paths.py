@@ -51,7 +51,7 @@ async def reboot_router(sequence):
 
 async def shut_everything_down(sequence):
     await sequence.run_other_fault(sequence.faults.run_command(sequence.cluster["n1"], "group move db"))
-    await sequence.run_other_fault(sequence.faults.shut_down_by_ups(None, {"n1": 0, "n2": 0, "w1": 3}, 20))
+    await sequence.run_other_fault(sequence.faults.shut_down_by_ups(None, {"n2": 0, "n1": 4, "w1": 5}, 20))
 
 
 @pytest.mark.parametrize(
