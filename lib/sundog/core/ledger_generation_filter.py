@@ -124,7 +124,7 @@ class GenerationFilter:
     # ---- quorum devices
 
     def screen_blocks(self, now: float, event: events.DiskReplied) -> events.DiskReplied:
-        """Return the result of a device read, with blocks of other generations reduced to their disk heartbeat."""
+        """Return the result of a device read, with blocks of other generations reduced to heartbeat and note."""
         if event.blocks is not None:
             self._state.former.note_device_read(self._state.cluster, event.device, event.blocks, self._state.ledger)
         if not event.blocks:
@@ -307,13 +307,14 @@ def generation_of(body: Body) -> Optional[int]:
 def _restrict_to_generation(block: Block, generation: int) -> Block:
     """Return the block without the parts that belong to another generation.
 
-    A slot keeps its writer's last ledger even after the writer has begun a ballot in a later generation.
+    A slot keeps its writer's last ledger even after the writer has begun a ballot in a later generation. A member
+    that has begun none still needs its note, whose frames are screened like those on a link.
     """
     begun_in = forced_quorum_generations.ballot_generation(block.mbal)
     if forced_quorum_generations.is_outdated(begun_in, generation) or forced_quorum_generations.supersedes(
         begun_in, generation
     ):
-        return Block(block.writer, counter=block.counter)
+        return Block(block.writer, counter=block.counter, note=block.note)
     if forced_quorum_generations.is_outdated(forced_quorum_generations.ballot_generation(block.bal), generation):
         return replace(block, bal=NO_BALLOT, ledger=None, version=0, timeout_s=0.0)
     return block

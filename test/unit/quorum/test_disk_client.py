@@ -15,7 +15,6 @@ from hypothesis import strategies as st
 from sundog.config.model import Group, Resource
 from sundog.core.cause.codes import NO_NODE, RESOURCE_FAILED, Cause
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
-from sundog.core.member.reachability import Contact
 from sundog.core.messages.frames import Block, DiskNote, Grant, Heartbeat, Told
 from sundog.core.placement import group_placement
 from sundog.core.recovery import failure_records
@@ -55,7 +54,7 @@ def test_each_node_reads_what_every_node_wrote_last(partition):
 
 
 def test_note_is_stored_with_the_block_unless_it_overfills_the_slot(partition):
-    contacts = {"192.0.2.0/24": {"192.0.2.254": Contact(1.0, 60.0, True)}}
+    contacts = {"192.0.2.0/24": {"192.0.2.254": (1.0, 60.0, True, 15.0)}}
     note = DiskNote(("boot", 1), 5.0, None, 0.0, True, True, False, contacts)
     small = replace(note, grants=(Grant(1, 2.0, (1, "n1"), 3),), heartbeats=(Heartbeat(1, 2.0, 3, "hostid"),))
     filler = random.Random(0).randbytes(SLOT_BYTES).hex()
@@ -63,6 +62,7 @@ def test_note_is_stored_with_the_block_unless_it_overfills_the_slot(partition):
         (small, small),
         (replace(small, replies=(Told("n2:1", True, filler),)), small),
         (replace(small, contacts={filler: {}}), replace(small, contacts={})),
+        (replace(small, changes={filler: {}}), replace(small, contacts={})),
         (replace(small, heartbeats=(Heartbeat(1, 2.0, 3, filler),)), None),
     ]:
         disk(partition).exchange(replace(block("n1", 1), note=written))

@@ -194,3 +194,29 @@ def test_cut_wan_with_a_witness_at_a_third_site(tmp_path):
         await cluster.until(cluster.is_in_step, 20)
 
     run_on_sites(tmp_path, scene, SITES)
+
+
+@pytest.mark.parametrize("quorum", [shapes.DISK, shapes.WITNESS], ids=["disk", "witness"])
+def test_split_after_a_forced_quorum_resets_nobody(tmp_path, quorum):
+    """The member has begun no ballot since then, so its block is still of the earlier generation."""
+
+    async def scene(cluster):
+        await cluster.until(lambda: cluster.is_online("db", "n2"), 60)
+        device = cluster.device(next(iter(cluster.config.holders)))
+        for machine in cluster.machines:
+            machine.power_off()
+        device.error = "no such device"
+        cluster["n1"].boot()
+        await asyncio.sleep(15)
+        await run(cluster, "n1", "quorum force --yes")
+        device.error = ""
+        await cluster.until(lambda: cluster.is_online("web", "n1"), 60)
+        cluster["n2"].boot()
+        await cluster.until(lambda: cluster.is_online("db", "n2"), 60)
+        await asyncio.sleep(6)
+        cluster.isolate("n1")
+        await asyncio.sleep(12)
+        assert not any(machine.resets for machine in cluster.machines)
+        assert await list_root_causes(cluster["n2"]) == ["all-links-lost"]
+
+    run_cluster(tmp_path, shapes.build_source(2, quorum), scene)

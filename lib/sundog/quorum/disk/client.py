@@ -383,7 +383,7 @@ def _pack_for_slot(block: Block) -> bytes:
     if block.note is None or len(packed) <= room:
         return packed
     without_requests = replace(block.note, requests=(), replies=())
-    for note in without_requests, replace(without_requests, contacts={}), None:
+    for note in without_requests, replace(without_requests, contacts={}, changes={}), None:
         packed = pack(replace(block, note=note))
         if len(packed) <= room:
             break
