@@ -349,9 +349,9 @@ def test_unresponsive_failfast_is_logged_once_and_retried(tmp_path, monkeypatch)
 
     async def scene(keeper: DeadlineKeeper, failfast: Failfast, told: list[str]) -> None:
         keeper.set(10.0)
-        assert (await failfast.next())[0] == b"arm 101 10.000000"
-        assert (await failfast.next())[0] == b"arm 101 10.000000"
-        assert (await failfast.next())[0] == b"arm 101 10.000000"
+        assert (await failfast.next())[0] == b"arm r101 10.000000"
+        assert (await failfast.next())[0] == b"arm r101 10.000000"
+        assert (await failfast.next())[0] == b"arm r101 10.000000"
         assert told == ["FAILFAST-SILENT"]
         await failfast.reply()
         assert await keeper.wait_for_acknowledgement(1.0)

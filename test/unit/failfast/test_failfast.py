@@ -129,9 +129,17 @@ def test_failfast_that_hung_enforces_the_newest_deadline_of_the_coordinator(kept
     MappedDeadline(kept).set(100.0)
     keeper = FailfastState(kept)
     MappedDeadline(kept, server.REQUESTED).set(requested_at)
-    keeper.handle_request(b"arm 2 100.100000")  # it has waited in the socket
+    keeper.handle_request(b"arm r2 100.100000")  # it has waited in the socket
     assert keeper._has_expired(101.0) == FailfastState(kept)._has_expired(101.0) == is_reset
     assert keeper._has_expired(200.0)
+
+
+def test_record_does_not_extend_a_lease_that_an_earlier_release_has_shortened(kept):
+    keeper = FailfastState(kept)
+    MappedDeadline(kept, server.REQUESTED).set(200.0)
+    keeper.handle_request(b"arm r2 200.000000")
+    keeper.handle_request(b"arm 1000001 100.000000")  # after a downgrade of the coordinator
+    assert FailfastState(kept)._has_expired(101.0) and keeper._has_expired(101.0)
 
 
 def test_torn_or_late_request_does_not_prevent_a_reset(kept):
