@@ -16,13 +16,15 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.platforms.processes import ProcessStuck
-from sundog.resource import hook
+from sundog.resource import hook, trait
 from sundog.system.run import CommandMissing, CommandNotRun
 
 #: A backup script may begin its next transfer when one has been ended.
 MAX_HOLDER_ROUNDS = 3
 #: Further holders of one round are only counted in the journal.
 MAX_LOGGED_HOLDERS = 20
+#: The time that an application's own stop gets to end a slow start, before that start is killed.
+_OWN_STOP_S = 10.0
 
 
 class ForcedStopper(DirectStopper):
@@ -43,7 +45,7 @@ class ForcedStopper(DirectStopper):
 
     async def stop_resources(self, group: Group, order: DirectStop) -> DirectStopResult:
         if isinstance(order, StartKill):
-            await self._kill_start(group, order.resources[0])
+            await self._kill_start(group, order)
             return DirectStopResult("", "", False)
         if not isinstance(order, ForcedStop):
             return await super().stop_resources(group, order)
@@ -56,19 +58,26 @@ class ForcedStopper(DirectStopper):
                 return DirectStopResult(reason, resource.name, isinstance(error, ProcessStuck), str(error))
         return DirectStopResult("" if is_stopped else order.reason, resource.name, False)
 
-    async def _kill_start(self, group: Group, name: str) -> None:
+    async def _kill_start(self, group: Group, order: StartKill) -> None:
         """A kill that fails is no failure of the stop, which then waits for the start's own timeout."""
-        resource = self._without_released(group).find_resource(name)
-        if resource is not None:
-            text = msg(
-                "the start of {resource} of group {group} delays a stop, so it is killed",
-                resource=name,
-                group=group.name,
-            )
-            self._write_entry(group, text)
-            with contextlib.suppress(SundogError):
-                await self._call(self._host.kill_unit, group, resource)
-                await self._call(self._host.kill_other_processes, group, resource)
+        resource = self._without_released(group).find_resource(order.resources[0])
+        if resource is None:
+            return
+        text = msg(
+            "the start of {resource} of group {group} delays a stop, so it is killed",
+            resource=resource.name,
+            group=group.name,
+        )
+        self._write_entry(group, text)
+        own_stop = None
+        if trait(resource.type, "IN_CONTRACT"):  # a zone, an agent or a service cannot stop while it starts
+            own_stop = self._loop.create_task(super().stop_resources(group, order))
+            await asyncio.wait([own_stop], timeout=_OWN_STOP_S)
+        with contextlib.suppress(SundogError):
+            await self._call(self._host.kill_unit, group, resource)
+            await self._call(self._host.kill_other_processes, group, resource)
+        if own_stop is not None:
+            await own_stop  # it ran beside the start, so its result proves nothing
 
     async def _force(self, group: Group, resource: Resource, order: ForcedStop) -> bool:
         """Return whether the stop may go on. Raises SundogError."""

@@ -151,6 +151,22 @@ def test_neighbours_serve_until_a_hanging_restart_lets_the_group_stop(tmp_path):
     run_cluster(tmp_path, SOURCE, scene)
 
 
+@pytest.mark.parametrize("stop_s", [3, 15])
+def test_slow_start_gets_its_own_stop_before_it_is_killed(tmp_path, stop_s):
+    async def scene(cluster):
+        shop = cluster["n1"].resource("web", "shop")
+        shop.start_s, shop.stop_s = HANG_S, stop_s
+        stopped_at, killed_at, kill = [], [], shop.kill
+        shop.during_stop = lambda: stopped_at.append(cluster.scheduler.now)
+        shop.kill = lambda: (killed_at.append(cluster.scheduler.now), kill())
+        await cluster.until(lambda: shop.is_active)
+        assert (await cluster["n1"].sundog("group", "offline", "web")).status == 0
+        assert killed_at[0] - stopped_at[0] == pytest.approx(min(stop_s, 10), abs=1)
+        assert not cluster["n1"].active_groups()
+
+    run_cluster(tmp_path, SOURCE, scene)
+
+
 def test_first_start_runs_everything_whose_needs_are_met(tmp_path):
     async def scene(cluster):
         owner = cluster["n1"]
