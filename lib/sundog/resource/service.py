@@ -8,7 +8,7 @@ import signal
 import time
 from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
 
-from sundog import platforms
+from sundog import platforms, polling
 from sundog._cautions import interrupting_users
 from sundog.config.application_fields import ZoneKey
 from sundog.config.fields import Fmri, UnitName
@@ -37,6 +37,8 @@ METHODS_S = (service_control.BOOT_TIMEOUT_S + 600, 600)
 TRANSITION_TIMEOUT_S = 570.0
 #: How often a start looks for a reason why its service stays offline.
 DEPENDENCY_CHECK_S = 10.0
+#: For this long, a kill goes on while the service is starting.
+_REPEATED_STARTS_S = 10.0
 POLL_INTERVALS_S = (0.02, 0.05, 0.1, 0.2)
 RUNNING_STATES = (smf.ONLINE, smf.DEGRADED)
 SERVICE_INSTANCES = "svc:/system/sundog/resource/service:*"
@@ -223,11 +225,22 @@ def _clear_maintenance(host: Host, params: Params) -> None:
 
 
 def kill_processes(host: Host, params: Params) -> None:
-    """Kill the processes of the service, including a method that hangs. SMF would repeat an enabled service's start."""
-    if not params.unit and _read_zone_id(host, params) is not None:
-        with contextlib.suppress(SundogError):
-            if read_state(host, params).next_state == smf.ONLINE:
-                smf.disable(_smf_of(host, params), [params.service])
+    """Kill the processes of the service, including a method that hangs.
+
+    svc.startd runs a killed start method twice more before it takes a request to disable (method.c, method_thread).
+    """
+    for _ in polling.attempts(_REPEATED_STARTS_S * host.stretch, POLL_INTERVALS_S[-1]):
+        is_starting = False
+        if not params.unit and _read_zone_id(host, params) is not None:
+            with contextlib.suppress(SundogError):
+                if is_starting := read_state(host, params).next_state == smf.ONLINE:
+                    smf.disable(_smf_of(host, params), [params.service])
+        _kill_members(host, params)
+        if not is_starting:
+            return
+
+
+def _kill_members(host: Host, params: Params) -> None:
     if not params.zone:
         platforms.current().processes.kill_all(host.run, params.service)
     elif zone_id := _read_zone_id(host, params):

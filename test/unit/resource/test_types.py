@@ -464,10 +464,11 @@ def test_start_clears_the_failed_stop_of_a_transient_service() -> None:
     assert [line.split()[1] for line in script.asked if "svcadm" in line] == ["disable", "enable"]
 
 
-def test_starting_service_is_disabled_before_its_processes_are_killed() -> None:
-    here, script = host(svcs=svcs("offline*", "online"), svcadm=NOTHING, ctstat=NOTHING)
+def test_starting_service_is_disabled_and_killed_as_often_as_smf_repeats_its_start() -> None:
+    here, script = host(svcs=[*[svcs("offline*", "online")] * 3, svcs("disabled")], svcadm=NOTHING, ctstat=NOTHING)
     service.kill_processes(here, SERVICE)
     assert script.asked[1] == f"svcadm disable -t {HTTP}"
+    assert sum("ctstat" in line for line in script.asked) >= 3 and not script.answers["svcs"][1:]
 
 
 def test_preflight_refuses_a_persistently_enabled_service() -> None:
