@@ -153,7 +153,7 @@ HOSTS: dict[str, JournalCode] = {
         ERROR,
         "the node",
         "failfast does not acknowledge deadlines",
-        msg("find out why failfast is not running: 'svcs -xv system/sundog/failfast'"),
+        msg("run 'svcs -xv system/sundog/failfast'; if failfast is online, it hangs: see 'sundog health'"),
     ),
     "FAILFAST-BACK": JournalCode(87, NOTICE, "the node", "failfast acknowledges deadlines again"),
     "RESOURCE-WARNING": JournalCode(

@@ -113,7 +113,8 @@ class OwnerLosses:
             noticed = Beginning(at - self.find_least_absence_s(node, entry), True)
         else:
             heard_at = min(self._down.get(node, at), at - entry_fields.silent_s(entry))
-            noticed = Beginning(heard_at, has_rebooted or self._is_cold_start(at, entry, clock))
+            has_missed_stop = bool(entry.get("skipped")) and node not in self._down
+            noticed = Beginning(heard_at, has_rebooted or has_missed_stop or self._is_cold_start(at, entry, clock))
         gaps = [Beginning(one.heard_at, one.clock != clock) for one in self._reports if not one.node]
         return min([noticed, *gaps])
 

@@ -83,7 +83,7 @@ def _health_entries(name: str, before: GroupEntry, entry: GroupEntry) -> list[Jo
     """Return the entry for a group that stays on its node: its stop was aborted, it became unhealthy, or it
     recovered.
     """
-    if entry.state == ONLINE and before.state == STOPPING:
+    if entry.state == ONLINE and before.state == STOPPING and entry.epoch == before.epoch:
         return [
             _group_entry(
                 "STAYS",

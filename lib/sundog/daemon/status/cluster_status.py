@@ -93,6 +93,8 @@ def build_status(
     lease_until = node.lease_until
     load = LoadIndex(daemon.rollout.cluster).update(ledger.groups)
     votes = count_votes(assessment.evidence, assessment.problems)
+    # The leader's view of the standbys does not pass through a quorum device.
+    knows_standbys = assessment.evidence.relayed_node is None or node.leader == daemon.name
     return {
         "cluster": daemon.cluster.name,
         "node": daemon.name,
@@ -120,7 +122,11 @@ def build_status(
                     **maintenance.node_software(ledger, name, daemon.name),
                     **({"site": spec.site} if spec.site else {}),
                     "votes": int(name in votes.names),
-                    "standby_for": build_standby_role(name, assessment.evidence, replicas, assessment.problems),
+                    **(
+                        {"standby_for": build_standby_role(name, assessment.evidence, replicas, assessment.problems)}
+                        if knows_standbys
+                        else {}
+                    ),
                 },
             )
             for name, spec in daemon.cluster.nodes.items()
