@@ -168,7 +168,7 @@ HOSTS: dict[str, JournalCode] = {
         ERROR,
         "owner",
         "a health check has confirmed that clients cannot work",
-        msg("repair the cause: Sundog does not restart or move a group for this finding"),
+        msg("repair the cause: Sundog restarts nothing for this, and moves a group only for a lost link"),
     ),
     "MONITOR-MISSED": JournalCode(
         89,

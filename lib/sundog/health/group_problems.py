@@ -115,7 +115,7 @@ def describe_online_group(name: str, owner: str, service: ServiceState) -> Optio
     message = service.reason if service.code == codes.OTHER else template.format(**fields)
     remedy = explain if service.state == FAILED else msg("if this lasts, {explain}", explain=explain)
     if service.code == codes.CLIENTS_BLOCKED:
-        remedy = msg("repair the cause: Sundog does not restart or move a group for this finding")
+        remedy = msg("repair the cause: Sundog restarts nothing for this, and moves a group only for a lost link")
     return Problem(code, name, owner, message, remedy, name, service.is_planned)
 
 
