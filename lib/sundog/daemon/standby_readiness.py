@@ -98,7 +98,7 @@ class Readiness:
         self._reported_at = float("-inf")
         self._online: set[str] = set()
         self._with_unit_faults: set[str] = set()  # only these groups are compared with each poll
-        self._without_network: set[str] = set()  # groups that lacked their network at the last network change
+        self._without_network: set[str] = set()  # groups to check again when their network returns
         self._service_objections: dict[str, str] = {}
         self._preflight_timer: Optional[asyncio.TimerHandle] = None
         self._requested_check = SharedCheck(self._check_on_request)
@@ -247,6 +247,8 @@ class Readiness:
         for group in (one.group for one in checks):
             secrets = node_findings.find_lost_secrets(self.daemon.secrets, group, cluster.files)
             self._checked[group.name] = [*found.get(group.name, ()), *secrets]
+            if any(one.code == readiness.LINK_DOWN for one in self._checked[group.name]):
+                self._without_network.add(group.name)  # a host that has booted without a link has seen no change
             if self._network.get(group.name) is earlier_network.get(group.name):
                 self._network.pop(group.name, None)
         self.report()
