@@ -15,12 +15,13 @@ from sundog.daemon.groups.host_operations import HostOperations
 from sundog.daemon.handover.move_groups_at_shutdown import HandoverContext, await_current_ledger, run_unless_reenabled
 from sundog.daemon.history_sync import HistorySync
 from sundog.daemon.standby_readiness import Readiness
-from sundog.daemon.tasks import in_thread
+from sundog.daemon.tasks import in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.system import host_speed
 
 _POLL_S = 1.0
+_RUN_LEVEL_POLL_S = 2.0
 _FAILFAST_TIMEOUT_S = 1.0
 #: The part of the shutdown's time that a resource in a zone must leave to the zone's shutdown and the export.
 _ZONE_AND_POOL_STOP_S = 180.0
@@ -88,6 +89,7 @@ class Shutdown:
 
         The host stops the groups first, so SIGTERM would only arrive when nothing is left to hand over.
         """
+        self.daemon.start_task(self._notice_power_off())
         await self.daemon.execution.shutting_down.wait()
         self._set_deadline()
         self.daemon.start_task(self._keep_host_off())
@@ -96,6 +98,16 @@ class Shutdown:
         while await self._is_disabled():
             await asyncio.sleep(host_speed.scale(_POLL_S))
         self.daemon.terminate(None)  # the host stays up after all, so a new daemon starts and accepts groups
+
+    async def _notice_power_off(self) -> None:
+        """Ask the host while a group starts or stops. Only the stop of an online group reveals a shutdown by itself."""
+        execution = self.daemon.execution
+        while not execution.shutting_down.is_set():
+            await sleep_aligned(_RUN_LEVEL_POLL_S)
+            if not all(map(execution.is_settled, execution.active())):
+                with contextlib.suppress(SundogError):
+                    if await in_thread(self.loop, self.host._is_powering_off) and await self._is_disabled():
+                        execution.shutting_down.set()
 
     async def _keep_host_off(self) -> None:
         """If the host was told to halt or power off, keep a reset from booting it again."""
@@ -117,7 +129,10 @@ class Shutdown:
             await asyncio.sleep(_POLL_S)
 
     async def _hand_over(self) -> None:
+        is_under_way = self.handover_lock.locked()
         async with self.handover_lock:
+            if is_under_way:
+                return  # it has just ended, and a second one would wait for a missing leader again
             self.readiness.handed_over = True
             self.readiness.report()
             self.daemon.history_recorder.record_shutdown()

@@ -30,6 +30,9 @@ class InstantHost(HostOperations, FakeManager):
     def is_coordinator_disabled(self):
         return False
 
+    def _is_powering_off(self):
+        return False
+
     def states(self):
         return dict(self.now)
 
