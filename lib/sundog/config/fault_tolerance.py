@@ -24,6 +24,11 @@ FENCE_ASSUMPTION = msg(
 DISK_ASSUMPTION = msg("a read of a shared partition returns the latest write: no cache without a battery")
 PING_ASSUMPTION = msg("when two nodes cannot reach each other, at most one of them reaches the targets")
 
+_ONLY_SWITCH = msg(
+    "the reboot of a switch that carries every path between the voters: each node that runs a group resets itself, "
+    "unless one link is a direct cable or uses another switch"
+)
+
 ToleranceText = tuple[
     str, tuple[str, ...], tuple[str, ...]
 ]  # the fields `votes`, `protects` and `leaves` of `FaultTolerance`
@@ -179,7 +184,7 @@ def _describe_majority(cluster: Cluster, all_voters: tuple[Voter, ...]) -> Toler
     return (
         votes,
         tuple(protects) or (msg("no failure of a vote"),),
-        (join(": ", (leaves, STOPS)), *_disk_majority_risk(all_voters)),
+        (join(": ", (leaves, STOPS)), *_disk_majority_risk(all_voters), *((_ONLY_SWITCH,) if count > 1 else ())),
     )
 
 
@@ -247,6 +252,7 @@ def _describe_ping(all_voters: tuple[Voter, ...], ping: PingArbiter) -> Toleranc
             msg("both nodes reaching the targets but not each other: both continue, and a group may run on both"),
             msg("the loss of a node while the other does not reach the targets: {stops}", stops=STOPS),
             msg("the loss of changes that one node made alone, if it fails before the other has received them"),
+            _ONLY_SWITCH,
         ),
     )
 

@@ -103,7 +103,9 @@ def test_failures_that_the_quorum_survives_are_listed_by_default(
     assert sundog(file, "check", str(file)) == 0
     out = read_output(capsys)[0].splitlines()
     assert "protects from: the loss of any one of them" in out
-    assert "does not protect from: the loss of 2 of them at once: every group stops" in out
+    assert any(
+        line.startswith("does not protect from: the loss of 2 of them at once: every group stops") for line in out
+    )
     assert not any(line.startswith("assumed: ") for line in out)
     assert sundog(file, "check", str(file), "--explain") == 0
     more = read_output(capsys)[0].splitlines()

@@ -20,6 +20,10 @@ DISKS = THREE + (
 )
 ONE = TWO.replace("10.1.0.2]", "10.1.0.2], votes: 0")
 STOPS = "every group stops"
+SWITCH = (
+    "; the reboot of a switch that carries every path between the voters: each node that runs a group resets itself, "
+    "unless one link is a direct cable or uses another switch"
+)
 
 
 @pytest.mark.parametrize(
@@ -108,7 +112,8 @@ STOPS = "every group stops"
     ],
 )
 def test_each_quorum_configuration_has_its_own_description(text: str, lines: list[str]) -> None:
-    assert list(describe_fault_tolerance(cluster(text)).lines())[:3] == lines
+    of_switch = "" if text in (ONE, ZOOKEEPER) else SWITCH
+    assert list(describe_fault_tolerance(cluster(text)).lines())[:3] == [*lines[:2], lines[2] + of_switch]
 
 
 @pytest.mark.parametrize("text", [TWO, THREE, FOUR, DISK, WITNESS, ONE, ZOOKEEPER, PING])
