@@ -96,7 +96,7 @@ def test_new_leader_does_not_announce_a_start_that_it_has_missed(tmp_path, leave
 def test_failed_stop_stays_the_cause_when_its_node_returns(tmp_path):
     async def scene(cluster):
         cluster["n1"].resource("web", "data").stop_error = "cannot read the disk"
-        cluster["n1"].shut_down()
+        cluster["n1"].shut_down(is_reboot=True)
         await sleep(18)
         (incident,) = await list_incidents(cluster["n2"])
         assert incident["headline"] == "web failed over to n2; n1 is back"
