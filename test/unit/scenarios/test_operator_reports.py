@@ -64,8 +64,8 @@ def test_the_operator_learns_that_no_restart_will_follow(tmp_path):
         (n1,) = shop.cluster.machines
         check = replace_monitor(n1, lambda: BLOCKED)
         await sleep(40)
-        assert "Sundog does not restart or move" in shop.cluster.mailbox[0].message.text
-        assert "Sundog does not restart or move" in (await n1.sundog("health")).out
+        assert "Sundog restarts nothing for this" in shop.cluster.mailbox[0].message.text
+        assert "Sundog restarts nothing for this" in (await n1.sundog("health")).out
         assert [one["code"] for one in n1.entries if one["severity"] == "error"] == ["RESOURCE-UNAVAILABLE"]
         n1.run_check = check
         await sleep(5)
