@@ -161,9 +161,9 @@ def remaining_voters(voting: VoterSet, present: VoterPresence) -> VoterSet:
         or not voters.has_quorum((voting,), present.answering)
     ):
         return {}
-    return drop_lone_device(
-        {name: store_id for name, store_id in voting.items() if staying.get(name) == store_id}, present.devices
-    )
+    kept = {name: store_id for name, store_id in voting.items() if staying.get(name) == store_id}
+    # The ping tie-breaker stores no ledger, so it could never elect a leader by itself.
+    return {} if kept.keys() == {ARBITER} else drop_lone_device(kept, present.devices)
 
 
 def drop_lone_device(goal: VoterSet, passive: Container[str]) -> VoterSet:
