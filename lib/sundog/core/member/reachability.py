@@ -104,14 +104,15 @@ def judge_network(
 
 
 def _has_lost_routers_too(theirs: Contacts, down_s: float) -> bool:
-    """Return whether another node lost its routers as this node's link went down, and has not long had them back.
+    """Return whether another node has missed its routers while this node's link was down, and not long had them back.
 
-    One switch has then failed for both, although the other node's cable ends elsewhere.
+    One switch may have failed for both, although the other node's cable ends elsewhere. Routers that were silent long
+    before say nothing about this fault.
     """
     routers = [address for address, contact in theirs.items() if contact.is_router]
     return any(
-        abs(gap.began_s - down_s) < SILENT_AFTER_S
-        and gap.ended_s < RETURN_PATIENCE_S
+        gap.began_s < down_s + RETURN_PATIENCE_S
+        and gap.ended_s < min(down_s, RETURN_PATIENCE_S)
         and (gap.ended_s == _gaps.OPEN or gap.length_s > LINK_PATIENCE_S)
         for gap in (_list_common_gaps(theirs, routers, inf) if routers else ())
     )
