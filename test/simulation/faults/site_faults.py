@@ -68,7 +68,9 @@ class SiteFaults(FaultMixin):
         generations = self.world.invariants.generations
         for machine in lost:
             machine.power_off("its site is lost")
-        at = next((key for key in survivors if world.is_up(key) and world.machines[key].is_idle), None)
+        # A file that was edited by hand would become the active configuration, and `restore_timeout` cannot undo that.
+        unedited = [key for key in survivors if world.machines[key].timeout_s is None]
+        at = next((key for key in unedited if world.is_up(key) and world.machines[key].is_idle), None)
         powered = [machine for machine in world.machines.values() if machine.power]
         done = at is not None and generations.reachable_machines(at) == powered and generations.force(at) is None
         if not done and world.now < until:
