@@ -17,9 +17,11 @@ from sundog.control.client import START_COMMAND, STOP_COMMAND
 from sundog.messages import join, msg
 from sundog.procedures.session import continues_after_interrupt
 from sundog.terminal import formatting
+from sundog.text import format_bytes
 
 if TYPE_CHECKING:
     from sundog.control.replies.configuration import NodeReplaceReply
+    from sundog.control.replies.nodes import NodeUsage
 
 _REPLACE_TIMEOUT_S = 60.0
 
@@ -41,9 +43,10 @@ def command() -> None:
 
 
 @command.command("list", epilog=EXITS)
+@click.option("--usage", is_flag=True, help="Show each node's load, available memory and free disk space.")
 @json_option
 @pass_session
-def list_nodes(session: Session) -> None:
+def list_nodes(session: Session, usage: bool = False) -> None:
     """List the nodes with their states, links and groups.
 
     The leader is marked with '*'.
@@ -51,10 +54,37 @@ def list_nodes(session: Session) -> None:
     \b
     Examples:
       sundog node list
+      sundog node list --usage
       sundog node list --json | jq -r 'to_entries[] | select(.value.state != "up") | .key'
     """
     status = session.control.status()
-    session.print_result(formatting.table(formatting.NODE_COLUMNS, formatting.node_rows(status)), status["nodes"])
+    rows = formatting.node_rows(status)
+    if not usage:
+        session.print_result(formatting.table(formatting.NODE_COLUMNS, rows), status["nodes"])
+        return
+    measured = session.control.ask(op="node-usage")["usage"]
+    rows = [(*row[:2], *_format_usage(measured.get(name))) for name, row in zip(status["nodes"], rows)]
+    session.print_result(
+        formatting.table(("NODE", "STATE", "CPUS", "LOAD", "FREE MEMORY", "FREE ON /"), rows),
+        {name: {**node, "usage": measured.get(name)} for name, node in status["nodes"].items()},
+    )
+
+
+def _format_usage(usage: Optional[NodeUsage]) -> tuple[str, ...]:
+    if usage is None:
+        return ("-",) * 4
+    return (
+        str(usage["cpus"]),
+        " ".join(f"{average:.2f}" for average in usage["load"]),
+        _format_share(usage["memory_available_bytes"], usage["memory_bytes"]),
+        _format_share(usage["disk_available_bytes"], usage["disk_bytes"]),
+    )
+
+
+def _format_share(part: Optional[int], whole: Optional[int]) -> str:
+    if part is None or whole is None:
+        return "-"
+    return msg("{part} of {whole}", part=format_bytes(part), whole=format_bytes(whole))
 
 
 @command.command(epilog=EXITS)

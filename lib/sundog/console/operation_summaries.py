@@ -41,6 +41,7 @@ SUMMARIES = {
     "links": "Show the heartbeat links",
     "silent-nodes": "List the nodes whose heartbeats are missing",
     "node-addresses": "List the addresses of the nodes",
+    "node-usage": "Measure the load, memory and disk space of the nodes",
     "drain-status": "Show the progress of a drain",
     "standbys": "List the groups without a ready standby",
     "simulate": "Forecast the placement after a failure",

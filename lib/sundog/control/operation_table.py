@@ -315,6 +315,9 @@ OPERATIONS: dict[str, Operation] = {
         "last reply, it waits up to `wait_s` (a minute at most) for a change",
     ),
     "node-addresses": Operation(COMMAND, READ, {}, "Lists the configured addresses of the nodes"),
+    "node-usage": Operation(
+        COMMAND, READ, {"here": RequestField("flag", False)}, "Measures the load, memory and disk space of the nodes"
+    ),
     "standbys": Operation(
         COMMAND,
         READ,

@@ -238,6 +238,7 @@ class _CauseRules:
         split = self._find("all-links-lost") if entry.replica else None
         faults = [
             self._find_node_fault(group, node)
+            or self._find("maintenance", node=node)
             or self._find(*_COPY_FAULTS, "replica-behind", name=group.name, node=node)
             or (self._find("failure-recorded", name=group.name) if node in failed_on else split)
             for node in expected_standbys(group, entry)

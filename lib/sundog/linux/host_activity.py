@@ -32,6 +32,10 @@ class LinuxHostActivity(HostActivity):
     def is_idle(self, run: Run) -> bool:
         return os.getloadavg()[0] < IDLE_LOAD * (os.cpu_count() or 1) and host_statistics.has_idle_disks()
 
+    def read_memory(self, run: Run) -> Optional[tuple[int, int]]:
+        memory = host_statistics.read_memory()
+        return memory["MemTotal"], memory["MemAvailable"] + host_statistics.read_releasable_zfs_cache()
+
     def read_obtainable_memory(self) -> Optional[int]:
         return host_statistics.read_obtainable_memory()
 

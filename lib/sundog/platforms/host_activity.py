@@ -43,6 +43,10 @@ class HostActivity:
         """Return whether the processors are mostly free and no I/O request is outstanding."""
         raise NotImplementedError
 
+    def read_memory(self, run: Run) -> Optional[tuple[int, int]]:
+        """Return the bytes of physical memory, and those that are free or that caches can release. None if unknown."""
+        return None
+
     def read_obtainable_memory(self) -> Optional[int]:
         """Return the bytes that processes can still use, or None if the kernel grants only memory that it has."""
         return None

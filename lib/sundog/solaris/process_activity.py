@@ -1,9 +1,10 @@
 """Reads how much processes have run, and whether the host has work waiting. Nothing here stops or touches a process."""
 
+import mmap
 import os
 import struct
 import sys
-from typing import Collection
+from typing import Collection, Optional
 
 from sundog.platforms.host_activity import IDLE_LOAD, HostActivity, ProcessActivity
 from sundog.solaris import process_contracts
@@ -15,6 +16,7 @@ PS = ("/usr/bin/ps", "-e", "-o", "pid=", "-o", "ppid=", "-o", "s=", "-o", "tty="
 PGREP = "/usr/bin/pgrep"
 #: The requests that wait for a disk or an NFS server, and those being served (kstat_io_t in kstat(3KSTAT)).
 IO_QUEUES = ("/usr/bin/kstat", "-p", ":::wcnt", ":::rcnt")
+_MEMORY = ("unix:0:system_pages:physmem", "unix:0:system_pages:freemem", "zfs:0:arcstats:size", "zfs:0:arcstats:c_min")
 QUERY_TIMEOUT_S = 5.0
 #: psinfo_t of proc(5) up to pr_ttydev: ten counts and ids, an address, three sizes, and the device.
 _PSINFO = struct.Struct("@10i4Ll")
@@ -109,3 +111,12 @@ class SolarisHostActivity(HostActivity):
 
     def is_idle(self, run: Run) -> bool:
         return is_host_idle(run)
+
+    def read_memory(self, run: Run) -> Optional[tuple[int, int]]:
+        """`freemem` omits the cache of ZFS, which shrinks to `c_min` when programs need the memory."""
+        lines = run(("/usr/bin/kstat", "-p", *_MEMORY), timeout_s=QUERY_TIMEOUT_S).out.splitlines()
+        values = {name: value.strip() for name, _, value in (line.partition("\t") for line in lines)}
+        if not all(values.get(name, "").isdecimal() for name in _MEMORY):
+            return None
+        total, free, cache, cache_floor = (int(values[name]) for name in _MEMORY)
+        return total * mmap.PAGESIZE, free * mmap.PAGESIZE + max(cache - cache_floor, 0)

@@ -37,7 +37,6 @@ COLOURS: Mapping[str, str] = {
     "up": "green",
     "online": "green",
     "down": "red",
-    "out": "red",
     "stop-failed": "red",
     "maintenance": "red",
     "failed": "red",
@@ -239,8 +238,10 @@ def node_rows(status: ClusterStatus) -> list[Row]:
         elif has_unknown_groups(status, name, bool(groups)):
             groups = describe_unknown(groups)
         mark = "*" if name == status.get("leader") else ""
-        state = node.get("condition") or node["state"]
         lasts = (">" if node.get("earlier") else "") + format_age(node.get("since_s"))
+        state = node.get("condition") or node["state"]
+        if state == "out" and name == status["node"]:
+            state = msg("excluded")  # it has replied, so it is not down
         rows.append((name + mark, state, lasts, links, groups or "-"))
     return rows
 

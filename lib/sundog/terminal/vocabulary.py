@@ -9,7 +9,7 @@ _WORDS = {
     # Nodes and links
     "up": msg("up"),
     "down": msg("down"),
-    "out": msg("out"),
+    "out": msg("down"),  # only programs tell an evicted node from a silent one
     "lost": msg("lost"),
     "never": msg_in("link", "never"),
     "unknown": msg("unknown"),
@@ -107,6 +107,7 @@ _COLUMN_TITLES = {
     "CLUSTER": msg("CLUSTER"),
     "COMMENT": msg("COMMENT"),
     "COPY": msg("COPY"),
+    "CPUS": msg("CPUS"),
     "DATA": msg("DATA"),
     "DATASET": msg("DATASET"),
     "DEVICE": msg("DEVICE"),
@@ -115,6 +116,8 @@ _COLUMN_TITLES = {
     "FAILOVERS": msg("FAILOVERS"),
     "FIRST ANSWER": msg("FIRST ANSWER"),
     "FOR": msg("FOR"),
+    "FREE MEMORY": msg("FREE MEMORY"),
+    "FREE ON /": msg("FREE ON /"),
     "FROM": msg("FROM"),
     "GROUP": msg("GROUP"),
     "GROUPS": msg("GROUPS"),

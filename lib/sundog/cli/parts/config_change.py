@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional
+from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Sequence
 
 import click
 
@@ -13,12 +13,13 @@ from sundog.cli.parts import dialogue, export_version_comment
 from sundog.cli.parts.command_context import FAILED, Failed, Session, TimedOut
 from sundog.cli.parts.dry_run import format_estimate
 from sundog.config.install import DIRECTORY
-from sundog.config.load import validate_file
+from sundog.config.load import read_referenced_file, validate, validate_file
 from sundog.config.model import Cluster
 from sundog.config.size_limits import require_coordinator_accepts
-from sundog.config.validation_errors import ConfigError
+from sundog.config.validation_errors import RISK, ConfigError, Problem
 from sundog.control._change_effects import describe_effects
 from sundog.control.audit_user_name import current_user_label
+from sundog.errors import SundogError
 from sundog.incident.log_excerpts import format_excerpt
 from sundog.json_types import Plain
 from sundog.language.translation import translate
@@ -66,10 +67,34 @@ def load_file(session: Session, file: str) -> tuple[Cluster, Optional[int]]:
     if reading.cluster is None:
         session.facts["problems"] = [problem.plain() for problem in reading.problems]
         raise ConfigError(reading.problems)
-    for problem in reading.problems:
-        dialogue.echo(str(problem), err=True)
+    _print_findings(session, reading.problems)
     source, base = export_version_comment.split(reading.cluster.source, reading.cluster.name)
     return replace(reading.cluster, source=source), base
+
+
+def _print_findings(session: Session, problems: Sequence[Problem]) -> None:
+    """Print each warning, and one line for each kind of risk that is new. `sundog check` lists every risk."""
+    accepted = _list_active_findings(session) if any(problem.severity == RISK for problem in problems) else ()
+    risks: dict[str, list[Problem]] = {}
+    for problem in problems:
+        if problem.severity != RISK:
+            dialogue.echo(str(problem), err=True)
+        elif problem.text not in accepted:
+            risks.setdefault(getattr(problem.text, "template", "") or problem.text, []).append(problem)
+    for first, *others in risks.values():
+        line = msg("{text} ({count} more like this)", text=str(first), count=len(others)) if others else str(first)
+        dialogue.echo(line, err=True)
+
+
+def _list_active_findings(session: Session) -> list[str]:
+    from sundog.resource import parameters
+
+    try:
+        source = session.control.ask(op="export")["source"]
+    except SundogError:
+        return []
+    active = validate(source, name="", types=parameters(), fetch=lambda file: read_referenced_file(DIRECTORY, file))
+    return [problem.text for problem in active.problems]
 
 
 def source_texts(cluster: Cluster) -> Plain:

@@ -1,4 +1,4 @@
-"""Replies about single nodes: their drain, their silence and their addresses."""
+"""Replies about single nodes: their drain, their silence, their addresses and their usage."""
 
 from typing import Annotated, Optional, TypedDict
 
@@ -62,3 +62,20 @@ class NodeAddressesReply(Reply):
     """The configured addresses of the nodes."""
 
     addresses: Annotated[dict[str, list[str]], "The addresses by node."]
+
+
+class NodeUsage(TypedDict):
+    """The load, memory and disk space of a host."""
+
+    cpus: Annotated[int, "The processors that are online."]
+    load: Annotated[list[float], "The load averages over 1, 5 and 15 minutes."]
+    memory_bytes: Annotated[Optional[int], "The physical memory; null if unknown."]
+    memory_available_bytes: Annotated[Optional[int], "The memory that is free, or that the ZFS cache can release."]
+    disk_bytes: Annotated[int, "The size of the root file system, as `df` shows it."]
+    disk_available_bytes: Annotated[int, "Its free space; on ZFS, that of the root pool."]
+
+
+class NodeUsageReply(Reply):
+    """The usage of the hosts."""
+
+    usage: Annotated[dict[str, NodeUsage], "By node. A node is absent if it is down, slow or of an earlier release."]

@@ -60,6 +60,7 @@ REPLY_TYPES: dict[str, type] = {
     "links": quorum.LinksReply,
     "silent-nodes": nodes.SilentNodesReply,
     "node-addresses": nodes.NodeAddressesReply,
+    "node-usage": nodes.NodeUsageReply,
     "standbys": forecasts.StandbysReply,
     "simulate": forecasts.SimulateReply,
     "balance": forecasts.BalanceReply,

@@ -1,10 +1,20 @@
-"""Operations that examine one host, for an operator who has no shell there."""
+"""Operations that examine hosts, for an operator who has no shell there."""
 
+import asyncio
+import os
+
+from sundog import platforms
+from sundog.control.replies.nodes import NodeUsage
 from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.tasks import in_thread
+from sundog.errors import SundogError
 from sundog.messages import msg
+from sundog.system.async_wait import wait_for
+from sundog.system.run import run
 
 TIMEOUT_S = 300.0
 _TRANSFER_TIMEOUT_S = 30.0
+_USAGE_TIMEOUT_S = 6.0
 
 
 async def check_host(call: ClientCall, node: str) -> Answer:
@@ -25,8 +35,40 @@ async def collect_bundle(call: ClientCall, node: str, anonymous: bool, by: str) 
     }
 
 
+async def _get_usage(call: ClientCall, here: bool) -> Answer:
+    """Measure on request, so that neither a timer nor the heartbeat pays for figures that are rarely read."""
+    daemon = call.daemon
+
+    async def measure() -> Answer:
+        try:
+            return {daemon.name: await wait_for(in_thread(daemon.loop, _read_usage), _USAGE_TIMEOUT_S)}
+        except (asyncio.TimeoutError, OSError, SundogError):
+            return {}
+
+    others = daemon.peers.ask_all(
+        {"op": "node-usage", "here": True}, [] if here else daemon.peers.up(), _USAGE_TIMEOUT_S
+    )
+    usage, replies = await asyncio.gather(measure(), others)
+    for reply in replies.values():
+        usage.update(reply.get("usage", {}))
+    return {"ok": True, "usage": usage}
+
+
+def _read_usage() -> NodeUsage:
+    total, available = platforms.current().host_activity.read_memory(run) or (None, None)
+    disk = os.statvfs("/")
+    return {
+        "cpus": os.cpu_count() or 1,
+        "load": [round(average, 2) for average in os.getloadavg()],
+        "memory_bytes": total,
+        "memory_available_bytes": available,
+        "disk_bytes": disk.f_blocks * disk.f_frsize,
+        "disk_available_bytes": disk.f_bavail * disk.f_frsize,
+    }
+
+
 async def _forward(call: ClientCall, node: str) -> Answer:
     return await call.daemon.peers.ask(node, {**call.params, "op": call.name}, TIMEOUT_S + _TRANSFER_TIMEOUT_S)
 
 
-HANDLERS = {"check-host": check_host, "collect": collect_bundle}
+HANDLERS = {"check-host": check_host, "collect": collect_bundle, "node-usage": _get_usage}

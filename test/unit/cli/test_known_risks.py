@@ -1,0 +1,40 @@
+"""`diff` and `apply` state a risk once, and only for the change that brings it."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from sundog.cli.parts import config_change
+from sundog.errors import SundogError
+
+HEAD = """
+cluster: shop
+nodes: {n1: {addresses: [192.0.2.1]}, n2: {addresses: [192.0.2.2]}, n3: {addresses: [192.0.2.3]}}
+links: {lan: {type: lan, network: 192.0.2.0/24}}
+groups:
+"""
+
+
+def with_pools(*pools):
+    return HEAD + "".join(
+        f"  {one}: {{nodes: [n1, n2], resources: {{data: {{type: zpool, pool: {one}}}}}}}\n" for one in pools
+    )
+
+
+@pytest.mark.parametrize(
+    "active, named",
+    [(None, ["erp", "web", "wiki"]), (with_pools("erp"), ["web", "wiki"]), (with_pools("erp", "web", "wiki"), [])],
+    ids=["no coordinator", "two new pools", "no new pool"],
+)
+def test_the_fencing_risk_is_one_line_about_the_new_pools(active, named, tmp_path, capsys):
+    def ask(op):
+        if active is None:
+            raise SundogError("no coordinator")
+        return {"source": active, "files": {}}
+
+    file = tmp_path / "cluster.yaml"
+    file.write_text(with_pools("erp", "web", "wiki"))
+    config_change.load_file(SimpleNamespace(control=SimpleNamespace(ask=ask)), str(file))
+    lines = [line for line in capsys.readouterr().err.splitlines() if "fence device" in line]
+    assert len(lines) == bool(named)
+    assert all(f"pool {named[0]} " in line and line.endswith(f"({len(named) - 1} more like this)") for line in lines)
