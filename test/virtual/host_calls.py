@@ -131,6 +131,7 @@ _REPLACEMENTS = {
     "sundog.daemon.protection.host_health.check_process_start": _probe("processes"),
     "sundog.daemon.quorum.worker_manager.create_client": _create_quorum_client,
     "sundog.daemon.scsi_reservations.register_on_disks": _register_on_disks,
+    "sundog.incident._history_gaps.find_overflow_file": lambda var: os.path.normpath(f"{var}/../run/private/history"),
     "sundog.method.load_type": lambda name: VirtualType(_machine(), runtime.current().unit),
     "sundog.method_server.starter.is_available": lambda: False,
     "sundog.monitord.loop.AlertdSupervisor": alerts.VirtualSupervisor,

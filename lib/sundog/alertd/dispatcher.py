@@ -28,6 +28,7 @@ from sundog.alertd.sender_thread import SenderThread, log_line
 from sundog.alertd.state_message import build_state_message
 from sundog.config.model import Alert, Cluster
 from sundog.errors import SundogError
+from sundog.incident import _history_gaps
 from sundog.incident.history_files import FILE
 from sundog.message_codec import attach
 
@@ -169,11 +170,13 @@ class AlertDispatcher:
 
     def _read_history(self, now: float, wall: float) -> None:
         """Read the history if its file has changed, or if a message is due, because its durations count up to now."""
-        try:
-            file = os.stat(os.path.join(self._var, FILE))
-        except OSError:
+        mark = []
+        for path in (os.path.join(self._var, FILE), _history_gaps.find_overflow_file(self._var)):
+            with contextlib.suppress(OSError):
+                file = os.stat(path)
+                mark.append((file.st_ino, file.st_size, file.st_mtime_ns))
+        if not mark:
             return  # No coordinator has run here, or the file is being rotated.
-        mark = file.st_ino, file.st_size, file.st_mtime_ns
         if mark != self._history_mark or self._notes.has_due(now):
             try:
                 incidents, reading = self._reader.read(wall, self._notes.list_unfinished())

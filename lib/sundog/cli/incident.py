@@ -133,7 +133,7 @@ def show_incident(session: Session, incident: str, directory: str) -> None:
         translate(
             details["headline"] + "\n\n" + render.render_report(details, _choose_translator(details), localise_entry)
         ).rstrip(),
-        {"ok": True, "incident": details, "skipped": answer["skipped"]},
+        {"ok": True, "incident": details, "skipped": answer["skipped"], "incomplete_since": answer["incomplete_since"]},
     )
 
 
@@ -201,4 +201,9 @@ def _load_incidents(
             _fetch_history(session)
         answer = cast("IncidentsReply", queries.incidents(directory, lines, wanted, planned=planned))
     report_skipped(answer.get("skipped", []))
-    return {"ok": True, "incidents": answer["incidents"], "skipped": answer.get("skipped", [])}
+    return {
+        "ok": True,
+        "incidents": answer["incidents"],
+        "skipped": answer.get("skipped", []),
+        "incomplete_since": answer.get("incomplete_since"),
+    }

@@ -372,7 +372,10 @@ def _filter_incidents(reply: Answer, groups: frozenset[str]) -> Answer:
         named = {row["group"] for row in (*incident["groups"], incident["finding"]) if row}
         return bool(named) and named <= groups
 
-    return {"ok": True, "incidents": list(filter(is_visible, reply["incidents"])), "skipped": []}
+    since = reply.get("incomplete_since")
+    skipped = reply["skipped"][:1] if since else []  # The sentence about the gap comes first, and names no file.
+    incidents = list(filter(is_visible, reply["incidents"]))
+    return {"ok": True, "incidents": incidents, "skipped": skipped, "incomplete_since": since}
 
 
 def _make_row_filter(key: str, *kept: str) -> Callable[[Answer, frozenset[str]], Answer]:
@@ -391,7 +394,7 @@ _REPLY_FILTERS: dict[str, Callable[[Answer, frozenset[str]], Optional[Answer]]] 
     "node-statuses": _filter_node_statuses,
     "clusterpro-names": _filter_clusterpro_names,
     "standbys": _filter_standbys,
-    "availability": _make_row_filter("groups", "until", "skipped"),
+    "availability": _make_row_filter("groups", "until", "skipped", "incomplete_since"),
     "incidents": _filter_incidents,
     "journal": _make_row_filter("entries", "missing", "hosts", "truncated", "cursors"),
     "monitors": _make_row_filter("monitors", "unreached"),

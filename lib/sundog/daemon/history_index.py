@@ -12,7 +12,7 @@ import zlib
 from typing import BinaryIO, Callable, Iterable, Iterator, NamedTuple, Optional, Sequence
 
 from sundog.atomic_files import write_atomically
-from sundog.incident import entry_parser, history_merge
+from sundog.incident import _history_gaps, entry_parser, history_merge
 from sundog.incident.history_files import parse_bare_record
 from sundog.incident.history_merge import Entry, Mark
 
@@ -66,12 +66,17 @@ class HistoryIndex:
         self.digests: dict[str, int] = {}  # by bucket: the exclusive or of its records' digests
         self.must_rewrite = True  # the file is missing, or has a line that must go
         self._path = path
+        self._overflow_path = _history_gaps.find_overflow_file(os.path.dirname(path))
         self._rows: dict[int, bytes] = {}
         self._unwritten: dict[int, bytes] = {}
         self._lines = 0  # including those that better records have replaced
         self._inode: Optional[int] = None
         self._size = 0
         self._is_damaged = False
+
+    @property
+    def _has_unwritten(self) -> bool:
+        return bool(self._unwritten)
 
     def __len__(self) -> int:
         return len(self._rows)
@@ -167,8 +172,27 @@ class HistoryIndex:
                     file.writelines(line + b"\n" for line in self._unwritten.values())
                 self._record_offsets(list(self._unwritten), start)
         except OSError:
-            self.must_rewrite = True
+            try:
+                if not self.must_rewrite:
+                    os.truncate(self._path, self._size)  # removes half a line, and needs less space than a rewrite
+            except OSError:
+                self.must_rewrite = True
+        finally:
+            self._write_overflow()
         return False
+
+    def _write_overflow(self) -> None:
+        """Show the unwritten records to readers and to the next coordinator, or else that they exist."""
+        if not self._overflow_path:
+            return
+        with contextlib.suppress(OSError):
+            if not self._unwritten:
+                os.unlink(self._overflow_path)
+                return
+            try:
+                write_atomically(self._overflow_path, (line + b"\n" for line in self._unwritten.values()), sync=False)
+            except OSError:
+                os.close(os.open(self._overflow_path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600))
 
     def _rewrite(self) -> None:
         keys = sorted(self._rows, key=self._rows.__getitem__)

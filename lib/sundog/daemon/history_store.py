@@ -10,7 +10,7 @@ import hashlib
 import json
 import os
 import threading
-from itertools import islice
+from itertools import chain, islice
 from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.atomic_files import rename
@@ -18,7 +18,7 @@ from sundog.daemon.history_checkpoints import RecentCheckpoint, SealedCheckpoint
 from sundog.daemon.history_index import HistoryIndex
 from sundog.daemon.history_index import bucket_of as bucket_of
 from sundog.errors import SundogError
-from sundog.incident import history_files, history_merge
+from sundog.incident import _history_gaps, history_files, history_merge
 from sundog.incident.checkpoint import decode_checkpoint, encode_checkpoint
 from sundog.incident.entry_messages import encode_entry
 from sundog.incident.history_merge import Entry, Order
@@ -96,6 +96,11 @@ class HistoryStore:
         return self._sealed.digest
 
     @property
+    def _is_write_due(self) -> bool:
+        """Whether records wait for space, so that `add` would try again. This does not block."""
+        return self._index._has_unwritten
+
+    @property
     def is_checkpoint_due(self) -> bool:
         """Whether to call `renew_checkpoint`. This does not block."""
         return self._recent.is_due(len(self._index))
@@ -168,7 +173,8 @@ class HistoryStore:
         self._local_bookmark = make_bookmark(self._local_path)
         start = history_merge.find_current_ledger(history_files.iter_local_history(self._directory, []))
         local = islice(history_files.iter_local_history(self._directory, []), start, None)
-        for record in history_merge.records_from_local_history(local):
+        overflow = history_files.read_history_file(_history_gaps.find_overflow_file(self._directory), [])
+        for record in chain(history_merge.records_from_local_history(local), () if is_other_ledger else overflow):
             self._insert(record)
         self._rotate_and_write()
 

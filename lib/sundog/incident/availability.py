@@ -5,6 +5,7 @@ from typing import Iterable, Optional, Sequence
 
 from sundog import runtime
 from sundog.incident import downtime_totals
+from sundog.incident._history_gaps import describe_completeness
 from sundog.incident.checkpoint import Checkpoint
 from sundog.incident.downtime_statistics import outages_of_incidents
 from sundog.incident.downtime_totals import DAY_S as DAY_S
@@ -21,7 +22,7 @@ def read_availability(folder: str, groups: Sequence[str], days: int = PERIOD_DAY
     now = runtime.current().time()
     recent = read_recent_history(folder, with_totals=True)
     figures = tally_outages(groups, (), (), now, recent.sum_up(now), days)
-    return {"groups": figures, "skipped": recent.records.skipped}
+    return {"groups": figures, **describe_completeness(folder, recent.records, recent.records.skipped)}
 
 
 def compute_availability(

@@ -6,7 +6,7 @@ from typing import Any, Iterator, Optional
 
 from sundog import message_codec
 from sundog.errors import ConfigProblem
-from sundog.incident import cluster_clock, entry_parser, history_merge
+from sundog.incident import _history_gaps, cluster_clock, entry_parser, history_merge
 from sundog.incident.entry_fields import WARNING_SOURCES as WARNING_SOURCES
 from sundog.incident.timestamps import ClusterClockReading
 from sundog.messages import msg, strerror
@@ -38,12 +38,14 @@ def read_history(folder: str = DIRECTORY) -> History:
     path = os.path.join(folder, FILE)
     shared = os.path.join(folder, HISTORY)
     history.local = read_local_history(folder, history.skipped)
-    history.is_shared = os.path.lexists(shared)
+    # The coordinator removes the overflow file after it has stored those records, so this order misses none.
+    overflow = list(read_history_file(_history_gaps.find_overflow_file(folder), history.skipped))
+    history.is_shared = bool(overflow) or os.path.lexists(shared)
     history.now = read_clock(folder)
     if history.is_shared:
         history.earlier, own = history_merge.split_at_current_ledger(history.local)
         history += history_merge.merge_records(
-            [*history_merge.records_from_local_history(own), *read_history_file(shared, history.skipped)]
+            [*history_merge.records_from_local_history(own), *read_history_file(shared, history.skipped), *overflow]
         )
     elif history.local or os.path.lexists(path):
         history += history.local

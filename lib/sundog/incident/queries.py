@@ -11,6 +11,7 @@ from sundog import runtime
 from sundog.config.fields import quoted
 from sundog.errors import ConfigProblem
 from sundog.incident import correlate, history_files, id_lookup, journal_entries, render
+from sundog.incident._history_gaps import describe_completeness
 from sundog.incident.entry_parser import NoJournal
 from sundog.incident.failover_timeline import OWNER_CODES, find_moves, with_first_checks, with_handover, with_steps
 from sundog.incident.group_view import restrict_to_groups
@@ -66,7 +67,7 @@ def incidents(
             }
             for one in found[-lines:]
         ],
-        "skipped": history.skipped,
+        **describe_completeness(folder, history, history.skipped),
     }
 
 

@@ -4,7 +4,7 @@ import os
 import zlib
 from typing import Any, BinaryIO, Iterable, Iterator, NamedTuple, Optional, Sequence
 
-from sundog.incident import entry_parser, history_files, history_merge
+from sundog.incident import _history_gaps, entry_parser, history_files, history_merge
 from sundog.incident.checkpoint import RECENT, SEALED, Checkpoint, read_checkpoint
 from sundog.incident.downtime_totals import DAY_S, add_outages, find_first_seen
 from sundog.incident.history_files import FILE, HISTORY, History
@@ -110,11 +110,12 @@ def has_late_record(checkpoint: Checkpoint, added: Iterable[history_merge.Entry]
 
 def read_added_records(folder: str, checkpoint: Checkpoint) -> Optional[list[dict[str, Any]]]:
     """Return the records that were written after the recent checkpoint, or None if the history has been replaced."""
+    overflow = _read_after(_history_gaps.find_overflow_file(folder), (0, 0)) or []
     shared = _read_after(os.path.join(folder, HISTORY), checkpoint.bookmarks.get(HISTORY))
     if shared is None:
         return None
     own = read_local_lines(folder, checkpoint.bookmarks.get(FILE))
-    return list(parse_records(dict.fromkeys([*shared, *own])))
+    return list(parse_records(dict.fromkeys([*shared, *own, *overflow])))
 
 
 def read_local_lines(folder: str, bookmark: Optional[Sequence[int]]) -> list[bytes]:

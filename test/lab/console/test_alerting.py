@@ -17,7 +17,6 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(900), pytest.mark.xdist_group
 
 NET = 223
 WITHIN_S = 240
-WITNESS = f"10.{NET}.0.9"
 RESOURCE = "exec, start: /usr/bin/sleep 100000 &, probe: /usr/bin/test ! -e /tmp/broken, watch: {every: 3s}"
 #: Restarts and failovers are off, so that a failure persists.
 MORE = """    recovery: {restarts: 0, moves: 0}
@@ -96,25 +95,26 @@ class Alerting(Site):
         return super().told(node) + self.sh(node, "cut -c-150 /tmp/alerts; tail $(svcs -L sundog/monitor)", check=False)
 
 
-@pytest.fixture(scope="module")
-def running(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("alerting")
+@contextmanager
+def start_site(folder, name, net):
+    """Each node has a small file system on /var/sundog until it reboots."""
+    witness = f"10.{net}.0.9"
     file = layout(
         folder,
-        "alr",
-        NET,
+        name,
+        net,
         NODES,
-        f"quorum: {{holders: {{w1: {{type: witness, address: {WITNESS}}}}}}}",
+        f"quorum: {{holders: {{w1: {{type: witness, address: {witness}}}}}}}",
         server=RESOURCE,
         files={"/opt/keep": KEEP},
         more=MORE,
         timeout_s=RESTARTS_WITHIN_S,
     )
-    clients = {"third": {"addresses": {"public": f"{WITNESS}/24"}}}
+    clients = {"third": {"addresses": {"public": f"{witness}/24"}}}
     file.write_text(json.dumps({**json.loads(file.read_text()), "clients": clients}))
     with Lab.up(file) as lab:
         site = Alerting(lab, NODES)
-        site.witness = WitnessProcess(lab, folder, WITNESS)
+        site.witness = WitnessProcess(lab, folder, witness)
         try:
             site.witness.start()
             for node in NODES:
@@ -122,10 +122,16 @@ def running(tmp_path_factory):
                 lab.set_clock(node, 0)
                 site.sh(node, "/usr/bin/mount -t tmpfs -o size=16m,mode=700 swap /var/sundog")
             site.start()
-            with observing(site, folder) as observer:
-                yield observer
+            yield site
         finally:
             site.witness.stop()
+
+
+@pytest.fixture(scope="module")
+def running(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("alerting")
+    with start_site(folder, "alr", NET) as site, observing(site, folder) as observer:
+        yield observer
 
 
 @pytest.fixture

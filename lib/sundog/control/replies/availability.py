@@ -50,4 +50,7 @@ class AvailabilityReply(Reply):
 
     until: Annotated[float, "The end of the period, in seconds since 1970."]
     groups: Annotated[list[GroupAvailability], "The groups."]
-    skipped: Annotated[list[str], "A message for each damaged file."]
+    skipped: Annotated[list[str], "A message for a gap in the history, and one for each damaged file."]
+    incomplete_since: NotRequired[
+        Annotated[Optional[str], "The time after which records are missing, in UTC, or null."]
+    ]

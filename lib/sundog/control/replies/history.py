@@ -144,7 +144,10 @@ class IncidentsReply(Reply):
     """Lists incidents."""
 
     incidents: Annotated[list[IncidentReport], "The incidents, the oldest first."]
-    skipped: Annotated[list[str], "A message for each damaged file."]
+    skipped: Annotated[list[str], "A message for a gap in the history, and one for each damaged file."]
+    incomplete_since: NotRequired[
+        Annotated[Optional[str], "The time after which records are missing, in UTC, or null."]
+    ]
 
 
 class MoveStep(TypedDict):

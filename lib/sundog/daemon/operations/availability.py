@@ -36,6 +36,7 @@ async def read_figures(
         "until": runtime.current().time(),
         "groups": [{"group": name, **past["groups"][name], "standbys": standbys.get(name)} for name in groups],
         "skipped": past["skipped"],
+        "incomplete_since": past.get("incomplete_since"),
     }
 
 

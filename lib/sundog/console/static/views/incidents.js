@@ -71,7 +71,10 @@ function detail(cluster, item) {
 }
 
 export function incidents(cluster, id) {
-  const show = (args, draw) => renderReply(query(cluster, "incidents", args), (answer) => draw(answer.incidents));
+  const show = (args, draw) => renderReply(query(cluster, "incidents", args), (answer) => [
+    (answer.skipped ?? []).map((text) => banner("warn", translate(text))),
+    draw(answer.incidents),
+  ]);
   if (id) return show({ id }, (found) => found.map((item) => detail(cluster, item)));
   return card(t("Incidents"), commandLine("incident", "list", "-n", MAX_ENTRIES),
     show({ lines: MAX_ENTRIES }, (found) => incidentTable(cluster, found)));
