@@ -67,6 +67,10 @@ def _run_child(argv, timeout_s, input):
     return CommandResult(tuple(argv), status, json.dumps(attach(result)), "", False, 0.05)
 
 
+def _report_no_statistics(argv, timeout_s):
+    return CommandResult(tuple(argv), 1, "", "", False, 0.0)
+
+
 def _probe(name):
     return lambda *arguments: _machine().host_problems.get(name, "")
 
@@ -126,6 +130,7 @@ _REPLACEMENTS = {
     "sundog.daemon.health_reports.local_report.detect_virtual_machine": lambda run: None,
     "sundog.daemon.main.reset_host": lambda how: _machine().reset("the coordinator", how),
     "sundog.daemon.offload.child_process.run": _run_child,
+    "sundog.daemon.operations.host_diagnostics.run": _report_no_statistics,
     "sundog.daemon.protection.host_health.check_disk_write": _probe("root_disk"),
     "sundog.daemon.protection.host_health.check_memory": _probe("memory"),
     "sundog.daemon.protection.host_health.check_process_start": _probe("processes"),

@@ -14,7 +14,7 @@ from unit.console.console_server import serve
 STATUS = healthy_status("shop", ["n1", "n2"], ["db"])
 SUSPENSION = {"what": "db", "done": "suspended", "scope": {"node": "", "group": "db", "name": ""}}
 MESSAGE = "the whole story; with clauses"
-REMEDY = "run 'a command'"
+REMEDY = "repair it"
 STEPS = {"failure-recorded": {"action": "clear", "group": "db"}}
 
 
@@ -58,13 +58,81 @@ def test_every_alarm_has_a_headline_and_no_step_but_the_coordinators(window, sho
     expect(headlines).to_have_count(len(PROBLEM_TYPES))
     for sentence in set(headlines.all_inner_texts()) - {MESSAGE}:
         assert re.fullmatch(r"[^.;:(){}\n]+\.", sentence), sentence
-    assert set(window.field("Problems").get_by_role("button").all_inner_texts()) == {"Show log", "Clear"}
+    buttons = set(window.field("Problems").get_by_role("button").all_inner_texts())
+    assert buttons == {"Show log", "Clear", "Restore", "Discard"}
+
+
+def test_a_banner_names_its_buttons_and_views_in_place_of_commands(window, shop):
+    remedy = "it's on n1's disk: run 'zlogin db svcs -xv', see 'sundog explain db', then run 'sundog group clear db'"
+    step = STEPS["failure-recorded"]
+    problem = Problem("group-down", "db", None, "group db is offline: a: b", remedy, "db", next_step=step)
+    commands = [{"action": "clear", "command": "sundog group clear db"}]
+    shop.show({**STATUS, "health": "critical", "problems": [{**problem.as_json(1, 1), "commands": commands}]})
+    window.go("cluster/shop/overview")
+    expect(window.main.locator(".diagnosis")).to_have_text("a: b")
+    line = window.main.locator(".remedy")
+    expect(line).to_have_text("What to do: it's on n1's disk: run zlogin db svcs -xvCopy, see Group db, then run Clear")
+    line.get_by_role("link").click()
+    expect(window.row("zone")).to_have_count(1)
+
+
+def test_the_dialog_that_moves_the_votes_has_the_name_of_its_button(window, shop):
+    step = {"action": "move-votes", "site": "west"}
+    problem = Problem("wan-dependent", "west", None, MESSAGE, REMEDY, next_step=step)
+    shop.show({**STATUS, "health": "degraded", "problems": [problem.as_json(1, 1)]})
+    window.go("cluster/shop/overview")
+    window.button("Move the votes to west").click()
+    expect(window.dialog.get_by_role("heading")).to_have_text("Move the votes to west")
+
+
+def test_an_unhealthy_group_has_its_actions_in_its_banner(window, shop):
+    shop.show(status_with("group-unhealthy"))
+    window.go("cluster/shop/overview")
+    window.button("More actions for db").click()
+    expect(window.page.get_by_role("menuitem")).to_contain_text(["Move", "Restart", "Take offline"])
+
+
+def test_similar_banners_fold_and_a_split_brain_is_critical_until_its_data_is_dealt_with(window, shop, monkeypatch):
+    run = {"group": "db", "nodes": ["n1", "n2"]}
+    incident = {"id": "1", "headline": "db ran twice", "began": "2026-01-01T00:00:00Z", "groups": [], "double_run": run}
+    monkeypatch.setitem(shop.answers, "incidents", {"incidents": [incident]})
+    kept = [Problem("replica-kept-data", "db", node, MESSAGE, REMEDY, "db").as_json(1, 1) for node in ("n1", "n2")]
+    shop.show({**STATUS, "health": "degraded", "problems": kept})
+    window.go("cluster/shop/overview")
+    expect(window.main.locator(".banner:visible")).to_contain_text(["db ran twice", "1 more of this kind: db@n2"])
+    expect(window.main.locator(".banner:visible")).to_have_count(2)
+    expect(window.page.locator(".pill")).to_have_text("critical")
+    shop.show(STATUS)
+    expect(window.page.locator(".pill")).to_have_text("healthy")
+    expect(window.main.locator(".banner")).to_have_count(0)
+
+
+def test_dangerous_operations_have_a_heading_and_a_sign_of_their_own(window, shop):
+    shop.show(STATUS)
+    window.go("cluster/shop/operations")
+    dangerous = window.main.locator(".card", has_text="Dangerous operations").get_by_role("button")
+    expect(dangerous).to_have_text(["Stop the cluster", "Force quorum"])
+    has_sign = "(button) => getComputedStyle(button, '::before').clipPath !== 'none'"
+    assert [window.button(name).evaluate(has_sign) for name in ("Force quorum", "Preflight")] == [True, False]
+
+
+def test_a_node_shows_its_load_memory_and_disk_space(window, shop, monkeypatch):
+    sizes = {"memory_bytes": 64 << 30, "memory_available_bytes": 40 << 30, "disk_bytes": 100 << 30}
+    usage = {"cpus": 8, "load": [1.5, 1, 1], "disk_available_bytes": 2 << 30, **sizes}
+    monkeypatch.setitem(shop.answers, "node-usage", {"usage": {"n1": usage}})
+    shop.show(STATUS)
+    window.go("cluster/shop/hosts")
+    gauges = window.main.locator(".gauge")
+    expect(gauges).to_have_text(["1.50 on 8 CPUs", "40 GiB of 64 GiB free", "2.0 GiB of 100 GiB free"])
+    expect(gauges.locator(".state.warn")).to_have_count(1)
 
 
 def test_maintenance_has_one_banner(window, shop):
-    shop.show({**status_with("maintenance"), "maintenance": [SUSPENSION]})
+    status = status_with("no-standby", "maintenance")
+    status["problems"][0]["caused_by"] = status["problems"][1]["id"]
+    shop.show({**status, "maintenance": [SUSPENSION]})
     window.go("cluster/shop/overview")
-    expect(window.main.locator(".banner")).to_have_text([re.compile("db: suspended")])
+    expect(window.main.locator(".banner")).to_have_text([re.compile("db: suspended.*Related problems: 1")])
 
 
 def test_a_reader_can_only_look_and_a_problem_whose_cause_is_hidden_stands_alone(browser, console, shop):

@@ -91,6 +91,7 @@ def test_explain_shows_the_lines_of_one_run_from_another_node(site, console):
         "drain-status": {"node": "n1"},
         "silent-nodes": {},
         "node-addresses": {},
+        "node-usage": {},
     }.items():
         assert not type_errors(op, browser.ask(op, "site", **fields).json)
 

@@ -62,16 +62,18 @@ def test_a_hung_database_offers_a_restart_and_clear_announces_the_failover(brows
         expect(window.dialog.locator(".log .bad").first).to_have_text("error")
 
 
-def test_kept_data_is_discarded_from_its_banner(browser, tmp_path):
+def test_kept_data_is_chosen_from_a_list_before_it_is_discarded(browser, tmp_path):
     with open_console(browser, "kept-data", tmp_path) as window:
         window.button("Discard").click()
+        expect(window.dialog).not_to_contain_text("sundog replica discard")
+        window.button("Discard", window.dialog.get_by_role("row").last).click()
         expect(window.dialog).to_contain_text("sundog replica discard db tank/pgdata-kept-1 --node n1")
 
 
 def test_a_restore_of_kept_data_shows_its_plan_and_needs_consent(browser, tmp_path):
     with open_console(browser, "kept-data", tmp_path, {"replica-restore": RESTORE}) as window:
-        window.go("cluster/shop/groups/db")
         window.button("Restore").click()
+        window.button("Restore", window.dialog.get_by_role("row").last).click()
         expect(window.dialog).to_contain_text("sundog replica restore db tank/pgdata-kept-1 --node n1")
         expect(window.dialog).to_contain_text("group db stops on n2")
         expect(window.dialog.locator("time")).to_have_count(1)

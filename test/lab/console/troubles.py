@@ -42,7 +42,7 @@ groups:
       sql: {type: postgresql, host: 192.0.2.110, user: monitor, resource: server, every: 2s, start_wait: 5s}
 """
 REQUESTS = {
-    **{op: {} for op in ("status", "silent-nodes", "links", "quorum", "replicas", "availability")},
+    **{op: {} for op in ("status", "silent-nodes", "links", "quorum", "replicas", "availability", "node-usage")},
     **{op: {"group": "db"} for op in ("resources", "instances", "explain", "monitors", "method-logs", "timeline")},
     "incidents": {"lines": 3},
     "journal": {"lines": 8, "advice": True},

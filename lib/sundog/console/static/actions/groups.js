@@ -8,7 +8,7 @@ import { actionMenu } from "../base/menu.js";
 import { query } from "../base/query.js";
 import { stateName } from "../base/states.js";
 import { recordSteps, stepLog } from "../base/step-log.js";
-import { renderReply, banner, marked, state } from "../base/widgets.js";
+import { renderReply, banner, marked, risky, state } from "../base/widgets.js";
 import { openDialog, flagField } from "./dialog.js";
 import { resumeButton, suspend } from "./maintenance.js";
 import { planTask } from "./task.js";
@@ -218,7 +218,7 @@ export function groupButtons(cluster, name) {
     online: !isPlaced && offer("request:online", t("Bring online"), () => bringOnline(cluster, name)),
     restart: group.state === "online" && offer("request:restart", t("Restart"), () => restart(cluster, name)),
     offline: (isPlaced || group.wanted === "online")
-      && offer("request:offline", t("Take offline"), () => request(cluster, "offline", [name])),
+      && risky(offer("request:offline", t("Take offline"), () => request(cluster, "offline", [name]))),
     suspend: !held && offer("maintain:suspend", t("Suspend"), () => suspend(cluster, name)),
     resume: held && resumeButton(cluster, held),
     clear: clearButton(cluster, name, t("Clear failures")),
@@ -246,6 +246,6 @@ export function manyGroupButtons(cluster, names) {
   return [
     offer("move", t("Move these")),
     offer("online", t("Bring these online")),
-    offer("offline", t("Take these offline")),
+    risky(offer("offline", t("Take these offline"))),
   ];
 }

@@ -8,7 +8,7 @@ import { eventText, formatTime, t, translate } from "../base/language.js";
 import { actionMenu } from "../base/menu.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
-import { banner, button, loading, renderReply, marked, row, state, table } from "../base/widgets.js";
+import { banner, button, loading, renderReply, marked, risky, row, state, table } from "../base/widgets.js";
 import { openDialog, flagField } from "./dialog.js";
 import { expectedDuration, noForecastNote } from "./groups.js";
 import { maintenancePeriod } from "./maintenance.js";
@@ -138,11 +138,11 @@ export function nodeActions(cluster, node) {
   const showsFencing = canConfigure && (hasDevice || !isSupported(cluster, "fence"));
   const isUp = status.nodes[node].state === "up";
   return actionMenu(node, [
-    canConfigure && !isUp && offer("fence", t("Confirm power-off"), confirmOff),
+    canConfigure && !isUp && risky(offer("fence", t("Confirm power-off"), confirmOff)),
     isDrained ? button(t("Show progress"), visit(link(cluster, "hosts", node))) : drainButton(cluster, node),
     offer("simulate", t("What if it fails?"), visit(`${link(cluster, "what-if")}?fail=${encodeURIComponent(node)}`)),
     showsFencing && offer("fence-test", t("Test fence devices"), testFence),
-    showsFencing && offer("fence", t("Fence"), fence),
-    canConfigure && offer("apply", t("Remove"), () => removeMember(cluster, "node", node)),
+    showsFencing && risky(offer("fence", t("Fence"), fence)),
+    canConfigure && risky(offer("apply", t("Remove"), () => removeMember(cluster, "node", node))),
   ]);
 }

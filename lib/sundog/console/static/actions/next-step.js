@@ -2,14 +2,14 @@
 import { hasRight, hasZoneRight } from "../base/api.js";
 import { isSupported } from "../base/capabilities.js";
 import { t } from "../base/language.js";
-import { button } from "../base/widgets.js";
+import { button, risky } from "../base/widgets.js";
 import { drillButton } from "../views/drills.js";
 import { start, testAlert } from "./cluster.js";
 import { openDialog } from "./dialog.js";
 import { bringOnline, clearButton, moveGroup, restart } from "./groups.js";
 import { confirmOff, testFence } from "./hosts.js";
 import { resumeButton } from "./maintenance.js";
-import { discardButton, resumeReplicationButton } from "./replicas.js";
+import { resumeReplicationButton } from "./replicas.js";
 import {
   forceQuorumButton, moveVotesButton, startDespiteSilentSite, switchoverButton, takeoverButton,
 } from "./sites.js";
@@ -36,7 +36,7 @@ const BUTTONS = {
   "start-cluster": startCluster,
   "end-maintenance": endMaintenance,
   "start-despite-silent-site": (cluster, { group }) => may(cluster, "configure", "start-despite-silent-site", group)
-    && button(t("Start without waiting"), () => startDespiteSilentSite(cluster, group)),
+    && risky(button(t("Start without waiting"), () => startDespiteSilentSite(cluster, group))),
   "restart": (cluster, { group, resource, zone }) =>
     (may(cluster, "manage", resource ? "resource-restart" : "request:restart", group)
       || hasZoneRight(cluster, group, zone))
@@ -50,9 +50,8 @@ const BUTTONS = {
   "drill": (cluster, { group, node }) => may(cluster, "manage", "drill", group) && drillButton(cluster, group, node),
   "replica-resume": (cluster, { group }) =>
     may(cluster, "manage", "replica-resume", group) && resumeReplicationButton(cluster, group),
-  "discard-kept": (cluster, { group, node, dataset }) => discardButton(cluster, group, { node, name: dataset }),
   "fence-confirm": (cluster, { node }) =>
-    may(cluster, "configure", "fence") && button(t("Confirm power-off"), () => confirmOff(cluster, node)),
+    may(cluster, "configure", "fence") && risky(button(t("Confirm power-off"), () => confirmOff(cluster, node))),
   "fence-test": (cluster, { node }) =>
     may(cluster, "configure", "fence-test") && button(t("Test"), () => testFence(cluster, node)),
   "alert-test": (cluster, { alert }) =>
@@ -62,6 +61,7 @@ const BUTTONS = {
 /** Returns the button that opens the step's dialog, or null if the step is unknown or the user may not take it. */
 export function nextStepButton(cluster, step, props = {}) {
   const found = BUTTONS[step?.action]?.(cluster, step) || null;
-  if (found) Object.assign(found.props, props);
+  // A risky step must not look like the recommended one.
+  if (found) found.props = { ...props, ...found.props };
   return found;
 }

@@ -4,7 +4,7 @@ import { h } from "../base/dom.js";
 import { formatBytes, formatTime, t, tIn, translate } from "../base/language.js";
 import { query } from "../base/query.js";
 import { stateName } from "../base/states.js";
-import { banner, button, renderReply, row, state, table } from "../base/widgets.js";
+import { banner, button, renderReply, risky, row, state, table } from "../base/widgets.js";
 import { flagField, openDialog } from "./dialog.js";
 import { progress } from "./groups.js";
 import { planTask } from "./task.js";
@@ -98,7 +98,8 @@ export function replicaButtons(cluster, name) {
   const isWaiting = groupState === "offline" && wanted === "online" && !replica.in_step.length
     && replica.has_quorum !== false;
   return [
-    isWaiting && hasRight(cluster, "configure") && button(t("Start with data loss"), () => acceptLoss(cluster, name)),
+    isWaiting && hasRight(cluster, "configure")
+      && risky(button(t("Start with data loss"), () => acceptLoss(cluster, name))),
     hasRight(cluster, "manage", name) && [
       taskButton(cluster, name, "sync", t("Synchronise"),
         t("Sends the latest writes now, and waits until the standbys have them.")),
@@ -115,19 +116,17 @@ export function replicaButtons(cluster, name) {
 export function restoreButton(cluster, group, { node, name }) {
   const consent = t("Replace the data of group {group} with the kept data.", { group });
   const open = () => planTask(cluster, "replica-restore", { group, name, node }, { consent });
-  return hasRight(cluster, "configure") && actionButton(cluster, "replica-restore", t("Restore"), open, group);
+  return hasRight(cluster, "configure") && risky(actionButton(cluster, "replica-restore", t("Restore"), open, group));
 }
 
 export function discardButton(cluster, group, { node, name, used_bytes: size }) {
-  const sizeIn = (now) => size ?? query(now, "replicas", { group })?.replicas?.[0]?.copies[node]?.kept
-    .find((kept) => kept.name === name)?.used_bytes;
-  return hasRight(cluster, "configure") && button(t("Discard"), () => openDialog(cluster, {
+  return hasRight(cluster, "configure") && risky(button(t("Discard"), () => openDialog(cluster, {
     title: `${t("Discard")}: ${name}`, confirm: t("Discard"), danger: true,
-    preview: (_, now) => h("p", t("This dataset on {node} ({size}) may hold the only copy of some writes.",
-      { node, size: formatBytes(sizeIn(now)) })),
+    preview: () => h("p", t("This dataset on {node} ({size}) may hold the only copy of some writes.",
+      { node, size: formatBytes(size) })),
     consent: flagField("accepted", t("Destroy it. This cannot be undone.")),
     command: () => ["replica", "discard", group, name, "--node", node],
     run: () => runTask(cluster, "replica-discard", { group, name, node }),
     follow: (_, answer) => taskResult(answer),
-  }));
+  })));
 }

@@ -3,7 +3,7 @@ import { callOperation, hasRight } from "../base/api.js";
 import { isSupported } from "../base/capabilities.js";
 import { h } from "../base/dom.js";
 import { t } from "../base/language.js";
-import { banner, button } from "../base/widgets.js";
+import { banner, button, risky } from "../base/widgets.js";
 import { flagField, openDialog } from "./dialog.js";
 import { progress } from "./groups.js";
 import { planTask, taskLabel } from "./task.js";
@@ -19,14 +19,16 @@ export function switchoverButton(cluster, { site }) {
 }
 
 export function moveVotesButton(cluster, { site }) {
-  const open = () => planTask(cluster, "site-switchover", { site, move_votes: true });
-  return hasRight(cluster, "configure") && button(t("Move the votes to {site}", { site }), open);
+  const label = t("Move the votes to {site}", { site });
+  return hasRight(cluster, "configure")
+    && button(label, () => planTask(cluster, "site-switchover", { site, move_votes: true }, { label }));
 }
 
 export const takeoverButton = (cluster, { site }) =>
-  taskButton(cluster, cluster.status.leader ? "manage" : "configure", "site-plan", "site-takeover", { site });
+  risky(taskButton(cluster, cluster.status.leader ? "manage" : "configure", "site-plan", "site-takeover", { site }));
 
-export const forceQuorumButton = (cluster) => taskButton(cluster, "configure", "quorum-force", "force-quorum", {});
+export const forceQuorumButton = (cluster) =>
+  risky(taskButton(cluster, "configure", "quorum-force", "force-quorum", {}));
 
 /** Returns the button of the step that the cluster's health advises against a lost quorum, if it advises one. */
 export function regainQuorumButton(cluster) {

@@ -90,10 +90,10 @@ function runView(view) {
 }
 
 /** Opens the log of a confirmed task. */
-export function showTask(cluster, task) {
+export function showTask(cluster, task, title = taskTitle(task)) {
   const view = followTask(cluster, call("GET", `${tasksPath(cluster)}/${task.id}`), () => isShown(action));
   const action = {
-    title: taskTitle(task),
+    title,
     preview: () => runView(view),
     command: () => taskCommand(task.procedure, task.fields),
   };
@@ -103,8 +103,9 @@ export function showTask(cluster, task) {
 /**
  * Opens the plan of a procedure. `options` are `flagField`s for its further fields; a change makes a new plan.
  * `text` and `preview(cluster)` add to the plan. `consent` is a statement that the user must tick.
+ * `label` replaces the name of the procedure.
  */
-export function planTask(cluster, procedure, fields, { options = [], text, preview, consent } = {}) {
+export function planTask(cluster, procedure, fields, { options = [], text, preview, consent, label } = {}) {
   const fieldsOf = (values) => ({ ...fields, ...Object.fromEntries(options.map(({ name }) => [name, values[name]])) });
   let [view, plannedFor] = [{}, null];
   const currentView = (values) => {
@@ -116,7 +117,8 @@ export function planTask(cluster, procedure, fields, { options = [], text, previ
     return view;
   };
   const action = {
-    title: taskTitle({ procedure, fields }), confirm: taskLabel(procedure, fields), text, fields: options,
+    title: label ?? taskTitle({ procedure, fields }), confirm: label ?? taskLabel(procedure, fields),
+    text, fields: options,
     danger: procedure !== "site-switchover",
     get consent() {
       if (view.task?.state !== "planned") return null;
@@ -141,7 +143,7 @@ export function planTask(cluster, procedure, fields, { options = [], text, previ
       localStorage.awaitedTask = view.task.id;
       return call("POST", `${tasksPath(cluster)}/${view.task.id}/confirm`).finally(invalidateQueries);
     },
-    next: ({ task }) => showTask(cluster, task),
+    next: ({ task }) => showTask(cluster, task, label),
   };
   openDialog(cluster, action);
 }

@@ -1,6 +1,7 @@
-// Labels and colour tones for the health, problems and states that a coordinator reports. No health is derived here.
+// Labels and colour tones for the health, problems and states that a coordinator reports.
 import { isCurrent, live } from "./api.js";
 import { formatTime, t, translate } from "./language.js";
+import { query } from "./query.js";
 import { stateName } from "./states.js";
 import { toneOf } from "./widgets.js";
 
@@ -149,8 +150,18 @@ export function resourceState(service, name, reported, health) {
   return { down: "down", unverified: "unverified" }[service?.applications?.[name]] ?? reported;
 }
 
+/** Returns the last incident of each group that ran twice, while kept data shows that nobody has chosen a copy yet. */
+export function openDoubleRuns(cluster) {
+  const kept = (cluster.status?.problems ?? []).filter(({ code }) => code === "replica-kept-data");
+  if (!kept.length || isStale(cluster)) return [];
+  const incidents = query(cluster, "incidents", { lines: 10 }, { revision: kept.length })?.incidents ?? [];
+  const open = incidents.filter(({ double_run: run }) => run && kept.some(({ group }) => group === run.group));
+  return [...new Map(open.map((item) => [item.double_run.group, item])).values()];
+}
+
 /** Returns {stateLabel, tone}. Stale data or a silent node is never "healthy". */
 export function health(cluster) {
+  if (openDoubleRuns(cluster).length) return { stateLabel: "critical", tone: "bad" };
   const isInDoubt = !isCurrent() || (cluster.health === "ok" && cluster.silent?.length > 0);
   const reported = isInDoubt ? "unknown" : cluster.health;
   const stateLabel = reported === "ok" ? "healthy" : reported;

@@ -23,6 +23,15 @@ export const loading = () => h("p.empty", { "aria-busy": true }, t("Loading…")
 export const banner = (tone, ...content) =>
   h("div.banner", { class: tone, role: tone === "bad" ? "alert" : "status" }, content);
 export const button = (label, onclick, props = {}) => h("button", { type: "button", onclick, ...props }, label);
+export const copyButton = (text) => button(t("Copy"), () => navigator.clipboard.writeText(text));
+
+/** Marks the button of an action that keeps a service down, or can lose data. A greyed button stays as it is. */
+export function risky(control) {
+  if (control && !control.props.class) {
+    Object.assign(control.props, { class: "risky", title: t("May stop services or lose data") });
+  }
+  return control;
+}
 
 export function card(title, tools, ...content) {
   return h("section.card", h("div.card-head", h("h2", title), h("div.tools", tools)), content);
@@ -128,12 +137,12 @@ const quoted = (word) => /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replace
 /** Shows the equivalent command, quoted for a shell. Empty arguments are omitted. */
 export function commandLine(...words) {
   const line = ["sundog", ...words.flat(Infinity).filter(Boolean).map(String).map(quoted)].join(" ");
-  return h("div.command", h("code", line), button(t("Copy"), () => navigator.clipboard.writeText(line)));
+  return h("div.command", h("code", line), copyButton(line));
 }
 
 /** Shows a text that the user has to copy exactly, such as a secret. */
 export function copyable(text) {
-  return h("div.command.copyable", h("code", text), button(t("Copy"), () => navigator.clipboard.writeText(text)));
+  return h("div.command.copyable", h("code", text), copyButton(text));
 }
 
 /** Renders text in which `backticks` mark code. */

@@ -81,6 +81,27 @@ const ALARMS = {
   "fence-device-untested": (p) => t("Fence device {name} of {node} has not been tested yet.", p),
 };
 
+/** The message of these codes only repeats the headline. */
+const REPEATED = new Set([
+  "cluster-stopped", "drill-overdue", "failfast-down", "fence-device-untested", "group-on-drained-node",
+  "group-owner-down", "monitord-down", "network-lost", "node-detached", "node-down", "ping-target-lost",
+  "pool-data-errors", "replica-paused", "standby-pool-degraded", "state-disk-low", "vote-unreachable",
+]);
+/** The message of these codes repeats the headline, and adds the reason after a colon. */
+const EXPLAINED = new Set([
+  "alert-channel-failed", "check-failed", "check-unknown", "check-warning", "drill-failed", "drill-leftovers",
+  "group-awaits-site", "group-down", "group-misplaced", "group-unhealthy", "health-failed", "history-failed",
+  "host-monitor-failed", "host-unhealthy", "manager-down", "manager-unreadable", "next-start-at-risk", "no-quorum",
+  "no-standby", "replica-behind", "replica-failing", "replica-kept-data", "replica-property-skipped",
+  "standby-not-ready", "state-disk-full", "vote-lost",
+]);
+
+/** Returns the text after the first colon. A translation that is punctuated otherwise stays whole. */
+function reasonOf(message) {
+  const [english, shown] = [message, translate(message)].map((text) => text.split(": "));
+  return shown.slice(shown.length > 1 && shown.length === english.length ? 1 : 0).join(": ");
+}
+
 const subjectName = ({ subject }) => subject.kind === "maintenance" ? translate(subject.name) : subject.name;
 const ownSentence = (problem) => ALARMS[problem.code]?.({ name: subjectName(problem), node: problem.node });
 
@@ -97,11 +118,12 @@ function describeSite({ groups, copies }) {
 /** Returns the coordinator's diagnosis, if possible without the words of the headline. */
 export function alarmDiagnosis(status, problem) {
   const { code, group, site, message } = problem;
-  if (!ownSentence(problem) || code === "node-down") return "";
-  if (site?.waiting?.length) return translate(message);
+  if (!ownSentence(problem) || REPEATED.has(code)) return "";
+  if (site?.waiting?.length || site?.takeover) return translate(message);
   if (site?.groups.length === 0) return "";
   if (site?.groups.length <= MAX_GROUPS) return describeSite(site);
   const service = status.groups[group]?.service;
   if (code === "group-unhealthy" && service?.state === "failed") return translate(service.reason);
-  return translate((code === "no-quorum" && !status.manager && status.waits) || message);
+  if (code === "no-quorum" && !status.manager && status.waits) return translate(status.waits);
+  return EXPLAINED.has(code) ? reasonOf(message) : translate(message);
 }

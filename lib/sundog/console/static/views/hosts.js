@@ -11,8 +11,9 @@ import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { hasSites, nodesBySite, siteOf } from "../base/sites.js";
 import { stateName } from "../base/states.js";
-import { renderReply, banner, button, card, commandLine, row, state, table, toneOf } from "../base/widgets.js";
+import { renderReply, banner, button, card, commandLine, risky, row, state, table, toneOf } from "../base/widgets.js";
 import { drainPage } from "./drain.js";
+import { usageColumns } from "./node-usage.js";
 import { maintenanceBanners } from "./overview.js";
 import { nodeTag } from "./picture.js";
 import { votersOf } from "./votes.js";
@@ -44,7 +45,7 @@ function linkMatrix(names, links) {
 function votes(cluster, { quorum }) {
   const removable = (item) => hasRight(cluster, "configure") && ["disk", "witness"].includes(item.kind);
   const line = (item) => row(item.name, item.name, stateName(item.kind), state(item.label, item.tone),
-    removable(item) && button(t("Remove"), () => removeMember(cluster, "quorum", item.name)));
+    removable(item) && risky(button(t("Remove"), () => removeMember(cluster, "quorum", item.name))));
   return [
     quorum.waits && !cluster.status.problems?.some(({ code }) => code === "no-quorum")
       && banner("warn", translate(quorum.waits)),
@@ -70,6 +71,7 @@ function nodeTable(cluster) {
     hasSites(status) && [t("Site"), (name) => siteOf(status, name)],
     [t("State"), (name) => state(liveNodeState(cluster, name))],
     [t("Groups"), groupCount],
+    ...usageColumns(cluster),
     !status.manager && [t("Version"), (name) => status.nodes[name].version || "–"],
     !status.manager && [t("Fence devices"), (name) => fenceDevices(status.fence?.[name])],
     [t("Actions"), (name) => nodeActions(cluster, name)],

@@ -1,5 +1,6 @@
 // The list of incidents, and the page of one with its cause, remedies, group outcomes, timeline and events.
 import { h } from "../base/dom.js";
+import { openDoubleRuns } from "../base/health.js";
 import { formatTime, formatExactDuration, translate, t } from "../base/language.js";
 import { logExcerpt } from "../base/log-excerpt.js";
 import { query } from "../base/query.js";
@@ -19,7 +20,7 @@ const formatDowntime = (seconds, outcomes) => (seconds && outcomes.some((outcome
   ? t("at least {age}", { age: formatExactDuration(seconds) }) : formatExactDuration(seconds));
 
 function stateLabel(item) {
-  if (item.double_run) return "critical";
+  if (item.double_run) return "active twice";
   if (item.open ?? !item.ended) return "open";
   return item.asked ? "planned" : "over";
 }
@@ -44,6 +45,10 @@ export function incidentTable(cluster, oldestFirst) {
     ],
   });
 }
+
+export const doubleRunBanners = (cluster) => openDoubleRuns(cluster).map((item) => banner("bad",
+  h("div", h("strong.state.bad", translate(item.headline)), h("p.muted", began(item))),
+  h("a.button", { href: link(cluster, "incidents", item.id) }, t("Details"))));
 
 function outcomeTable(cluster, { id, groups }) {
   const name = (group) =>

@@ -11,58 +11,60 @@ import { h } from "../base/dom.js";
 import { formatTime, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { hasSites, nodesBySite } from "../base/sites.js";
-import { renderReply, card, commandLine, empty, marked, row, state, table } from "../base/widgets.js";
+import { renderReply, card, commandLine, empty, marked, risky, row, state, table } from "../base/widgets.js";
 import { maintenanceBanners } from "./overview.js";
 import { tasksCard } from "./tasks.js";
 
 function tasks(cluster) {
   const canConfigure = hasRight(cluster, "configure");
-  const line = (key, title, text, open) => {
+  const line = (key, title, text, open, mark = (control) => control) => {
     const reason = whyUnsupported(cluster, key);
-    return h("li", reason ? h("span.muted", reason) : h("span", text), actionButton(cluster, key, title, open));
+    return h("li", reason ? h("span.muted", reason) : h("span", text), mark(actionButton(cluster, key, title, open)));
   };
-  const task = (key, title, text, action) =>
-    line(key, title, text, () => openDialog(cluster, { title, text, confirm: title, ...action(cluster) }));
+  const task = (key, title, text, action, mark) =>
+    line(key, title, text, () => openDialog(cluster, { title, text, confirm: title, ...action(cluster) }), mark);
+  const { status } = cluster;
+  const sites = hasSites(status) ? [...nodesBySite(status).keys()] : [];
+  const choice = (text, buttons) => buttons.some(Boolean) && h("li", h("span", text), h("div.tools", buttons));
   const maintenance = [
     line("maintain:suspend", t("Suspend"), describeSuspension(cluster), () => suspend(cluster)),
     line("stretch", t("Extend timeouts"),
       t("Multiplies the timeouts for a limited time. Slow nodes are tolerated, but failures are detected later."),
       () => stretch(cluster)),
-    task("request:stop-cluster", t("Stop the cluster"), t("Stops all groups. They stay offline across reboots."), stop),
+    task("balance", t("Balance"), t("Switches groups over one at a time until the load is balanced."), balance),
+    choice(t("Moves all groups to one site, without any loss of data."),
+      sites.map((site) => switchoverButton(cluster, { site }))),
     task("request:start-cluster", t("Start the cluster"), t("Starts the groups of a stopped cluster."), start),
-    canConfigure && task("collect", t("Create a support bundle"),
-      t("Saves a node's logs and configuration for support, without passwords and keys."), collect),
   ];
-  const { manager, node } = cluster.status;
+  const { manager, node } = status;
   const allowText = manager
     ? t("Grants or revokes a user's rights on {node}, where the agent runs.", { node })
     : t("Grants or revokes a user's rights on all nodes.");
-  const readiness = [
+  const tests = [
     task("preflight", t("Preflight"), t("Checks that every standby could start its groups."), preflight),
     canConfigure && task("check-host", t("Check a node"),
       t("Lists a node's missing prerequisites. Nothing is changed."), checkHost),
     task("rehearse", t("Rehearse"), t("Simulates faults to estimate each group's downtime."), rehearse),
-    task("balance", t("Balance"), t("Switches groups over one at a time until the load is balanced."), balance),
-    canConfigure && task("allow", t("Grant rights"), allowText, allow),
+    canConfigure && task("collect", t("Create a support bundle"),
+      t("Saves a node's logs and configuration for support, without passwords and keys."), collect),
   ];
-  return h("div.pair",
-    card(t("Maintenance"), null, h("ul.tasks", maintenance)),
-    card(t("Readiness"), null, h("ul.tasks", readiness)));
-}
-
-function disasterRecovery(cluster) {
-  const { status } = cluster;
-  const sites = hasSites(status) ? [...nodesBySite(status).keys()] : [];
-  const line = (text, buttons) => buttons.some(Boolean) && h("li", h("span", text), h("div.tools", buttons));
-  const lines = [
-    line(t("Moves all groups to one site, without any loss of data."),
-      sites.map((site) => switchoverButton(cluster, { site }))),
-    line(t("Starts the groups of a lost site at the surviving one. The last writes may be lost."),
+  const undo = status.problems?.map((problem) => problem.next_step).find((step) => step?.action === "site-abandon");
+  const dangerous = [
+    task("request:stop-cluster", t("Stop the cluster"), t("Stops all groups. They stay offline across reboots."),
+      stop, risky),
+    choice(t("Starts the groups of a lost site at the surviving one. The last writes may be lost."),
       sites.map((site) => takeoverButton(cluster, { site }))),
-    line(t("Continues with the surviving nodes after most votes are lost."),
+    choice(t("Gives up a takeover if the other site still runs. Run it in a shell, before the sites reconnect."),
+      [undo && commandLine("site", "abandon", undo.site)]),
+    choice(t("Continues with the surviving nodes after most votes are lost."),
       [status.mode !== "single" && forceQuorumButton(cluster)]),
   ];
-  return lines.some(Boolean) && card(t("Disaster recovery"), null, h("ul.tasks", lines));
+  const section = (title, lines) => card(title, null, h("ul.tasks", lines));
+  return [
+    h("div.pair", section(t("Maintenance"), maintenance), h("div.stack", section(t("Tests and support"), tests),
+      canConfigure && section(t("Access"), task("allow", t("Grant rights"), allowText, allow)))),
+    section(t("Dangerous operations"), dangerous),
+  ];
 }
 
 function describeHold({ awaits }) {
@@ -106,7 +108,6 @@ export function operations(cluster) {
   return [
     h("div.stack", maintenanceBanners(cluster)),
     canManage && tasks(cluster),
-    disasterRecovery(cluster),
     tasksCard(cluster),
     card(t("Alerts"), commandLine("alert", "list"),
       renderReply(query(cluster, "alerts"), (answer) => alerts(cluster, answer.alerts))),

@@ -2,6 +2,7 @@
 import { resumeButton } from "../actions/maintenance.js";
 import { hasRight } from "../base/api.js";
 import { isSupported } from "../base/capabilities.js";
+import { causesOf } from "../base/causes.js";
 import { h } from "../base/dom.js";
 import { drainOf, isDrainComplete } from "../base/health.js";
 import { formatTime, translate, t } from "../base/language.js";
@@ -12,7 +13,7 @@ import { renderReply, banner, card, commandLine } from "../base/widgets.js";
 import { firstGroupCard } from "../wizards/wizards.js";
 import { incidentTable } from "./incidents.js";
 import { picture } from "./picture.js";
-import { noticeCard } from "./problems.js";
+import { consequenceList, noticeCard } from "./problems.js";
 import { remoteCopyCard } from "./replicas.js";
 
 const isDrain = (status, { scope }) => Boolean(scope.node && drainOf(status, scope.node));
@@ -31,7 +32,9 @@ export function maintenanceBanners(cluster, wanted = () => true) {
   return (cluster.status.maintenance ?? []).filter(wanted).map((item) => banner("held",
     h("div", h("strong", `${translate(item.what)}: ${describeMaintenance(cluster.status, item)}`), " ", item.reason,
       h("p.muted", translate(item.by), " · ",
-        item.until ? t("until {text}", { text: formatTime(item.until) }) : t("until it is resumed"))),
+        item.until ? t("until {text}", { text: formatTime(item.until) }) : t("until it is resumed")),
+      causesOf(cluster.status).filter(({ root }) => root.code === "maintenance" && root.subject.name === item.what)
+        .map(consequenceList)),
     h("div.tools", drainLink(cluster, item), resumeButton(cluster, item))));
 }
 

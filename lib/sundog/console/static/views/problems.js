@@ -1,16 +1,21 @@
 // A banner for each cause of a cluster's problems, and a short list of them for the page of all clusters.
+import { groupButtons } from "../actions/groups.js";
 import { nextStepButton } from "../actions/next-step.js";
 import { isCurrent } from "../base/api.js";
 import { causesOf, concernsGroup, isClusterWide } from "../base/causes.js";
 import { h } from "../base/dom.js";
 import { health, isStale, problemTone, silentNodes } from "../base/health.js";
 import { formatTime, t, translate } from "../base/language.js";
+import { menu } from "../base/menu.js";
 import { link } from "../base/route.js";
 import { stateName } from "../base/states.js";
 import { banner, button, card, paged } from "../base/widgets.js";
 import { alarmDiagnosis, alarmSentence } from "./alarms.js";
 import { failoverBanners, outlookLines } from "./failover.js";
+import { doubleRunBanners } from "./incidents.js";
 import { showLog } from "./problem-log.js";
+import { remedyLine } from "./remedy.js";
+import { keptDataButtons } from "./replicas.js";
 
 const PAGE = 5;
 const VIEWS = { monitor: "monitors", check: "monitors", alert: "operations", maintenance: "operations" };
@@ -27,7 +32,7 @@ function headline(cluster, problem, worst) {
   return h("a.state", props, alarmSentence(problem));
 }
 
-function consequenceList({ consequences }) {
+export function consequenceList({ consequences }) {
   const item = (problem) => h("li.state",
     { key: keyOf(problem), class: problemTone(problem), title: stateName(problem.severity) },
     translate(problem.message));
@@ -35,24 +40,46 @@ function consequenceList({ consequences }) {
     h("summary", t("Related problems: {n}", { n: consequences.length })), h("ul", consequences.map(item)));
 }
 
-function causeBanner(cluster, cause) {
+/** A failed group's banner has all its actions, because the coordinator may know no step that is certain to help. */
+const groupMenu = (cluster, name) => menu(t("More actions for {name}", { name }), groupButtons(cluster, name),
+  [t("Actions"), h("span.more", { "aria-hidden": true })]);
+
+/** `alike` are further causes of the same kind, which open inside the banner. */
+function causeBanner(cluster, [cause, ...alike], shownGroup) {
   const { root, problems: [worst] } = cause;
   const step = stepButton(cluster, root, { class: worst.severity === "critical" ? "primary" : "" });
   const needsOutlook = root.next_step?.action !== "site-takeover";
   const silences = silentNodes(cluster).filter(({ node }) => needsOutlook && includesNode(cause, node));
   const impact = !root.group && cause.consequences.find(({ group, severity }) => group && severity !== "unknown");
+  const kept = root.code === "replica-kept-data" && keptDataButtons(cluster, root.group);
+  const isOutage = root.severity === "critical" && root.group !== shownGroup && cluster.status.groups[root.group];
+  const names = alike.map(({ root: { subject, node } }) =>
+    [...new Set([subject.name, node ?? subject.name])].join("@"));
   return h("section.banner.alarm", { key: keyOf(root), class: problemTone(worst) },
     h("div",
       h("h2", headline(cluster, root, worst)),
       h("p.diagnosis", alarmDiagnosis(cluster.status, root)),
       needsOutlook && impact && h("p", translate(impact.message)),
       silences.map((silence) => outlookLines(cluster, silence)),
-      root.remedy && h("p.muted", h("strong", t("What to do"), ": "), translate(root.remedy)),
+      !kept && remedyLine(cluster, root, step),
       h("div.folds",
         h("time.muted", t("Since {time}", { time: formatTime(root.since) })),
         h("span.muted", { lang: "en" }, root.code),
-        consequenceList(cause))),
-    h("div.tools", step, button(t("Show log"), () => showLog(cluster, root))));
+        consequenceList(cause),
+        alike.length > 0 && h("details.alike",
+          h("summary", t("{n} more of this kind: {names}", { n: alike.length, names: names.join(", ") })),
+          alike.map((other) => causeBanner(cluster, [other], shownGroup))))),
+    h("div.tools", step, kept, isOutage && groupMenu(cluster, root.group),
+      button(t("Show log"), () => showLog(cluster, root))));
+}
+
+/** Puts causes of one kind together. An outage or a lost node always has a banner of its own. */
+function foldAlike(causes) {
+  const kindOf = (cause) => {
+    const { root, problems: [worst] } = cause;
+    return worst.severity === "critical" || root.code === "node-down" ? cause : `${root.code} ${problemTone(worst)}`;
+  };
+  return [...Map.groupBy(causes, kindOf).values()];
 }
 
 /** Returns the note that replaces an empty list of problems. */
@@ -67,18 +94,20 @@ function withoutProblems(cluster) {
 /** The overview has every cause, a group's page those that concern it, and other views only the cluster-wide ones. */
 export function problemBanners(cluster, { isOverview, group }) {
   const isShown = (cause) => isOverview || (group ? concernsGroup(cause, group) : isClusterWide(cause));
-  // Maintenance has its own banner, with the operator's reason.
-  const isOnlyMaintenance = ({ root, consequences }) => root.code === "maintenance" && !consequences.length
+  // Maintenance has its own banner, with the operator's reason. On the overview, that lists its consequences too.
+  const isOnlyMaintenance = ({ root, consequences }) => root.code === "maintenance"
+    && (isOverview || !consequences.length)
     && cluster.status.maintenance?.some(({ what }) => what === root.subject.name);
   const causes = causesOf(cluster.status).filter((cause) => isShown(cause) && !isOnlyMaintenance(cause));
-  const draw = (some) => some.map((cause) => causeBanner(cluster, cause));
+  const draw = (some) => some.map((alike) => causeBanner(cluster, alike, group));
   const note = isOverview && !cluster.status.problems?.length && withoutProblems(cluster);
   const hasBanner = (node) => causes.some((cause) => includesNode(cause, node));
   return [
+    isOverview && doubleRunBanners(cluster),
     !isStale(cluster) && failoverBanners(cluster, hasBanner),
     causes.length > 0
       && h("div.alarms", { role: "group", "aria-label": t("Problems"), class: isStale(cluster) ? "stale" : "" },
-        isOverview ? paged(causes, PAGE, draw) : draw(causes)),
+        isOverview ? paged(foldAlike(causes), PAGE, draw) : draw(foldAlike(causes))),
     note && banner("idle", note),
   ];
 }

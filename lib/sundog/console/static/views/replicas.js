@@ -1,12 +1,14 @@
 // The replicated dataset of a group: the copy on each node, and the data that is kept after a failover.
+import { openDialog } from "../actions/dialog.js";
 import { comparisonTable, discardButton, replicaButtons, restoreButton } from "../actions/replicas.js";
+import { hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
 import { formatBytes, formatDuration, formatTime, translate, t, tIn } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { hasSites, siteOf } from "../base/sites.js";
 import { stateName } from "../base/states.js";
-import { card, commandLine, row, state, table } from "../base/widgets.js";
+import { button, card, commandLine, renderReply, risky, row, state, table } from "../base/widgets.js";
 import { copyDrillButton, drillResult } from "./drills.js";
 
 /** The label and tone of each condition that a coordinator reports. */
@@ -77,13 +79,28 @@ function copyTable(cluster, replica, placement) {
       h("div.tools", placement.get(node)?.move, copyDrillButton(cluster, replica, node)))));
 }
 
-function keptTable(cluster, replica) {
+/** Lists the kept data of all nodes, the newest first, with a button for each of `actions`. */
+function keptTable(cluster, replica, actions = [restoreButton, discardButton]) {
   const kept = Object.entries(replica.copies).flatMap(([node, copy]) => copy.kept.map((item) => ({ ...item, node })));
-  const heads = [t("Kept data"), t("Node"), t("Size"), t("Since"), t("Actions")];
-  const line = (item) => row(`${item.node} ${item.name}`, item.name, item.node,
-    formatBytes(item.used_bytes), formatTime(item.created),
-    h("div.tools", restoreButton(cluster, replica.group, item), discardButton(cluster, replica.group, item)));
+  const timeOf = (item) => formatTime(item.diverged ?? item.created);
+  kept.sort((a, b) => timeOf(b).localeCompare(timeOf(a)));
+  const heads = [t("Kept data"), t("Node"), t("Written on"), t("Diverged"), t("Set aside"), t("Size"), t("Actions")];
+  const line = (item) => row(`${item.node} ${item.name}`, h("span", { title: item.name }, item.name.split("/").at(-1)),
+    item.node, item.origin ?? "–", formatTime(item.diverged), formatTime(item.created), formatBytes(item.used_bytes),
+    h("div.tools", actions.map((action) => action(cluster, replica.group, item))));
   return kept.length > 0 && table(t("Kept data"), heads, kept.map(line));
+}
+
+/** Returns Restore and Discard. Both begin with the list, because only the operator knows which data counts. */
+export function keptDataButtons(cluster, group) {
+  const choose = (label, action) => risky(button(label, () => openDialog(cluster, {
+    title: `${label}: ${group}`,
+    text: t("Choose the kept data. Nothing happens until you confirm the next dialog."),
+    preview: (_, now) =>
+      renderReply(query(now, "replicas", { group }), ({ replicas }) => keptTable(now, replicas[0], [action])),
+    command: () => ["replica", "list", group],
+  })));
+  return hasRight(cluster, "configure") && [choose(t("Restore"), restoreButton), choose(t("Discard"), discardButton)];
 }
 
 function details(cluster, replica, placement) {
