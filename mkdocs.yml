@@ -51,6 +51,7 @@ nav:
       - configuration-changes.md
       - nodes.md
       - monitoring.md
+      - scripting.md
       - console.md
       - builder.md
       - failover-tests.md

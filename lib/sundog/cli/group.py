@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Sequence
 import click
 
 from sundog import runtime
-from sundog.cli.parts import accept_loss_option, cause_codes, completion, maintenance, silent_site_option
+from sundog.cli.parts import _waiting, accept_loss_option, cause_codes, completion, maintenance, silent_site_option
 from sundog.cli.parts.cause_codes import has_older_leader
-from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
+from sundog.cli.parts.command_context import EXITS, FAILED, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
 from sundog.cli.parts.dry_run import show_previews, warn_of_unverified_monitors
 from sundog.cli.parts.durations import parse_seconds
@@ -209,6 +209,63 @@ def list_groups(session: Session, groups: Sequence[str]) -> None:
         msg("no groups are known: {waits}", waits=status["waits"]) if is_unread else msg("no groups are configured")
     )
     session.print_result(formatting.table(formatting.GROUP_COLUMNS, rows) if rows else without_rows, shown)
+
+
+@command.command("wait", epilog=EXITS)
+@click.argument("group", shell_complete=completion.complete_groups)
+@click.option(
+    "--node", default="", metavar="NODE", shell_complete=completion.complete_nodes, help="It must serve on this node."
+)
+@_waiting.timeout_option
+@json_option
+@pass_session
+def wait_for_group(session: Session, group: str, node: str, timeout: float) -> None:
+    """Wait until GROUP runs, and all its health checks pass.
+
+    The command also waits for the coordinator of this host, and for quorum. It starts nothing.
+
+    \b
+    Examples:
+      sundog group wait db --timeout 10m
+      sundog group wait db --node n2
+    """
+    status = _waiting.wait_for_status(session, timeout, lambda now: _waiting.find_missing_service(now, group, node))
+    owner = status["groups"][group]["owner"]
+    session.print_result(
+        msg("{group} serves on {node}", group=group, node=owner), {"ok": True, "group": group, "owner": owner}
+    )
+
+
+@command.command(
+    "serves-here",
+    epilog="""\b
+Exit status: 0 the group serves on this host; 1 it does not, or that is unknown;
+2 wrong usage; 3 the coordinator on this host does not answer.""",
+)
+@click.argument("group", shell_complete=completion.complete_groups)
+@click.option("-q", "--quiet", is_flag=True, help="Print nothing, unless the group is on this host and does not serve.")
+@json_option
+@pass_session
+def serves_here(session: Session, group: str, quiet: bool) -> int:
+    """Tell by the exit status whether GROUP serves on this host.
+
+    The status is 0 only if this node owns the group, is a member of a cluster with quorum, and all health checks of the
+    group pass. Use it for a job that is in the crontab of every node.
+
+    \b
+    Example:
+      sundog group serves-here -q db && zpool scrub dbpool
+    """
+    status = session.control.status()
+    node = status["node"]
+    owner = require_group(status, group)["owner"]
+    missing = _waiting.find_missing_service(status, group, node)
+    if session.json or not quiet or (missing and owner == node):
+        session.print_result(
+            missing or msg("{group} serves on {node}", group=group, node=node),
+            {"ok": True, "group": group, "serves_here": not missing, "reason": missing},
+        )
+    return FAILED if missing else 0
 
 
 @command.command(epilog=EXITS)

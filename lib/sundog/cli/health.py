@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from collections import Counter
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 import click
 
+from sundog import polling
 from sundog.cli.parts import dialogue
 from sundog.cli.parts.click_messages import describe_click_error
 from sundog.cli.parts.command_context import Session, json_option, pass_session
 from sundog.cli.parts.durations import parse_seconds
-from sundog.control.client import Control
+from sundog.control.client import Control, NoDaemon
 from sundog.errors import SundogError
 from sundog.health.problem_codes import CRITICAL, DEGRADED, OK, SEVERITIES, STOPPED
 from sundog.language import ENGLISH, current_language
@@ -30,6 +32,7 @@ if TYPE_CHECKING:
 PLUGIN_STATES = ("OK", "WARNING", "CRITICAL", "UNKNOWN")
 EXIT_STATUSES = {OK: 0, DEGRADED: 1, STOPPED: 1, CRITICAL: 2}
 EXIT_UNKNOWN = 3
+_POLL_S = 0.5
 EXITS = """\b
 Exit status: 0 ok; 1 degraded, or stopped by an operator; 2 critical;
 3 unknown: the coordinator does not answer, or the usage is wrong."""
@@ -68,9 +71,16 @@ def parse_plugin_timeout(context: click.Context, option: click.Parameter, value:
     show_default=True,
     help="How long to wait for the coordinator; a plain number is in seconds.",
 )
+@click.option(
+    "--wait",
+    "wait_s",
+    metavar="DURATION",
+    callback=lambda context, option, value: 0.0 if value is None else parse_plugin_timeout(context, option, value),
+    help="Wait this long for the health 'ok', even if the coordinator is down meanwhile. Then report as usual.",
+)
 @json_option
 @pass_session
-def command(session: Session, every: bool, timeout: float) -> int:
+def command(session: Session, every: bool, timeout: float, wait_s: float = 0.0) -> int:
     """Print the cluster's health for a monitoring system.
 
     The first line gives the health: ok, degraded, critical or stopped. The problems follow. Every node of a partition
@@ -80,10 +90,11 @@ def command(session: Session, every: bool, timeout: float) -> int:
     \b
     Examples:
       sundog health
+      sundog health --wait 10m
       sundog health --json | jq -r '.problems[].code'
     """
     try:
-        status = fetch_status(session.path, timeout)
+        status = _wait_for_health(session.path, timeout, wait_s)
     except SundogError as error:
         session.print_result(
             plugin_line(EXIT_UNKNOWN, str(error)),
@@ -103,6 +114,16 @@ def command(session: Session, every: bool, timeout: float) -> int:
         {"ok": True, **{key: status.get(key) for key in keys}},
     )
     return exit_status
+
+
+def _wait_for_health(path: str, timeout: float, wait_s: float) -> ClusterStatus:
+    """Return the first status whose health is ok, or the status at the end of `wait_s`. Raises SundogError."""
+    for _ in polling.attempts(wait_s, _POLL_S) if wait_s else ():
+        with suppress(NoDaemon):
+            status = fetch_status(path, timeout)
+            if status["health"] == OK:
+                return status
+    return fetch_status(path, timeout)
 
 
 def fetch_status(path: str, timeout: float) -> ClusterStatus:

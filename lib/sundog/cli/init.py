@@ -8,6 +8,7 @@ import click
 
 from sundog import platforms
 from sundog.cli.parts import dialogue, replicated_pair, virtual_machine_advice
+from sundog.cli.parts._state_file_system import file_system_option, offer_file_system
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.site_options import parse_site, site_option
 from sundog.config.fields import BadValue, Name, Network, RawPartition
@@ -128,6 +129,7 @@ def parse_cluster_name(value: str) -> str:
     metavar="SITE",
     help="With --site and --replicate: the site of the second host.",
 )
+@file_system_option
 @json_option
 @pass_session
 def command(
@@ -148,6 +150,7 @@ def command(
     site: str,
     standby_site: str,
     timeout: Optional[str] = None,
+    file_system: Optional[bool] = None,
 ) -> None:
     """Create a new cluster, or set up a single host or a witness.
 
@@ -207,6 +210,7 @@ def command(
         )
     cluster = name or dialogue.prompt(msg("Name of the cluster"), value_proc=parse_cluster_name)
     selected = choose_networks(available, links, is_interactive)
+    offer_file_system(session, file_system, is_interactive)
     machine = host_discovery.detect_virtual_machine(run)
     controller = host_discovery.find_bmc_address(
         run

@@ -7,6 +7,7 @@ import click
 
 from sundog.cli.init import is_terminal, start_command
 from sundog.cli.parts import dialogue, virtual_machine_advice
+from sundog.cli.parts._state_file_system import file_system_option, offer_file_system
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.site_options import site_option, votes_option
 from sundog.joining import host_discovery
@@ -43,10 +44,18 @@ PLACES = NodePaths()
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation before joining.")
 @site_option
 @votes_option
+@file_system_option
 @json_option
 @pass_session
 def command(
-    session: Session, host: str, port: int, code_file: Optional[TextIO], yes: bool, site: str, votes: Optional[int]
+    session: Session,
+    host: str,
+    port: int,
+    code_file: Optional[TextIO],
+    yes: bool,
+    site: str,
+    votes: Optional[int],
+    file_system: Optional[bool] = None,
 ) -> None:
     """Add this host to the cluster that HOST belongs to.
 
@@ -58,7 +67,7 @@ def command(
     Examples:
       sundog join 10.0.0.1
       sundog join 10.0.0.1 --site west
-      sundog join n1 --code-file - --yes --json
+      sundog join n1 --code-file - --yes --file-system --json
     """
     require_cluster_mode()
     require_global_zone()
@@ -66,6 +75,7 @@ def command(
     if not is_interactive and (code_file is None or not yes):
         raise click.UsageError(msg("there is no terminal to prompt on; use --code-file FILE and --yes"))
     PLACES.check_not_in_cluster(session.control)
+    offer_file_system(session, file_system, is_interactive and not yes)
     guest = JoiningHost(
         host_discovery.local_node_name(),
         host_discovery.find_all_addresses(run),

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Callable, Optional
 import click
 
 from sundog.cli.group import wait_options
-from sundog.cli.parts import completion, maintenance
+from sundog.cli.parts import _waiting, completion, maintenance
 from sundog.cli.parts import dry_run as dry_run_module
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
@@ -17,6 +17,7 @@ from sundog.control.client import START_COMMAND, STOP_COMMAND
 from sundog.messages import join, msg
 from sundog.procedures.session import continues_after_interrupt
 from sundog.terminal import formatting
+from sundog.terminal.vocabulary import word
 from sundog.text import format_bytes
 
 if TYPE_CHECKING:
@@ -337,3 +338,50 @@ def resume(session: Session, name: str) -> None:
       sundog node resume n1
     """
     maintenance.run_request(session, "resume", node=name)
+
+
+@command.command("wait", epilog=EXITS)
+@click.argument("name", shell_complete=completion.complete_nodes)
+@_waiting.timeout_option
+@json_option
+@pass_session
+def wait_for_node(session: Session, name: str, timeout: float) -> None:
+    """Wait until the node NAME is up, in a cluster with quorum.
+
+    The command also waits for the coordinator of this host. A drained node counts as up.
+
+    \b
+    Example:
+      sundog node wait n1 --timeout 20m && sundog node resume n1
+    """
+    _waiting.wait_for_status(session, timeout, lambda status: _waiting.find_missing_node(status, name))
+    session.print_result(msg("{node} is {state}", node=name, state=word("up")), {"ok": True, "node": name})
+
+
+@command.command("separate-var", epilog=EXITS)
+@click.option("-n", "--dry-run", is_flag=True, help="Only show whether this host needs the file system.")
+@json_option
+@pass_session
+def separate_var(session: Session, dry_run: bool) -> None:
+    """Give /var/sundog of this host its own file system.
+
+    Otherwise each new boot environment gets a copy of the node's votes, which is outdated when the host boots it. The
+    command creates the dataset 'sundog' in the root pool, copies the files, and adds a line to /etc/vfstab. It restarts
+    a running coordinator, and the groups keep running. If the command is interrupted, repeat it.
+
+    \b
+    Example:
+      sundog node separate-var
+    """
+    from sundog.cli.parts import _state_file_system as state
+
+    session.record_change(False)
+    dataset = state.choose_dataset()
+    if not dataset:
+        text = msg("{directory} is not part of a boot environment", directory=state.VAR)
+    elif dry_run:
+        text = msg("{directory} would move to {dataset}", directory=state.VAR, dataset=dataset)
+    else:
+        state.create_file_system(session, dataset)
+        text = state.describe_result(dataset)
+    session.print_result(text, {"ok": True, "needed": bool(dataset), "dataset": dataset or None})

@@ -164,7 +164,7 @@ CLUSTER: dict[str, JournalCode] = {
         "the node's vote file is a copy, made when its file system was copied (for example a cloned boot "
         "environment that was then booted). The file is moved aside, and the node starts with a new store "
         "ID, as if it had lost the file",
-        msg("put /var/sundog on a separate file system; see docs/reference/quorum.md"),
+        msg("run 'sundog node separate-var' on that node"),
     ),
     "VOTE-DISTRUSTED": JournalCode(
         22,

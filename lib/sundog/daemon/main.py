@@ -101,10 +101,12 @@ from sundog.resource.parts.platform_limits import require_cluster_mode
 from sundog.scripts.variables import ScriptVariables
 from sundog.secret.store import SecretStore
 from sundog.solaris.global_zone_check import require_global_zone
+from sundog.solaris.storage._state_file_system import StateMove
 from sundog.system import host_speed, spawner
 from sundog.system.lock import SingleInstanceLock
 from sundog.system.log import log
 from sundog.system.realtime import enter_realtime_class, leave_realtime_class
+from sundog.system.run import run as run_command
 from sundog.units import STOPPED, WAITING
 
 OK = 0
@@ -161,6 +163,7 @@ class DaemonRun:
             commands.show_processes(commands.daemon_name("coordinator")),
             os.path.join(paths.run, "lock"),
         )
+        StateMove(run_command, paths.var, paths.run).finish_move()
         host.manager.open(paths.var)
         self.bundle_store = BundleStore(os.path.join(paths.var, "bundles"), paths.etc)
         self.cluster, self._edited_path = manual_edits.load_active_config(

@@ -167,7 +167,7 @@ def mount_by_type(kind: str, special: str, mount_point: str, option_text: str, o
     if kind == "zfs":
         from sunlab.fs import zfs
 
-        return zfs.mount(special, mount_point)
+        return zfs.mount(special, mount_point, "-O" in opts)
     raise MountError(f"mount: Operation not applicable to FSType {kind}\n")
 
 

@@ -5,6 +5,7 @@ The module sends zfs-fuse the same mount request that zfs(8) sends through the s
 
 from __future__ import annotations
 
+import errno
 import os
 import struct
 import sys
@@ -20,8 +21,8 @@ See zfs(8) for more information.
 """
 
 
-def mount(name: str, place: str) -> int:
-    """Run `mount -F zfs`. Return the exit status."""
+def mount(name: str, place: str, _overlay: bool = False) -> int:
+    """Run `mount -F zfs`. Return the exit status. Unlike `zfs mount`, it accepts a directory that is not empty."""
     status, output = run(["/usr/sbin/zfs", "get", "-H", "-o", "value", "mountpoint", name])
     if status:
         sys.stderr.write(output)
@@ -29,10 +30,8 @@ def mount(name: str, place: str) -> int:
     if output.strip() != "legacy":
         sys.stderr.write(NOT_LEGACY_MESSAGE.format(name=name, place=place))
         return 1
-    if os.listdir(place):
-        sys.stderr.write(f"cannot mount '{name}': directory is not empty\n")
-        return 1
-    error_number = request_mount(name, place)
+    is_busy = os.path.ismount(place) and not _overlay  # zfs_mount in zfs_vfsops.c
+    error_number = errno.EBUSY if is_busy else request_mount(name, place)
     if error_number:
         sys.stderr.write(f"mount failed: {os.strerror(error_number)}\n")
     return 1 if error_number else 0
@@ -46,7 +45,8 @@ def request_mount(name: str, place: str) -> int:
     server.connect(SOCKET)
     spec = name.encode()
     path = place.encode()
-    server.sendall(struct.pack("=i4xIIiI8x", MOUNT, len(spec), len(path), 0, 0) + spec + path)
+    options = b"nonempty"
+    server.sendall(struct.pack("=i4xIIiI8x", MOUNT, len(spec), len(path), 0, len(options)) + spec + path + options)
     reply = server.recv(4)
     server.close()
     return int.from_bytes(reply, sys.byteorder)

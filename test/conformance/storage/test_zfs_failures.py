@@ -133,6 +133,18 @@ def test_mount_point_may_contain_spaces(host: Target, pool: str) -> None:
     host.do(f"zfs set mountpoint=/{pool} {pool}; rm -r '{DIRECTORY} of ann'")
 
 
+@illumos
+@row("ZPOOL-MOUNT-LEGACY-01", "zfs_main.c, manual_mount; zfs_vfsops.c, zfs_mount")
+def test_a_legacy_mount_covers_files_and_needs_overlay_only_for_another_mount(host: Target, pool: str) -> None:
+    place = f"/{pool}/place"
+    host.do(f"zfs create -o mountpoint=legacy {pool}/a && zfs create -o mountpoint=legacy {pool}/b")
+    host.do(f"mkdir {place} && touch {place}/old && mount -F zfs {pool}/a {place}")
+    assert host.do(f"ls {place}") == ""
+    assert "busy" in host.fails(f"mount -F zfs {pool}/b {place}")
+    host.do(f"mount -F zfs -O {pool}/b {place} && umount {place} && umount {place}")
+    assert host.do(f"ls {place}") == "old\n"
+
+
 # ---- not mounted
 
 

@@ -1,5 +1,6 @@
 """A node boots another boot environment, which has a clone of the file system with its vote file."""
 
+import json
 from pathlib import Path
 from typing import Iterator
 
@@ -11,18 +12,22 @@ from sunlab.lab import Lab
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]
 
 NODES = ("n1", "n2", "n3")
+#: The next boot does not mount it, so that /var/sundog is a plain directory then, as on a real host.
+MOUNTED_ONCE = (
+    "zfs create -o mountpoint=legacy rpool/ROOT/be1 && mkdir -p /var/sundog && mount -F zfs rpool/ROOT/be1 /var/sundog"
+)
 
 
 @pytest.fixture
-def site(tmp_path: Path) -> Iterator[Site]:
-    with Lab.up(layout(tmp_path, "beadm", 91, NODES, disks={"c0t1d0s0": {"size": "64M"}})) as lab:
+def site(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Site]:
+    create = getattr(request, "param", "zfs create -o mountpoint=/var/sundog rpool/ROOT/be1")
+    with Lab.up(layout(tmp_path, "beadm", 91, NODES, disks={"c0t1d0s0": {"size": "256M"}})) as lab:
         for node in NODES:
             lab.wait_booted(node, 60)
         site = Site(lab, NODES)
         site.sh(
             "n1",
-            "zpool create -f rpool /dev/dsk/c0t1d0s0 && zfs create rpool/ROOT && "
-            "zfs create -o mountpoint=/var/sundog rpool/ROOT/be1 && chmod 700 /var/sundog",
+            f"zpool create -f rpool /dev/dsk/c0t1d0s0 && zfs create rpool/ROOT && {create} && chmod 700 /var/sundog",
         )
         site.start()
         site.until("the group is online on n1", lambda: site.owner("n2") == "n1")
@@ -55,3 +60,20 @@ def test_cloned_vote_file_does_not_vote_and_the_node_gets_a_new_store_id(site: S
     site.until("n1 has a new store ID", lambda: (now := store_id(site)) != first and now.endswith("+"))
     switch_boot_environment(site, "be1", instead_of="be2")
     assert "VOTE-COPIED" not in site.sh("n1", "sundog log --local -n 5")
+
+
+@pytest.mark.parametrize("site", [MOUNTED_ONCE], ids=["be1"], indirect=True)
+def test_votes_get_their_own_file_system_while_the_group_runs(site: Site) -> None:
+    first = store_id(site)
+    server = site.sh("n1", "pgrep -f '^/usr/bin/sleep 100000'")
+    journal = site.sh("n1", "head -1 /var/sundog/journal")
+    assert json.loads(site.sh("n1", "sundog node separate-var --json"))["changed"]
+    assert site.sh("n1", "zfs list -H -o name /var/sundog; stat -c %a /var/sundog") == "rpool/sundog\n700\n"
+    assert not json.loads(site.sh("n1", "sundog node separate-var --json"))["changed"]
+    assert "boot environment" not in site.sh("n1", "sundog check --here")
+    site.sh("n2", "sundog group wait tcp --node n1")
+    assert site.sh("n1", "pgrep -f '^/usr/bin/sleep 100000'") == server
+    site.until("the timeouts are normal", lambda: site.status("n2")["timeouts"]["wait_s"] < 10, 60)
+    site.take_over("n1", by="n2")
+    assert site.sh("n1", "head -1 /var/sundog/journal") == journal
+    assert store_id(site) == first and site.control("n2").quorum()["holders"]["n1"]["answers"]

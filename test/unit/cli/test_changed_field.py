@@ -26,6 +26,8 @@ READ_ONLY = {
     "fence list",
     "fence test",
     "group list",
+    "group serves-here",
+    "group wait",
     "import clusterpro",
     "incident availability",
     "incident list",
@@ -36,6 +38,7 @@ READ_ONLY = {
     "monitor answers",
     "monitor replay",
     "node list",
+    "node wait",
     "preflight",
     "quorum status",
     "rehearse",
@@ -103,6 +106,7 @@ STEPS = [
 ]
 #: These need hosts, devices or users that the three coordinators lack.
 NOT_IN_STEPS = {
+    "node separate-var",
     "allow",
     "drill",
     "event send",

@@ -128,3 +128,21 @@ def test_the_administrator_of_a_group_sees_no_problem_of_another():
     other = DOWN._replace(name="db", group="db")
     seen = filter_status(Rights(groups=frozenset({"web"})), status_with_health(DOWN, other, VOTE, STOPPED))
     assert (seen["health"], [one["subject"]["name"] for one in seen["problems"]]) == ("critical", ["web", "shop"])
+
+
+@pytest.mark.parametrize(
+    ("changes", "serving", "exit_status"),
+    [
+        ({}, True, 0),
+        ({}, None, 1),
+        ({}, False, 1),
+        ({"lease_s": None}, True, 1),
+        ({"leader": None}, True, 1),
+        ({"node": "n1"}, True, 1),
+        ({"lease_s": None, "mode": "single"}, True, 0),
+        ({"lease_s": None, "manager": {"name": "pacemaker"}}, True, 0),
+    ],
+)
+def test_a_group_serves_here_only_on_current_evidence(coordinator, sundog, changes, serving, exit_status):  # noqa: F811
+    coordinator.status = {**status_with_health(web=group(owner="n2", serving=serving)), "mode": "cluster", **changes}
+    assert sundog("group", "serves-here", "web")[0] == exit_status

@@ -28,6 +28,7 @@ SOLARIS = {
     "dumpadm": "Dump content      : kernel with ZFS metadata\nDump device       : /dev/zvol/dsk/rpool/dump\n"
     "Savecore directory: /var/crash\nSavecore enabled  : yes\n",
     "zfs list -H -o name /var": "rpool/VARSHARE\n",
+    "zfs list -H -o name /": "rpool/ROOT/be1\n",
     "zfs get -H -o value sync rpool/VARSHARE": "standard\n",
     "svcprop -c -p general_ovr/enabled svc:/system/sundog/absent:default": "",
     f"svcs -H -o state,nstate,fmri {RESTARTER}": f"online - {RESTARTER}\n",

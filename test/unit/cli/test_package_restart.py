@@ -79,7 +79,7 @@ def test_multiplier_about_to_expire_is_renewed_and_not_cut_short(host):
 
 def test_multiplier_that_another_node_set_during_the_restart_is_kept(host):
     def restart():
-        host.stretch(20, MULTIPLIER_DURATION_S, "package upgrade on n1")
+        host.stretch(20, MULTIPLIER_DURATION_S, "restart of Sundog on n1")
         host.restart()
 
     assert host.upgrade(restart) == [20]

@@ -10,6 +10,7 @@ from click.testing import CliRunner
 
 from sundog.cli import init
 from sundog.cli.main import run, sundog
+from sundog.cli.parts import _state_file_system
 from sundog.config.hypervisors import VirtualMachine
 from sundog.config.load import validate_file
 from sundog.control.client import START_COMMAND
@@ -370,3 +371,24 @@ def test_a_host_without_a_blank_partition_can_leave_disk_and_replicas_for_later(
     assert done.exit_code == 0, done.output
     assert "'sundog quorum add'" in done.output and "sites can be added later" in done.output
     assert validate_file(places.file, parameters()).cluster.sites == {"east": ("n1",)}
+
+
+@pytest.mark.parametrize(
+    ("words", "answer", "is_created"),
+    [
+        ([], None, False),
+        (["--file-system"], None, True),
+        (["--no-file-system"], "", False),
+        ([], "\n", True),
+        ([], "n\n", False),
+    ],
+)
+def test_init_creates_the_file_system_only_with_consent(tmp_path, monkeypatch, words, answer, is_created):
+    created = []
+    monkeypatch.setattr(_state_file_system, "find_boot_environment", lambda run: "syspool/ROOT/be1/var")
+    monkeypatch.setattr(_state_file_system, "create_file_system", lambda session, dataset: created.append(dataset))
+    monkeypatch.setattr(init, "is_terminal", lambda: answer is not None)
+    options = ["--name", "shop", "--link", "10.0.0.0/24", "--vote-disk", "-", *words]
+    result = CliRunner().invoke(sundog, ["--control", str(tmp_path / "control"), "init", *options], input=answer)
+    assert result.exit_code == 0, result.output
+    assert created == (["syspool/sundog"] if is_created else [])

@@ -57,12 +57,12 @@ def _read_coordinator_pid() -> str:
     return ""
 
 
-def restart_with_long_leases(session: Session, restart: Callable[[], None]) -> None:
+def restart_with_long_leases(session: Session, restart: Callable[[], None], _lease_s: float = LEASE_S) -> None:
     """Call `restart` under a timeout multiplier, and remove the multiplier when the new coordinator has a lease."""
     own_stretch = None
     try:
         before = session.control.running()
-        own_stretch = _lengthen_leases(session, before) if before else None
+        own_stretch = _lengthen_leases(session, before, _lease_s) if before else None
     except SundogError as error:
         log(f"sundog-upgrade: the timeout multiplier was not set for the restart: {error.what}")
     finally:
@@ -80,7 +80,7 @@ def restart_with_long_leases(session: Session, restart: Callable[[], None]) -> N
             set_multiplier(session, 1, 0)
 
 
-def _lengthen_leases(session: Session, status: ClusterStatus) -> Optional[MaintenanceEntry]:
+def _lengthen_leases(session: Session, status: ClusterStatus, lease_s: float) -> Optional[MaintenanceEntry]:
     """Set a timeout multiplier if one is needed. Return it if it may be removed after the restart.
 
     An existing multiplier is never cut short. One that is about to expire is renewed, and then left to expire.
@@ -89,14 +89,14 @@ def _lengthen_leases(session: Session, status: ClusterStatus) -> Optional[Mainte
         return None
     timeout_s = timeouts_of(status)["timeout_s"]
     earlier = find_multiplier(status)
-    if timeout_s >= LEASE_S or (
+    if timeout_s >= lease_s or (
         earlier is not None and (earlier["until"] or math.inf) > runtime.current().time() + MULTIPLIER_DURATION_S
     ):
         return None
-    factor: float = min(math.ceil(LEASE_S / timeout_s), MAX_MULTIPLIER)
+    factor: float = min(math.ceil(lease_s / timeout_s), MAX_MULTIPLIER)
     if earlier is not None:
         factor = max(factor, earlier["factor"])
-    set_multiplier(session, factor, MULTIPLIER_DURATION_S, reason=f"package upgrade on {status['node']}")
+    set_multiplier(session, factor, MULTIPLIER_DURATION_S, reason=f"restart of Sundog on {status['node']}")
     renewed = _wait_for(session, lambda status: (status["lease_s"] or 0) > timeout_s, LEASE_S)
     return find_multiplier(renewed) if renewed is not None and earlier is None else None
 

@@ -233,8 +233,7 @@ REQUIREMENTS: tuple[HostRequirement, ...] = (
         system_checks.check_votes_location,
         msg(
             "after booting a clone, this node has lost the data that it acknowledged since, and has no vote "
-            "until the other nodes admit it again; see docs/reference/quorum.md for how to create a separate "
-            "file system"
+            "until the other nodes admit it again; run 'sundog node separate-var'"
         ),
         must=False,
     ),

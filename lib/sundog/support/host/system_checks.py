@@ -20,6 +20,7 @@ from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.storage import mnttab, zfs
 from sundog.solaris.storage import zpool as zpools
+from sundog.solaris.storage._state_file_system import find_boot_environment
 from sundog.solaris.zone import zones
 from sundog.solaris.zone.brands import get_brand
 from sundog.support.host.command_checks import CHECK_TIMEOUT_S, global_zone_fields
@@ -286,14 +287,14 @@ def check_network_profile(host: Host) -> str:
 
 
 def check_votes_location(host: Host) -> str:
-    dataset = _votes_dataset(host)
+    dataset = find_boot_environment(host.run)
     return (
         msg(
             "{votes_directory} is part of the boot environment {dataset}",
             votes_directory=VOTES_DIRECTORY,
             dataset=dataset,
         )
-        if "/ROOT/" in dataset
+        if dataset
         else ""
     )
 
