@@ -38,7 +38,7 @@ solaris:       config failfast system
 linux:         config control failfast system
 health:        config core
 replication:   config net solaris system
-incident:      codes config core
+incident:      codes config core health
 net:           config core secret system
 resource:      config control core dns_messages linux monitor net replication scripts solaris system
 service_managers: config control linux resource solaris system

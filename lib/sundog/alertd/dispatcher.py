@@ -22,13 +22,13 @@ from sundog.alertd.queue import QUEUE_DIRECTORY, AlertQueue
 from sundog.alertd.queue_delivery import AlertChannel
 from sundog.alertd.rate_limit import RepeatLimiter
 from sundog.alertd.recorded_downtime import RecordedDowntime
-from sundog.alertd.root_causes import RootCauses
 from sundog.alertd.sender_election import SenderElection
 from sundog.alertd.sender_thread import SenderThread, log_line
 from sundog.alertd.state_message import build_state_message
 from sundog.config.model import Alert, Cluster
 from sundog.errors import SundogError
 from sundog.incident import _history_gaps
+from sundog.incident._present_causes import RootCauses
 from sundog.incident.history_files import FILE
 from sundog.message_codec import attach
 

@@ -23,9 +23,9 @@ from sundog.alertd.messages import (
     incident_message,
     mark_flapping,
 )
-from sundog.alertd.root_causes import RootCauses
 from sundog.alertd.state_files import parse_rows, read_object, write_object
 from sundog.incident import render
+from sundog.incident._present_causes import RootCauses
 from sundog.incident.failure_keys import identify_failures
 from sundog.incident.model import DOWN, OFF, SERVES, Incident
 from sundog.incident.timestamps import ClusterClockReading, parse_timestamp

@@ -8,9 +8,9 @@ from sundog import alert
 from sundog.alert import Message
 from sundog.alert.parts.sanitize import sanitized
 from sundog.alertd.recorded_downtime import Downtime
-from sundog.alertd.root_causes import list_site_groups
 from sundog.config.model import Alert
 from sundog.incident import render
+from sundog.incident._present_causes import list_site_groups
 from sundog.incident.model import DOWN, SERVES, GroupOutcome, Incident, NodeFinding
 from sundog.incident.outcome_sentences import join_names
 from sundog.incident.timestamps import format_timestamp
@@ -47,15 +47,12 @@ def digest(text: str) -> str:
 def incident_message(
     cluster: str, incident: Incident, number: int, causes: Sequence[Mapping[str, Any]] = ()
 ) -> Message:
-    """`causes` are the root causes in the status of its lost nodes and quorum. They decide what there is to do."""
+    """`causes` are its root causes in the status. They decide what there is to do."""
     # The receivers of an alert need not have the right to read an application's log.
     incident = incident._replace(groups=tuple(outcome._replace(output=()) for outcome in incident.groups))
-    facts = render.as_json(incident)
-    if causes:
-        facts["headline"] = _lead_with_sites(incident, causes)
-        facts["todo"] = render.next_steps(incident, [cause["remedy"] for cause in causes])
-    lines = [line for cause in causes if "consequences" in cause for line in _describe_cause(cause)]
-    lines += [render.render_report(facts, str), ""]
+    facts = render.as_json(incident, causes)
+    facts["headline"] = _lead_with_sites(incident, causes)
+    lines = [render.render_report(facts, str), ""]
     text = "\n".join([*lines, f"Cluster {cluster}, incident {incident.id}: sundog incident show {incident.id}", ""])
     # A message without a kind would be taken for a test.
     kinds = tuple(sorted(render.incident_kinds(incident, number > 0))) or (render.WELL,)

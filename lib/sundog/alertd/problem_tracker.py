@@ -9,9 +9,9 @@ from sundog.alertd.group_states import GroupStates
 from sundog.alertd.incident_tracker import FLAPS_WITHIN_S, OUTAGE_DELAY_S
 from sundog.alertd.messages import DueMessage, digest, problem_message
 from sundog.alertd.recorded_downtime import RecordedDowntime
-from sundog.alertd.root_causes import RootCauses, list_site_groups
 from sundog.alertd.state_files import parse_rows, read_object, write_object
 from sundog.config.model import Cluster
+from sundog.incident._present_causes import RootCauses, list_site_groups
 from sundog.incident.model import OFF, SERVES, Incident
 from sundog.incident.outcome_sentences import join_names
 from sundog.incident.render import AWAY, HOST_LOST

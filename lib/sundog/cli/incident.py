@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING, Callable, Optional, Sequence, cast
+from typing import TYPE_CHECKING, Any, Callable, Mapping, Optional, Sequence, cast
 
 import click
 
@@ -181,13 +181,19 @@ def show_availability(
     )
 
 
-def _fetch_history(session: Session) -> None:
-    """Let the coordinator complete its history, if it can. Raises Refused if the cluster keeps no history."""
+def _fetch_history(session: Session) -> Sequence[Mapping[str, Any]]:
+    """Let the coordinator complete its history, if it can, and return the problems in its status.
+
+    Raises Refused if the cluster keeps no history.
+    """
+    control = Control(session.path, _FETCH_S, message_ids=True)
     try:
-        Control(session.path, _FETCH_S, message_ids=True).ask(op="history-fetch")
+        control.ask(op="history-fetch")
+        return control.status().get("problems", [])
     except SundogError as error:
         if error.code == UNSUPPORTED:
             require_supported(session.control.status(), "incidents")
+        return []
 
 
 def _load_incidents(
@@ -197,9 +203,9 @@ def _load_incidents(
     if directory == DIRECTORY and os.geteuid() != 0:
         answer = session.control.ask(op="incidents", lines=lines, id=wanted, planned=planned)
     else:
-        if directory == DIRECTORY:
-            _fetch_history(session)
-        answer = cast("IncidentsReply", queries.incidents(directory, lines, wanted, planned=planned))
+        problems = _fetch_history(session) if directory == DIRECTORY else []
+        found = queries.incidents(directory, lines, wanted, planned=planned, problems=problems)
+        answer = cast("IncidentsReply", found)
     report_skipped(answer.get("skipped", []))
     return {
         "ok": True,

@@ -72,6 +72,14 @@ CLUSTER: dict[str, JournalCode] = {
         msg("check the node's switch port, its VLAN, the switch's uplink and the packet filter"),
     ),
     "NETWORK-BACK": JournalCode(861, NOTICE, "the node", "the node no longer counts as cut off from that network"),
+    "NETWORK-IMPAIRED": JournalCode(
+        863,
+        WARNING,
+        "the node",
+        "the node misses its link or its routers in a group's network, and no other node is known to be better off",
+        msg("check the router, the switches and the cables; groups move only if another node is better off"),
+    ),
+    "NETWORK-STEADY": JournalCode(864, NOTICE, "the node", "the link and the routers of that network work again"),
     "NETWORK-UNCHECKED": JournalCode(
         862,
         WARNING,

@@ -9,9 +9,7 @@ HOST_MONITORS = {
         ERROR,
         "the node",
         "a host monitor failed its health check, and the failure is confirmed",
-        msg(
-            "fix the reported problem; to repeat the health check, run 'sundog monitor test {monitor}'", monitor="NAME"
-        ),
+        msg("see 'sundog health'"),
     ),
     "HOST-MONITOR-GOOD": JournalCode(211, NOTICE, "the node", "a failed host monitor passes its health check again"),
     "HOST-MONITOR-SCRIPT": JournalCode(

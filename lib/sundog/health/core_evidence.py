@@ -80,8 +80,9 @@ def cluster_view(
     nodes = ledger_planner.node_availability(view, ledger)
     no_standby = search(cluster, nodes, ledger)
     unready = _find_unready_standbys(cluster, nodes, ledger)
-    cut_off = tuple((name, loss.subnet) for name, lost in sorted(nodes.lost_networks.items()) for loss in lost)
-    return ClusterView(tuple(silent), _lost_votes(node, now), no_standby, tuple(old_configuration), unready, cut_off)
+    losses = [(name, loss) for name, lost in sorted(nodes.lost_networks.items()) for loss in lost]
+    cut_off = tuple((name, loss.subnet) for name, loss in losses), tuple(loss.groups for _, loss in losses)
+    return ClusterView(tuple(silent), _lost_votes(node, now), no_standby, tuple(old_configuration), unready, *cut_off)
 
 
 def _find_unready_standbys(cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> dict[str, dict[str, str]]:

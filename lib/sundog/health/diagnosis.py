@@ -159,7 +159,12 @@ class _CauseRules:
         return self._find("site-unreachable", name=sites.pop()) if len(sites) == 1 else None
 
     def _explain_failed_address(self, group: Group, resource: str, node: Optional[str]) -> Optional[Problem]:
-        held = (key for one in group.resources if one.name == resource for key in one.holds)
+        held = [key for one in group.resources if one.name == resource for key in one.holds]
+        view = self._evidence.view
+        if view is not None and any(key.partition(" ")[0] in ("zone", "vnic") for key in held):
+            for (cut_off, network), groups in zip(view.lost_networks, view.cut_off_groups):
+                if cut_off == node and group.name in groups:
+                    return self._find("network-lost", name=network, node=node)
         return self._find_dead_network(_list_addresses(held), node)
 
     # ---- groups

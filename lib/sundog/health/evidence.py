@@ -1,6 +1,6 @@
 """The inputs of the health model besides the ledger: each node's report, and the leader's view of the cluster."""
 
-from typing import Any, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, Callable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.hypervisors import VirtualMachine
 from sundog.config.model import Cluster
@@ -70,6 +70,7 @@ class ClusterView(NamedTuple):
     old_configuration: tuple[str, ...] = ()  # nodes
     unready_standbys: Mapping[str, Mapping[str, str]] = {}  # group -> node -> why its preflight fails
     lost_networks: tuple[tuple[str, str], ...] = ()  # node and subnet
+    cut_off_groups: tuple[tuple[str, ...], ...] = ()  # the groups in each of those networks
 
 
 class Evidence(NamedTuple):
@@ -96,6 +97,8 @@ class Evidence(NamedTuple):
     has_listened: bool = True  # False: its coordinator has just started, so silence means nothing yet
     missing_votes: tuple[str, ...] = ()  # as in the status
     relayed_node: Optional[str] = None  # the member that the observer reaches only through a quorum device
+    #: The node and the command that show why something has failed (resource/parts/_inspections.py).
+    find_inspection: Callable[[Cluster, str, Cause, str], Optional[tuple[str, str]]] = lambda *failure: None
 
     def is_up(self, node: str) -> bool:
         """Return whether the node sends heartbeats and, if there is quorum to admit it, has joined the cluster."""

@@ -102,6 +102,7 @@ def read_view(plain: Mapping[str, Any]) -> ClusterView:
         tuple(map(str, plain["old_configuration"])),
         {str(group): _texts(reasons) for group, reasons in plain.get("unready_standbys", {}).items()},
         tuple((str(one[0]), str(one[1])) for one in plain.get("lost_networks", ())),
+        tuple(tuple(map(str, groups)) for groups in plain.get("cut_off_groups", ())),
     )
 
 

@@ -64,7 +64,7 @@ def find_result_problems(
             continue  # the group's verdict has this failure
         is_starting = online_s < (check.start_wait_s if isinstance(check, Monitor) else check.startup_timeout_s)
         remedy = (
-            msg("run 'sundog monitor test {name}'", name=name)
+            _describe_results(name)
             if isinstance(check, Monitor)
             else msg("see 'sundog status {group}' on {node}", group=group.name, node=node)
         )
@@ -72,6 +72,10 @@ def find_result_problems(
         if problem is not None:
             is_planned = is_paused or (is_starting and problem.code == "check-unknown")
             yield problem._replace(group=group.name, planned=is_planned)
+
+
+def _describe_results(monitor: str) -> str:
+    return msg("to see when it began, run 'sundog monitor answers {monitor}'", monitor=monitor)
 
 
 def _is_paused(group: Group, name: str, ledger: Ledger) -> bool:
@@ -93,7 +97,7 @@ def find_host_monitor_problems(
     for monitor in (one for one in cluster.monitors if one.name in rows):
         name = monitor.name
         row = rows[monitor.name]
-        remedy = msg("run 'sundog monitor test {name} --node {node}'", name=name, node=node)
+        remedy = _describe_results(name)
         if row["state"] == "bad" and name not in frozen and name not in members:
             yield Problem(
                 "host-monitor-failed",

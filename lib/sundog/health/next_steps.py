@@ -1,9 +1,14 @@
-"""Chooses the one action that an operator can take about a root cause, and words it as the remedy."""
+"""Chooses the next step for a root cause, and words it as the remedy. Incidents, alerts and the console repeat it.
+
+The step has up to two parts: a command that shows why something has failed, and the one action that an operator can
+take in Sundog.
+"""
 
 from typing import Optional, Sequence
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
 from sundog.core.lead import cluster_stop
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry
 from sundog.core.placement import manual_standbys
@@ -20,6 +25,23 @@ _ADVICE = {
     "force-quorum": msg("if you have verified that the missing nodes are powered off, run 'sundog quorum force'"),
     "fence-confirm": msg("if you have verified that {node} is powered off, run 'sundog fence confirm {node}'"),
     "restart": msg("after the repair, run 'sundog resource restart {group}.{resource}'"),
+}
+#: The arguments of `sundog` for each action.
+_COMMANDS = {
+    "site-takeover": "site takeover {site}",
+    "move-votes": "site switchover {site} --move-votes",
+    "force-quorum": "quorum force",
+    "fence-confirm": "fence confirm {node}",
+    "restart": "resource restart {group}.{resource}",
+    "clear": "group clear {group}",
+    "start-despite-silent-site": "group online {group} --despite-silent-site",
+    "start-cluster": "cluster start",
+    "online": "group online {group}",
+    "move": "group move {group}",
+    "drill": "drill {group} --node {node}",
+    "replica-resume": "replica resume {group}",
+    "fence-test": "fence test {node}",
+    "alert-test": "alert test {alert}",
 }
 #: The problems whose action needs no further evidence, and the fields of that action.
 _ROUTINE_STEPS = {
@@ -62,7 +84,57 @@ def add_next_step(root: Problem, consequences: Sequence[Problem], evidence: Evid
     elif step is not None and step["action"] == "clear" and root.code == "group-down":
         repair = msg("remove the cause, then run 'sundog group clear {name}'", name=root.name)
         advice = join("; ", filter(None, (repair, advice)))
+    root = _add_inspection(root, evidence)
+    if step is not None and step["action"] in _COMMANDS:
+        command = {"action": step["action"], "command": "sundog " + _COMMANDS[step["action"]].format(**step)}
+        root = root._replace(commands=(*root.commands, {**command, "node": None}))
     return root._replace(next_step=step, remedy=join("; ", (root.remedy, advice)) if advice else root.remedy)
+
+
+def _add_inspection(root: Problem, evidence: Evidence) -> Problem:
+    """Begin the remedy with the command that shows the cause. It replaces a remedy that only repeats the symptom."""
+    failure = _find_failure(root, evidence)
+    if failure is None:
+        return root
+    entry = evidence.ledger.groups.get(root.group or "", NEW_ENTRY)
+    owner = (entry.target or entry.owner) if root.group else root.node
+    found = evidence.find_inspection(evidence.cluster, root.group or "", failure, owner or "")
+    if found is None:
+        return root
+    node, command = found
+    remedy = msg("to find the cause on {node}, run '{command}'", node=node, command=command)
+    is_kept_off = root.code == "group-down" and entry.wanted == OFFLINE
+    if root.code == "failure-recorded" or is_kept_off or failure.code == codes.CLIENTS_BLOCKED:
+        remedy = join("; ", (remedy, root.remedy))
+    return root._replace(remedy=remedy, commands=({"action": "inspect", "command": command, "node": node},))
+
+
+def _find_failure(root: Problem, evidence: Evidence) -> Optional[Cause]:
+    """Return the resource or monitor behind a problem, in the form that `Evidence.find_inspection` takes."""
+    group = evidence.cluster.groups.get(root.group or "")
+    node = root.node or ""
+    if root.code in ("host-monitor-failed", "check-failed", "check-unknown", "check-warning"):
+        code = codes.NONE if root.code == "check-warning" else codes.UNHEALTHY
+        if group is None:
+            return Cause(code, node, monitor=root.name)
+        name = root.name.partition(".")[2]
+        resource = next((one.resource for one in group.monitors if one.name == name), name)
+        return Cause(code, node, resource=resource, monitor=name)
+    if group is None or root.code not in ("group-unhealthy", "group-recovering", "group-down", "failure-recorded"):
+        return None
+    entry = evidence.ledger.groups.get(group.name, NEW_ENTRY)
+    failure = service_state.find_failure(group.name, evidence)
+    if entry.failures and (root.code == "failure-recorded" or not failure.resource):
+        last = entry.failures[-1]
+        if root.code != "failure-recorded" and entry.cause.code not in (codes.NO_NODE, codes.RETRIED):
+            return None
+        failure = last.finding.with_code(codes.UNHEALTHY if last.was_online else codes.FAILED, last.node)
+    elif not failure.node:
+        node = entry.owner or ""
+        stopped = evidence.reports.get(node, NodeReport()).resources.get(group.name, {})
+        is_stopped = failure.resource in stopped and not failure.monitor
+        failure = failure.with_code(codes.FAILED if is_stopped else failure.code, node)
+    return None if is_blame_uncertain(group, failure) else failure
 
 
 def _choose_takeover(root: Problem, evidence: Evidence) -> Optional[NextStep]:

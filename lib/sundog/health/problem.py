@@ -33,6 +33,7 @@ class Problem(NamedTuple):
     site: Optional[Mapping[str, Any]] = None  # as in the status
     caused_by: Optional[str] = None  # the `id` of its root cause
     next_step: Optional[NextStep] = None
+    commands: tuple[Mapping[str, Optional[str]], ...] = ()  # as in the status
 
     @property
     def id(self) -> str:
@@ -68,6 +69,7 @@ class Problem(NamedTuple):
             "id": self.id,
             "caused_by": self.caused_by,
             "next_step": self.next_step,
+            "commands": list(self.commands),
             **({"site": self.site} if self.site else {}),
             **({"count": self.occurrences} if self.occurrences else {}),
         }

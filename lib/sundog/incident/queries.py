@@ -12,6 +12,7 @@ from sundog.config.fields import quoted
 from sundog.errors import ConfigProblem
 from sundog.incident import correlate, history_files, id_lookup, journal_entries, render
 from sundog.incident._history_gaps import describe_completeness
+from sundog.incident._present_causes import RootCauses
 from sundog.incident.entry_parser import NoJournal
 from sundog.incident.failover_timeline import OWNER_CODES, find_moves, with_first_checks, with_handover, with_steps
 from sundog.incident.group_view import restrict_to_groups
@@ -37,9 +38,11 @@ def incidents(
     group: str = "",
     planned: bool = False,
     visible: Optional[Sequence[str]] = None,
+    problems: Sequence[Mapping[str, Any]] = (),
 ) -> Answer:
     """Return the latest incidents, or the one with the ID `wanted`.
 
+    `problems` are those of the status, which has the next steps.
     With `visible`, the result tells only of these groups. `skipped` describes damaged data. Raises ConfigProblem.
     """
     history = history_files.read_history(folder)
@@ -57,15 +60,17 @@ def incidents(
             msg("incident {id} is not about group {group}", id=quoted(wanted), group=group),
             msg("'sundog incident list' shows all incidents"),
         )
+    causes = RootCauses({"problems": [one for one in problems if visible is None or one["group"] in visible]})
     return {
         "incidents": [
             {
-                **render.as_json(one),
+                **facts,
                 "lasted": render.describe_duration(one),
-                "text": render.render_text(one),
+                "text": render.render_report(facts, str),
                 "late": one.late,
             }
             for one in found[-lines:]
+            for facts in [render.as_json(one, causes.select(one))]
         ],
         **describe_completeness(folder, history, history.skipped),
     }

@@ -3,7 +3,6 @@
 from datetime import datetime
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
-from sundog import platforms
 from sundog.codes.remedies import find_remedy
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
@@ -221,6 +220,9 @@ def render_report(
     """Return the full report from the result of `as_json`. `translate` is called with each message."""
     planned = incident_json["asked"]
     lines = []
+    for cause in incident_json.get("problems", ()):
+        if "consequences" in cause and not cause["group"]:
+            lines += [translate(cause["message"]), *("  - " + translate(one) for one in cause["consequences"]), ""]
     if incident_json["leaderless"]:
         has_old_states = (incident_json["groups"] or incident_json["nodes"]) and not incident_json.get("missing_votes")
         heading = (
@@ -321,92 +323,52 @@ def _describe_node_loss(lost: LostNode, planned: bool) -> str:
 def next_steps(incident: Incident, present: Sequence[str] = ()) -> list[str]:
     """Return the operator's next steps, without duplicates.
 
-    `present` has the remedies in the status for the lost nodes and quorum. They replace the general advice on those.
+    `present` has the remedies in the status (health/next_steps.py). Only the history knows of lost writes and of the
+    change that an outage has followed. If the status has no remedy, each open entry gets that of its journal code.
     """
-    return list(dict.fromkeys([*present, *_iter_next_steps(incident, bool(present))]))
+    steps = [*(present or _iter_journal_remedies(incident)), *_iter_steps_of_history(incident)]
+    return list(dict.fromkeys(steps))
 
 
-def _iter_next_steps(incident: Incident, is_diagnosed: bool) -> Iterator[str]:
+def _iter_journal_remedies(incident: Incident) -> Iterator[str]:
+    see_health = msg("see 'sundog health'")
+    if any(entry.get("manager") for entry in incident.entries):
+        # The remedies of a coordinator's codes do not apply to the cluster of another manager.
+        yield from () if incident.asked else (see_health,)
+        return
+    if incident.finding and (incident.finding.warning or not incident.ended):
+        yield find_remedy(str(incident.entries[0]["code"])) or see_health
+    if incident.leaderless:
+        yield msg("see 'sundog status'") if incident.silent_sites else find_remedy("NO-LEADER")
+    for outcome in incident.groups:
+        if outcome.state == WAITS:
+            yield msg("make sure that {node} is powered off, then run 'sundog fence confirm {node}'", node=outcome.node)
+        elif outcome.state == ILL and outcome.code != "GROUP-ILL":
+            yield see_health
+        elif outcome.state not in (SERVES, OFF, STARTING, STOPPING) and outcome.code != entry_fields.QUORUM_LOST:
+            yield find_remedy(outcome.code, outcome.group) or see_health
+    if not incident.asked and any(not lost.back and not lost.cut_off_leader for lost in incident.nodes):
+        yield find_remedy("NODE-DOWN")
+
+
+def _iter_steps_of_history(incident: Incident) -> Iterator[str]:
     if incident.double_run:
         yield msg(
             "check the data of {group}, because each copy may have accepted writes", group=incident.double_run.group
         )
-    if any(entry.get("manager") for entry in incident.entries):
-        # The remedies of a coordinator's codes do not apply to the cluster of another manager.
-        yield from () if incident.asked else (msg("see 'sundog health'"),)
-        return
-    if incident.finding and (incident.finding.warning or not incident.ended):
-        check = entry_fields.entry_check_result(incident.entries[0])
-        yield _remedy(str(incident.entries[0]["code"]), monitor=check.resource or check.monitor)
-    if incident.leaderless and not is_diagnosed:
-        yield msg("see 'sundog status'") if incident.silent_sites else _remedy("NO-LEADER")
-    failures = [
-        (str(entry["group"]), failure)
-        for entry in incident.entries
-        if not incident.finding and (failure := _failure_of_entry(entry))
-    ]
-    unhealthy = {group: failure for group, failure in failures if failure.code == codes.UNHEALTHY}
-    entries_by_group: dict[str, list[Entry]] = {}
-    for entry in incident.entries:
-        entries_by_group.setdefault(entry.get("group", ""), []).append(entry)
-    for outcome in incident.groups:
-        if outcome.state not in (SERVES, OFF) and not incident.asked:
-            yield from _advice_for_cause(entries_by_group.get(outcome.group, []))
-        if outcome.state == WAITS and is_diagnosed:
-            continue
-        if outcome.state == NOWHERE:
-            yield msg("run 'sundog explain {group}' to see why no node can run it", group=outcome.group)
-        elif outcome.state == WAITS:
-            yield msg("make sure that {node} is powered off, then run 'sundog fence confirm {node}'", node=outcome.node)
-        elif outcome.state not in (SERVES, OFF, STARTING, STOPPING) and outcome.code != entry_fields.QUORUM_LOST:
-            yield from _advice_for_group(outcome, unhealthy.get(outcome.group) if outcome.state == ILL else None)
     if any(outcome.lost_writes for outcome in incident.groups):
-        yield _remedy("REPLICA-TAKEOVER")
-    for lost in () if incident.asked else incident.nodes:
-        if not lost.back and (lost.cut_off_leader or not is_diagnosed):
-            yield _remedy("STILL-HEARD" if lost.cut_off_leader else "NODE-DOWN")
-    yield from (_advice_for_failure(group, failure) for group, failure in failures if failure.code in _FAILURES)
-
-
-def _advice_for_cause(entries: list[Entry]) -> Iterator[str]:
-    """Yield the advice for an outage that recovery may never end. `entries` are those of its group."""
-    if entries and "config_version" in entries[0].get("fields", {}):
+        yield find_remedy("REPLICA-TAKEOVER")
+    if incident.asked:
+        return
+    first = {entry.get("group"): entry.get("fields", {}) for entry in reversed(incident.entries)}
+    if any(one.state not in (SERVES, OFF) and "config_version" in first.get(one.group, {}) for one in incident.groups):
         yield msg("if the change caused this and is still active, undo it with 'sundog rollback'")
-    latest = next(filter(_failure_of_entry, reversed(entries)), None)
-    if latest is not None and entry_fields.entry_cause(latest).code == codes.CLIENTS_BLOCKED:
-        yield _remedy("RESOURCE-UNAVAILABLE")
+    if any(lost.cut_off_leader and not lost.back for lost in incident.nodes):
+        yield find_remedy("STILL-HEARD")
 
 
-def _advice_for_group(outcome: GroupOutcome, failure: Optional[Cause]) -> Iterator[str]:
-    """Yield the advice for a group that is down or unhealthy.
-
-    The remedy of a journal code names neither an FMRI nor a monitor, so a known failure gets more specific advice.
-    """
-    if failure is None or not failure.resource or outcome.code == "GROUP-ILL":
-        yield _remedy(outcome.code, group=outcome.group)
-    if failure is not None:
-        yield _advice_for_failure(outcome.group, failure)
-
-
-def _advice_for_failure(group: str, failure: Cause) -> str:
-    """Return the command that shows more about a failure. The results of monitors are not in any SMF log."""
-    if failure.monitor:
-        return msg(
-            "repeat the health check: 'sundog monitor test {group}.{monitor} --node {node}'; see its "
-            "earlier results: 'sundog monitor answers {group}.{monitor}'",
-            group=group,
-            monitor=failure.monitor,
-            node=failure.node,
-        )
-    return platforms.current().commands.describe_resource_log(failure.node, group, failure.resource or "*")
-
-
-def _remedy(code: str, group: str = "", monitor: str = "") -> str:
-    return find_remedy(code, group, monitor) or msg("see 'sundog status'")
-
-
-def as_json(incident: Incident) -> dict[str, Any]:
-    """Return the incident as `--json` prints it and as webhooks receive it."""
+def as_json(incident: Incident, causes: Sequence[Mapping[str, Any]] = ()) -> dict[str, Any]:
+    """Return the incident as `--json` prints it and as webhooks receive it. `causes` are from `RootCauses.select`."""
     return {
         "id": incident.id,
         "began": incident.began,
@@ -424,7 +386,8 @@ def as_json(incident: Incident) -> dict[str, Any]:
         "data_risks": list(_iter_data_risks(incident)),
         "double_run": incident.double_run._asdict() if incident.double_run else None,
         "nodes": [{**one._asdict(), "back": one.back or None} for one in incident.nodes],
-        "todo": next_steps(incident),
+        "todo": next_steps(incident, [cause["remedy"] for cause in causes if cause["remedy"]]),
+        "problems": list(causes),
         "finding": incident.finding._asdict() if incident.finding else None,
         "lasted_s": None if incident.late else incident.lasted_s,
         "entries": [{name: value for name, value in one.items() if name != "seen_as"} for one in incident.entries],

@@ -34,13 +34,8 @@ class SystemdCommands(ServiceCommands):
     def show_log(self, name: str) -> str:
         return f"journalctl -u {name}"
 
-    def describe_resource_log(self, node: str, group: str, resource: str) -> str:
-        return msg(
-            "on {node}, read the resource's log: 'journalctl -u \"sundog-resource-*:{group}.{resource}.service\"'",
-            node=node,
-            group=group,
-            resource=resource,
-        )
+    def show_resource_log(self, group: str, resource: str) -> str:
+        return f'journalctl -u "sundog-resource-*:{group}.{resource}.service"'
 
     def show_processes(self, name: str) -> str:
         return f"systemctl status {name}"

@@ -22,6 +22,7 @@ A type may define its own defaults EVERY_S, WITHIN_S, START_WAIT_S and RESTARTS,
 A type that runs an operator's command sets RUNS_COMMANDS, and finds the command's variables in `call.variables`.
 A type whose timeouts say nothing about the resource's processes sets HAS_NO_SERVER (monitord/hang_inspection.py).
 A type whose server blocks a host after many failed TLS handshakes sets BLOCKS_FAILED_HANDSHAKES.
+A type may name in INSPECT the command that shows the cause of a bad result (resource/parts/_inspections.py).
 A type that is bad at a threshold sets IS_GAUGE. Its bad results are no outage until `tries` has confirmed them.
 A type that only some platforms have names them in PLATFORMS. One that reads other sources on Linux also defines
 `ask_on_linux(p, call)`. SOLARIS_KEYS lists its keys that only Solaris has.

@@ -9,6 +9,7 @@ from sundog.monitor.parts.connection import CheckContext
 
 TITLE = "disk read and write"
 EXAMPLE = "{type: disk, read: /dev/rdsk/c0t1d0s0, write: /data, slow: 500ms}"
+INSPECT = "iostat -En"
 WITHIN_S = 20.0
 RESTARTS = 0
 HAS_NO_SERVER = True

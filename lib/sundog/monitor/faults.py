@@ -11,6 +11,7 @@ from sundog.monitor.parts.host_checks import read_output, unparsable_output_erro
 
 TITLE = "faults that FMA has diagnosed"
 EXAMPLE = "{type: faults, bad: critical, ignore: [SENSOR]}"
+INSPECT = "fmadm faulty"
 PLATFORMS = ("solaris",)
 EVERY_S = 60.0
 IS_GAUGE = True

@@ -10,6 +10,7 @@ from sundog.monitor.parts.host_checks import SystemName, read_output
 
 TITLE = "IPMP group"
 EXAMPLE = "{type: ipmp, interface: ipmp0}"
+INSPECT = "ipmpstat -i"
 PLATFORMS = ("solaris",)
 RESTARTS = 0
 COMPARED = True

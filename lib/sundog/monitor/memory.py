@@ -11,6 +11,7 @@ from sundog.monitor.parts.linux_checks import read_linux
 
 TITLE = "physical memory"
 EXAMPLE = "{type: memory, warn: 90%}"
+INSPECT = "prstat -s rss 1 1"
 EVERY_S = 60.0
 IS_GAUGE = True
 PAGES = "unix:0:system_pages"

@@ -11,6 +11,7 @@ from sundog.monitor.parts.linux_checks import read_linux
 
 TITLE = "network link"
 EXAMPLE = "{type: nic, link: net1}"
+INSPECT = "dladm show-link"
 RESTARTS = 0
 COMPARED = True
 DLADM = "/usr/sbin/dladm"

@@ -13,6 +13,7 @@ from sundog.text import clean
 
 TITLE = "ping targets"
 EXAMPLE = "{type: ping, targets: [10.0.0.253, 10.0.0.254]}"
+INSPECT = "dladm show-link; netstat -rn"
 RESTARTS = 0
 COMPARED = True
 PING = "/usr/sbin/ping"

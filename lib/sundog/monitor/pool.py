@@ -22,6 +22,7 @@ from sundog.monitor.parts.reserved_space import LIST_SPACE, has_reserved_space
 
 TITLE = "health and usage of a pool"
 EXAMPLE = "{type: pool, pool: data, warn: 80%, forecast: 7d}"
+INSPECT = "zpool status -v {pool}; zfs list -r -o space {pool}"
 PLATFORMS = ("solaris",)
 EVERY_S = 60.0
 IS_GAUGE = True

@@ -10,6 +10,7 @@ from sundog.monitor.parts.linux_checks import read_linux
 
 TITLE = "process table"
 EXAMPLE = "{type: process-table, warn: 80%}"
+INSPECT = "prstat -t 1 1"
 EVERY_S = 60.0
 IS_GAUGE = True
 

@@ -23,6 +23,7 @@ from sundog.monitor.parts.linux_checks import read_linux
 
 TITLE = "root disk"
 EXAMPLE = "{type: root-disk, slow: 2s}"
+INSPECT = "zpool status -xv; iostat -En"
 EVERY_S = 60.0
 IS_GAUGE = True
 WITHIN_S = 20.0

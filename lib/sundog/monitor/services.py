@@ -14,6 +14,7 @@ from sundog.monitor.parts.host_checks import read_output
 
 TITLE = "SMF services"
 EXAMPLE = "{type: services, zone: web1}"
+INSPECT = "svcs -xv"
 SVCS = "/usr/bin/svcs"
 OWN = "svc:/system/sundog"
 FAILED_UNITS = ("/usr/bin/systemctl", "list-units", "--state=failed", "--plain", "--full", "--no-legend", "--no-pager")

@@ -22,6 +22,7 @@ from sundog.monitor.parts.linux_checks import read_linux
 
 TITLE = "virtual swap"
 EXAMPLE = "{type: swap, warn: 80%, bad: 98%}"
+INSPECT = "prstat -s size 1 1"
 EVERY_S = 60.0
 IS_GAUGE = True
 SWAP = "/usr/sbin/swap"

@@ -17,6 +17,7 @@ from sundog.method_args import build_params, parse_args
 from sundog.monitor import SILENT, TIMED_OUT, ask
 from sundog.monitor.parts.connection_pool import ConnectionPool
 from sundog.monitord import hang_inspection
+from sundog.monitord._zone_services import name_failed_service
 from sundog.monitord.check_order import CheckOrder, CheckSpec
 from sundog.monitord.command_cache import CommandCache
 from sundog.monitord.health_state import BAD, GOOD, INSPECT, PROBE, SECONDARY, UNKNOWN, ProbeResult
@@ -98,9 +99,9 @@ class CheckHost(Host):
 def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[ConnectionPool] = None) -> ProbeOutcome:
     """Run a check and return its outcome. An error in the check itself makes the result unknown."""
     if order.kind == INSPECT:
-        return ProbeOutcome(_inspect(answers, order), order.at, None)
+        return ProbeOutcome(name_failed_service(answers, order, _inspect(answers, order)), order.at, None)
     if order.spec.is_monitor:
-        return ProbeOutcome(_run_monitor(order, reserve), order.at, None)
+        return ProbeOutcome(name_failed_service(answers, order, _run_monitor(order, reserve)), order.at, None)
     host = CheckHost(answers, order)
     resource_identity: Optional[Mapping[str, str]] = None
     try:

@@ -35,9 +35,13 @@ class ServiceCommands:
         """Return the command that leads to the output of a service."""
         raise NotImplementedError
 
-    def describe_resource_log(self, node: str, group: str, resource: str) -> str:
-        """Return the advice on how to read the log of a resource, or with "*" of all resources of the group."""
+    def show_resource_log(self, group: str, resource: str) -> str:
+        """Return the command that prints the end of a resource's log."""
         raise NotImplementedError
+
+    def describe_resource_log(self, node: str, group: str, resource: str) -> str:
+        """Return that command as advice. Kept for programs of earlier releases."""
+        return f"on {node}, run '{self.show_resource_log(group, resource)}'"
 
     def show_processes(self, name: str) -> str:
         raise NotImplementedError

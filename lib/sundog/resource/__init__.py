@@ -107,6 +107,7 @@ RESOURCES = Family(
         "CLUSTER_WIDE": False,  # its `activity` also counts on hosts that are not among its group's nodes
         "USES_METHOD_SERVER": False,  # its methods may run in the method server; method_server/method.sh must list it
         "LATE_IMPORTS": (),  # the modules that its methods often import late, and the method server in advance
+        "INSPECT": "",  # the command that shows why its health check fails (parts/_inspections.py); "": its log
         "STOP_MAY_MISS": False,  # its stop does not remove a copy that was created by hand
         # Its role for clients (core/recovery/retries.py). An "application" serves them. So does a "container",
         # unless a resource in it has stopped. "support" does not, nor does "storage", which takes data over.

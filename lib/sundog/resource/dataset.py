@@ -23,6 +23,7 @@ from sundog.system.run import CommandFailed
 TITLE = "ZFS dataset"
 DRILL_ROLE = "dataset"
 EXAMPLE = "{type: dataset, dataset: shopweb/orders, quota: 200G}"
+INSPECT = "zfs list -r -o space,mounted {dataset}"
 SINCE = 2
 RECOVERY_ROLE = "support"
 STARTING = msg("is being mounted")

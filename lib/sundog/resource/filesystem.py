@@ -22,6 +22,7 @@ from sundog.system.run import CommandFailed, CommandResult
 TITLE = "file system on a shared disk"
 DRILL_ROLE = "other-storage"
 EXAMPLE = "{type: filesystem, device: /dev/dsk/c0t1d0s0, mountpoint: /shop}"
+INSPECT = "df -h {mountpoint}; iostat -En"
 SINCE = 2
 #: Without logging, fsck reads the whole disk.
 METHODS_S = (7200, 600)

@@ -25,6 +25,7 @@ from sundog.system.run import CommandFailed, Run
 TITLE = "floating IP address"
 DRILL_ROLE = "address"
 EXAMPLE = "{type: floating-ip, address: 10.0.0.100/24}"
+INSPECT = "dladm show-link; ipadm show-addr"
 KEYS_SINCE = {"zone": 2}
 METHODS_S = (120, 120)
 RECOVERY_ROLE = "support"

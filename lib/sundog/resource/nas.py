@@ -20,6 +20,7 @@ from sundog.system.run import CommandFailed
 TITLE = "NFS mount"
 DRILL_ROLE = "other-storage"
 EXAMPLE = "{type: nas, source: 'filer:/export/shop', mountpoint: /shop}"
+INSPECT = "nfsstat -m {mountpoint}"
 SINCE = 2
 METHODS_S = (120, 300)
 RECOVERY_ROLE = "support"

@@ -33,6 +33,7 @@ from sundog.system.run import CommandFailed, run
 TITLE = "replicated ZFS dataset"
 DRILL_ROLE = "dataset"
 EXAMPLE = "{type: zfs-replica, dataset: tank/shop}"
+INSPECT = "zpool status -xv; zfs list -o space"
 SINCE = 3
 KEYS_SINCE = {"standbys": 4}
 METHODS_S = (1800, 1800)

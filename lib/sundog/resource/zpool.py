@@ -39,6 +39,7 @@ if TYPE_CHECKING:
 TITLE = "ZFS pool"
 DRILL_ROLE = "other-storage"
 EXAMPLE = "{type: zpool, pool: shopweb}"
+INSPECT = "zpool status -v {pool}; zfs list -r -o space {pool}"
 METHODS_S = (1800, 1800)
 RECOVERY_ROLE = "storage"
 STARTING = msg("is being imported")

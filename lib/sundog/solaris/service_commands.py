@@ -24,14 +24,9 @@ class SmfCommands(ServiceCommands):
     def show_log(self, name: str) -> str:
         return f"svcs -L {name}"
 
-    def describe_resource_log(self, node: str, group: str, resource: str) -> str:
+    def show_resource_log(self, group: str, resource: str) -> str:
         instances = fmris.resource_fmri("*", group, resource, fmris.ANY_SEPARATOR)
-        return msg(
-            "on {node}, read the resource's SMF log. To print its path, run this command as shown (svcs "
-            "expands the pattern): 'svcs -L \"{instances}\"'",
-            node=node,
-            instances=instances,
-        )
+        return f'tail -30 $(svcs -L "{instances}")'
 
     def show_processes(self, name: str) -> str:
         return f"svcs -p {name}"

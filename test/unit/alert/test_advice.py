@@ -6,20 +6,16 @@ import re
 import pytest
 
 from sundog.cli.main import run
+from sundog.health.problem import Problem
 from sundog.incident import correlate, render
+from sundog.incident._present_causes import RootCauses
 from sundog.incident.history_files import FILE
 from sundog.language.matching import translate_line
 from unit.alert.test_incident import BEGAN, db, entry, lost
 
 BY_MONITOR = "sql: monitor page: refused"
-ASK = (
-    "repeat the health check: 'sundog monitor test db.page --node n3'; "
-    "see its earlier results: 'sundog monitor answers db.page'"
-)
-LOG = (
-    "on n3, read the resource's SMF log. To print its path, run this command as shown (svcs expands the pattern): "
-    "'svcs -L \"svc:/system/sundog/resource/*:db[,.]%s\"'"
-)
+UNHEALTHY = Problem("group-unhealthy", "db", "n3", "", "look inside", "db")
+FAIL_COUNT = Problem("failure-recorded", "db", "n3", "", "read the log", "db")
 
 
 def moved(why):
@@ -34,31 +30,35 @@ def todo(lines):
     return render.next_steps(correlate.build_incidents(lines, BEGAN + 10)[0])
 
 
-@pytest.mark.parametrize(
-    ("lines", "advice"),
-    [
-        (moved(f"ill on n3: {BY_MONITOR}"), ASK),
-        (moved("failed on n3: sql: exit 1"), LOG % "sql"),
-        (moved("failed on n3: it took too long"), LOG % "*"),
-        (ill("monitor page: refused"), ASK),
-        (ill("no process"), LOG % "sql"),
-        (ill("monitor page: refused") + moved(f"ill on n3: {BY_MONITOR}"), ASK),
-    ],
-)
-def test_the_advice_names_the_monitor_or_the_instance(lines, advice):
-    assert todo(lines) == [advice]
+def describe(lines, *problems):
+    """Return the next steps of the first incident, with these problems in the status."""
+    incident = correlate.build_incidents(lines, BEGAN + 10)[0]
+    rows = [one.as_json(BEGAN + after_s, 0) for one, after_s in problems]
+    return render.as_json(incident, RootCauses({"problems": rows}).select(incident))["todo"]
 
 
-def test_advice_names_the_monitor_of_a_group_that_stays_unhealthy():
-    why = f"ill on n3: {BY_MONITOR}; stays: no other node"
-    assert todo([entry(0, "GROUP-ILL", "n3", f"group db is {why}", group="db")])[1:] == [ASK]
+def test_an_unhealthy_group_has_the_remedy_of_the_status_and_no_other():
+    assert describe(ill("no process"), (UNHEALTHY, 0)) == ["look inside"]
+    assert describe(ill("no process"), (UNHEALTHY._replace(name="web", group="web"), 0)) == ["see 'sundog health'"]
+
+
+def test_a_past_failover_has_the_remedy_of_its_own_fail_count_only():
+    lines = moved(f"ill on n3: {BY_MONITOR}")
+    assert describe(lines, (FAIL_COUNT, 1), (UNHEALTHY, 5)) == ["read the log"]
+    assert describe(lines, (FAIL_COUNT, 600)) == describe(lines, (FAIL_COUNT._replace(node="n2"), 1)) == []
+
+
+def test_a_fail_count_has_the_remedy_of_its_root_cause():
+    cable = Problem("network-lost", "net0", "n3", "", "check the cable")
+    assert describe(moved("ill on n3: ip: cut off"), (cable, 0), (FAIL_COUNT._replace(caused_by=cable.id), 1)) == [
+        "check the cable"
+    ]
 
 
 @pytest.mark.parametrize(
     "lines",
     [
-        moved(f"ill on n3: {BY_MONITOR}"),
-        moved("failed on n3: sql: exit 1"),
+        ill("no process"),
         [lost(0)],
         [db(0, "OFFLINE", "n3", "no node can run it: x", was="n3")],
         [entry(0, "NO-LEADER", "n3", "x")],
@@ -85,5 +85,5 @@ def test_an_incident_is_shown_in_japanese(tmp_path, monkeypatch, capsys):
     story_told = ""
     for incident in ("100", "103"):
         assert run(["incident", "show", incident, "--directory", str(tmp_path)]) == 0
-        story_told += capsys.readouterr().out.rpartition("\n\n")[0]
+        story_told += capsys.readouterr().out.rpartition("\n\n")[0] + "\n"
     assert set(re.findall("[A-Za-z]{3,}", re.sub("'.*?'", "", story_told))) == {"sql", "page", "refused"}

@@ -79,7 +79,7 @@ def test_unplaceable_group_and_lost_quorum_are_reported_while_they_last() -> Non
     assert render.render_headline(nowhere) == "web is down: no node can run it; n1 is down" and not nowhere.ended
     assert render.render_text(nowhere).splitlines()[0].count("no node can run it") == 1
     assert render.incident_kinds(nowhere) == {"down", "no-host", "host-lost"}
-    assert render.next_steps(nowhere)[0] == "run 'sundog explain web' to see why no node can run it"
+    assert render.next_steps(nowhere)[0] == "if no node can run the group, run 'sundog explain web' to see why"
     assert (nowhere.groups[0].away_s or 0) > 10
     two = nowhere._replace(groups=(*nowhere.groups, nowhere.groups[0]._replace(group="db")))
     assert render.render_headline(two) == "web, db are down: no node can run them; n1 is down"
@@ -134,7 +134,7 @@ def test_failure_soon_after_another_joins_its_incident_and_a_later_one_does_not(
     assert (soon.groups[0].away_s, later.groups[0].away_s, soon.id, later.id) == (10, 5, "100", "300")
     assert render.render_headline(later) == "resource db of db failed on n1; db recovered on n1"
     assert render.incident_kinds(later) == {"well"}
-    assert render.next_steps(later)[0].startswith("on n1, read the resource's SMF log")
+    assert not render.next_steps(later), "only the status knows whether anything is left to do"
 
 
 def test_incident_of_an_unhealthy_group_stays_open_until_it_recovers() -> None:

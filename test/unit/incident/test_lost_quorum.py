@@ -107,7 +107,7 @@ def test_node_that_was_only_cut_off_counts_no_downtime(tmp_path):
         ]
         assert {(one["state"], one["away_s"]) for one in incident["groups"]} == {("unknown", None)}
         assert await read_downtime_s(remote, "db") == 0
-        assert "sundog status" in incident["todo"][-1]
+        assert "sundog site takeover west" in incident["todo"][-1]
         (visible,) = queries.incidents(remote.paths.var, 9, visible=["db"])["incidents"]
         assert "web" not in str(visible)
         cluster.heal()

@@ -5,6 +5,7 @@ from typing import Annotated, Optional, TypedDict
 from sundog.control.replies.common import Reply
 from sundog.control.replies.groups import MethodLog
 from sundog.control.replies.optional import NotRequired
+from sundog.control.replies.status import HealthProblem
 from sundog.json_types import Plain
 
 
@@ -112,6 +113,12 @@ class IncidentCheck(TypedDict):
     warning: Annotated[bool, "True for a warning."]
 
 
+class IncidentProblem(HealthProblem):
+    """A root cause of an incident, as the status has it now."""
+
+    consequences: NotRequired[Annotated[list[str], "The messages of the problems that follow from it."]]
+
+
 class IncidentReport(TypedDict):
     """One incident."""
 
@@ -132,6 +139,7 @@ class IncidentReport(TypedDict):
     lasted_s: Annotated[Optional[float], "The duration in seconds; null if unknown."]
     text: Annotated[str, "The full report, for people."]
     todo: Annotated[list[str], "The next steps."]
+    problems: NotRequired[Annotated[list[IncidentProblem], "Its root causes that the status still has."]]
     data_risks: NotRequired[Annotated[list[str], "A sentence for each possible loss of writes and each double run."]]
     double_run: NotRequired[Annotated[Optional[IncidentDoubleRun], "The double run that it is about, or null."]]
     groups: Annotated[list[IncidentGroup], "The groups affected."]

@@ -104,6 +104,7 @@ class MonitorCheckSpec(CheckSpec):
     start_wait_s: Annotated[float, "The time that the service has to come up, in seconds."]
     resource_zone: NotRequired[Annotated[str, "The zone that has the processes of the monitor's resource."]]
     resource_instance: NotRequired[Annotated[str, "Without a zone: the SMF instance that has those processes."]]
+    service_zone: NotRequired[Annotated[str, "The zone whose failed services a bad result names."]]
     named_server: NotRequired[Annotated[NamedServer, "Replaces those two if the monitor uses a host name."]]
     zone: NotRequired[Annotated[str, "The zone in which the check runs."]]
     question: NotRequired[Annotated[str, "A key for these settings, which `found` sends back."]]

@@ -138,6 +138,14 @@ class SilentSite(TypedDict):
     waiting: Annotated[list[str], "The groups that stay down because the site may have taken them over."]
 
 
+class ProblemCommand(TypedDict):
+    """A command of a problem's next step."""
+
+    action: Annotated[str, "`inspect` if it only shows the cause; otherwise the `action` of `next_step`."]
+    command: Annotated[str, "The command line, for root."]
+    node: Annotated[Optional[str], "The node on which to run it; null for any node."]
+
+
 class ProblemExtras(TypedDict):
     """Fields that only some problems have."""
 
@@ -145,6 +153,7 @@ class ProblemExtras(TypedDict):
     id: NotRequired[Annotated[str, "The problem's ID. Releases before 0.4.0 lack it and the next two fields."]]
     caused_by: NotRequired[Annotated[Optional[str], "The `id` of its root cause; null for a root cause."]]
     next_step: NotRequired[Annotated[Optional[dict[str, str]], "For a root cause: an `action` with its fields."]]
+    commands: NotRequired[Annotated[list[ProblemCommand], "For a root cause: the commands of its remedy, in order."]]
     site: NotRequired[Annotated[SilentSite, "Only for `site-unreachable`."]]
 
 

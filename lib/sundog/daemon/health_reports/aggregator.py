@@ -28,6 +28,7 @@ from sundog.health.evidence import ClusterView, Evidence, NodeReport
 from sundog.health.problem import Notice, Problem, overall_health, sort_worst_first
 from sundog.health.problem_start_times import Onset, Onsets
 from sundog.json_types import Plain
+from sundog.resource.parts._inspections import find_inspection
 
 #: An unchanged report is repeated at this interval, and counts as missing after three were lost.
 REFRESH_S = 10.0
@@ -141,6 +142,7 @@ class HealthAggregator:
             rebooted=rebooted,
             observer=self._name,
             relayed_node=relayed_node,
+            find_inspection=find_inspection,
             has_listened=has_quorum or now - self._started_at >= node.links.patience_s,
             virtual_machines={
                 name: VirtualMachine(item.report.hypervisor, item.report.system_uuid)

@@ -22,7 +22,6 @@ from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.health_reports import disk_space
-from sundog.daemon.health_reports._impaired_networks import find_network_problems
 from sundog.daemon.health_reports._lossy_links import find_lossy_link_problems
 from sundog.daemon.health_reports.pool_data_errors import DataErrorMonitor
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
@@ -35,6 +34,7 @@ from sundog.daemon.tasks import in_thread
 from sundog.daemon.timestamps.group_state_times import GroupTimestamps
 from sundog.errors import SundogError
 from sundog.health import core_evidence, group_problems, health_check_problems, replica_problems, service_state
+from sundog.health._impaired_networks import find_network_problems
 from sundog.health.evidence import NodeReport
 from sundog.health.problem import Problem, sort_worst_first
 from sundog.health.redundancy import find_ping_target_problems

@@ -56,6 +56,9 @@ class CheckLists:
         for one in monitors:
             if definition is not None and one.name in specs:
                 specs[one.name].update(specs_and_status_rows.locate_processes(self._execution.manager, definition, one))
+                resource = definition.find_resource(one.resource)
+                if resource is not None and resource.recovery_role == "container":
+                    specs[one.name]["service_zone"] = str(getattr(resource.params, "zone", ""))
         for one in monitors:
             if MONITORS.hook(one.type, "RUNS_COMMANDS"):
                 specs[one.name]["variables"] = self._execution.variables.for_monitor(group, one)

@@ -87,6 +87,7 @@ async def read_incidents(call: SharedCall, lines: int, id: str, group: str, plan
             group=group,
             planned=planned,
             visible=None if call.caller.rights.read else sorted(call.caller.rights.groups),
+            problems=call.daemon.status().get("problems", []),
         ),
     }
 

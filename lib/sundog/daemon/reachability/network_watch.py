@@ -32,6 +32,7 @@ from sundog.daemon.reachability.client_networks import ClientNetwork, find_clien
 from sundog.daemon.reachability.contacts import ContactTracker
 from sundog.daemon.tasks import Alarm, in_thread, sleep_aligned
 from sundog.errors import SundogError
+from sundog.health._impaired_networks import find_network_problems
 from sundog.kinds import MOVE
 from sundog.messages import msg, strerror
 from sundog.peer_requests import PeerClient
@@ -83,6 +84,7 @@ class NetworkWatch:
         self._findings: dict[str, _Finding] = {}  # by the key in `list_contacts`
         self._reported: tuple[LostNetwork, ...] = ()
         self._errors: set[str] = set()
+        self._impaired: set[str] = set()  # as logged
 
     def start(self) -> None:
         if not self._daemon.cluster.single:
@@ -165,6 +167,7 @@ class NetworkWatch:
         try:
             while True:
                 self._tracker.run_round(self._networks)
+                self._log_impaired()
                 is_needed = self._share_contacts() or bool(self._links.troubled)
                 if is_needed or self._findings:
                     self._judge_alarm.set(self._daemon.loop.time() + _STEP_S)
@@ -185,6 +188,17 @@ class NetworkWatch:
         if is_needed:
             daemon.submit(ContactsListed(contacts))
         return is_needed
+
+    def _log_impaired(self) -> None:
+        daemon = self._daemon
+        impaired = self._list_impaired()
+        for problem in find_network_problems(daemon.name, impaired, daemon.node.ledger.format):
+            if problem.name not in self._impaired:
+                daemon.log("NETWORK-IMPAIRED", "warning", problem.message, node=daemon.name)
+        for network in sorted(self._impaired - impaired.keys() - {loss.subnet for loss in self._reported}):
+            text = msg("{node} reaches network {network} again", node=daemon.name, network=network)
+            daemon.log("NETWORK-STEADY", "notice", text, node=daemon.name)
+        self._impaired = set(impaired)
 
     def _log_error_once(self, subject: str, error: str) -> None:
         if subject not in self._errors:

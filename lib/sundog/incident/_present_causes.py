@@ -1,0 +1,69 @@
+"""Finds in the status the root causes of an incident, so that it has the same cause and next step. Pure."""
+
+from typing import Any, Mapping, Optional, Sequence
+
+from sundog.health.problem_codes import OUTAGE_CODES
+from sundog.health.problem_folds import fold_problems
+from sundog.incident.entry_fields import entry_check_result
+from sundog.incident.model import OFF, SERVES, Incident
+from sundog.incident.timestamps import parse_timestamp
+from sundog.messages import msg
+
+Problem = Mapping[str, Any]
+
+_MAX_CONSEQUENCES = 10
+#: A fail count that appears later than this after an incident's last entry is that of another incident.
+_LATEST_ONSET_S = 30.0
+
+
+class RootCauses:
+    """`status` is None if the coordinator does not answer."""
+
+    def __init__(self, status: Optional[Mapping[str, Any]]) -> None:
+        self._folds: list[list[Problem]] = fold_problems(status.get("problems", ()) if status else ())
+
+    def list_problems(self) -> list[Problem]:
+        """Return all problems. A root cause has the messages of its `consequences`."""
+        return [problem for fold in self._folds for problem in (_add_consequences(fold), *fold[1:])]
+
+    def select(self, incident: Incident) -> list[Problem]:
+        """Return the present causes of the incident's loss of quorum, and of its nodes, groups and host monitor."""
+        down = {one.node for one in incident.nodes if not one.back and not one.cut_off_leader}
+        outcomes = {one.group: one for one in incident.groups}
+        host_monitor = None
+        if incident.finding and not incident.finding.group and not incident.ended:
+            check = entry_check_result(incident.entries[0])
+            host_monitor = incident.finding.node, check.monitor or check.resource
+
+        def is_reported(problem: Problem) -> bool:
+            code = problem["code"]
+            outcome = outcomes.get(problem.get("group") or "")
+            if code == "no-quorum":
+                return bool(incident.leaderless)
+            if code == "host-monitor-failed":
+                return (problem["node"], problem["subject"]["name"]) == host_monitor
+            if outcome is None:
+                return code == "node-down" and problem["node"] in down
+            if code == "failure-recorded":
+                since = parse_timestamp(incident.changed) + _LATEST_ONSET_S
+                return problem["since"] <= since and problem["node"] in (None, outcome.was) and not incident.asked
+            is_down = not incident.ended and outcome.state not in (SERVES, OFF)
+            return is_down and code in (*OUTAGE_CODES, "group-awaits-site")
+
+        folds = [fold for fold in self._folds if "id" in fold[0] and any(map(is_reported, fold))]
+        if incident.leaderless:  # its own cause names the missing votes
+            folds = [[root, *(one for one in rest if one["code"] != "no-quorum")] for root, *rest in folds]
+        return [_add_consequences(fold) for fold in folds]
+
+
+def list_site_groups(problem: Problem) -> list[str]:
+    """Return the groups that ran at a silent site, or wait for it."""
+    return [*problem["site"]["groups"], *problem["site"].get("waiting", ())]
+
+
+def _add_consequences(fold: Sequence[Problem]) -> Problem:
+    root, *consequences = fold
+    messages = [one["message"] for one in consequences[:_MAX_CONSEQUENCES]]
+    if len(consequences) > len(messages):
+        messages.append(msg("{count} more; see 'sundog health --all'", count=len(consequences) - len(messages)))
+    return {**root, "consequences": messages} if messages else root

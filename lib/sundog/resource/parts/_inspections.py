@@ -1,0 +1,57 @@
+"""Finds the command that shows an operator why a resource or monitor has failed. health/next_steps.py advises it.
+
+A type names its command in INSPECT. A command with parameters needs the resource, so it runs on the group's owner.
+Any other is about the host on which the failure happened.
+"""
+
+import shlex
+from typing import Optional, Union
+
+from sundog import platforms
+from sundog.config.model import Cluster, Monitor, Resource
+from sundog.core.cause import codes
+from sundog.errors import ConfigProblem
+from sundog.kinds import MONITORS
+from sundog.resource import RESOURCES, by_hook
+from sundog.resource.parts import zone_file
+from sundog.solaris.zone.brands import get_brand
+
+
+def find_inspection(cluster: Cluster, group: str, cause: codes.Cause, owner: str) -> Optional[tuple[str, str]]:
+    """Return the node and the command, or None if none is known. `group` is "" for a host monitor.
+
+    The code of `cause` is FAILED if the resource does not run, and NONE for a mere warning. `owner` may be "".
+    """
+    definition = cluster.groups.get(group)
+    monitors = definition.monitors if definition and cause.resource else cluster.monitors
+    monitor = next((one for one in monitors if one.name == cause.monitor), None)
+    resource = definition.find_resource(cause.resource) if definition else None
+    for part in filter(None, (monitor, resource) if cause.code != codes.FAILED else ()):
+        template = _find_template(part)
+        if template and "{" not in template:
+            return cause.node, template
+        if template and owner:
+            return owner, template.format_map(
+                {key: shlex.quote(str(one)) for key, one in part.params._asdict().items()}
+            )
+    if resource is None or cause.code == codes.NONE:
+        return None
+    zone = getattr(resource.params, "zone", "")
+    service = by_hook(resource.type, "stands_for", resource.params)  # "" for a service of a zone
+    is_zone = resource.recovery_role == "container" and cause.code != codes.FAILED
+    if zone and owner and (is_zone or service == ""):
+        text = cluster.files.get(getattr(resource.params, "config", ""), "")
+        has_smf = get_brand(zone_file.global_properties(text).get("brand", "")).smf
+        return owner, f"zlogin {zone} svcs -xv" if has_smf else f"zlogin -C {zone}"
+    commands = platforms.current().commands
+    return cause.node, commands.explain(service) if service else commands.show_resource_log(group, resource.name)
+
+
+def _find_template(part: Union[Resource, Monitor]) -> str:
+    """Return the type's command. Those are commands of Solaris, for the global zone."""
+    if platforms.current().name != "solaris" or getattr(part, "zone", ""):
+        return ""
+    try:
+        return (MONITORS if isinstance(part, Monitor) else RESOURCES).hook(part.type, "INSPECT") or ""
+    except ConfigProblem:  # the type's file is gone
+        return ""

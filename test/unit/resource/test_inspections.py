@@ -1,0 +1,59 @@
+"""The command that shows the cause of a failure suits the type, and runs on the node that has the evidence."""
+
+import pytest
+
+from sundog import resource
+from sundog.config.load import parse
+from sundog.core.cause import codes
+from sundog.kinds import MONITORS
+from sundog.resource.parts._inspections import find_inspection
+
+SOURCE = """
+cluster: shop
+mode: single
+groups:
+  erp:
+    resources:
+      data: {type: zpool, pool: tank}
+      ip: {type: floating-ip, address: 192.0.2.100/24}
+      box: {type: zone, zone: erp1, config: zones/erp1.cfg, needs: [data]}
+      vm: {type: zone, zone: vm1, config: zones/vm1.cfg, needs: [data]}
+      inner: {type: service, zone: erp1, fmri: 'svc:/site/inner:default'}
+      outer: {type: service, fmri: 'svc:/site/outer:default'}
+    monitors:
+      smf: {type: services, zone: erp1, resource: box}
+"""
+FILES = {
+    "zones/erp1.cfg": "create -b\nset zonepath=/tank/erp1\nset brand=lipkg\n",
+    "zones/vm1.cfg": "create -b\nset zonepath=/tank/vm1\nset brand=bhyve\n",
+}
+LOG = 'tail -30 $(svcs -L "svc:/system/sundog/resource/*:erp[,.]%s")'
+
+
+@pytest.mark.parametrize(
+    ("code", "name", "monitor", "owner", "expected"),
+    [
+        (codes.UNHEALTHY, "box", "smf", "n2", ("n2", "zlogin erp1 svcs -xv")),
+        (codes.UNHEALTHY, "box", "smf", "", ("n1", LOG % "box")),
+        (codes.FAILED, "box", "", "n2", ("n1", LOG % "box")),
+        (codes.NONE, "box", "", "n1", None),
+        (codes.UNHEALTHY, "vm", "", "n2", ("n2", "zlogin -C vm1")),
+        (codes.FAILED, "inner", "", "n2", ("n2", "zlogin erp1 svcs -xv")),
+        (codes.FAILED, "outer", "", "n2", ("n1", "svcs -x svc:/site/outer:default")),
+        (codes.UNHEALTHY, "ip", "", "n2", ("n1", "dladm show-link; ipadm show-addr")),
+        (codes.UNHEALTHY, "data", "", "n2", ("n2", "zpool status -v tank; zfs list -r -o space tank")),
+        (codes.UNHEALTHY, "removed", "", "n2", None),
+    ],
+)
+def test_the_command_for_a_failure_on_n1(monkeypatch, code, name, monitor, owner, expected):
+    monkeypatch.setenv("SUNDOG_PLATFORM", "solaris")
+    cluster = parse(SOURCE, name="cluster.yaml", types=resource.parameters(), files=FILES)
+    assert find_inspection(cluster, "erp", codes.Cause(code, "n1", resource=name, monitor=monitor), owner) == expected
+
+
+@pytest.mark.parametrize("family", [resource.RESOURCES, MONITORS])
+def test_a_command_names_only_required_parameters(family):
+    for name in family.names():
+        params = family.module(name).Params
+        if template := family.hook(name, "INSPECT"):
+            assert template.format_map({key: "x" for key in params._fields if key not in params._field_defaults})
