@@ -114,7 +114,9 @@ class Message(NamedTuple):
 
     @property
     def groups(self) -> list[str]:
-        return self._named("group")
+        named = self._named("group")
+        runs = (self.facts.get("takeover") or {}).get("double_runs", ())
+        return sorted([*named, *{run["group"] for run in runs}.difference(named)])
 
     @property
     def nodes(self) -> list[str]:

@@ -73,7 +73,7 @@ def incident_message(
 def _lead_with_sites(incident: Incident, causes: Sequence[Mapping[str, Any]]) -> str:
     """Return a headline that begins with the silent sites. It ends there if they account for all groups."""
     sites = [cause for cause in causes if "site" in cause]
-    if not sites:
+    if not sites or incident.takeover:
         return render.render_headline(incident)
     parts = [site["message"] for site in sites]
     stranded = {group for site in sites for group in list_site_groups(site)}

@@ -40,6 +40,13 @@ MESSAGES: dict[str, JournalCode] = {
     "LAST-ROUND": JournalCode(
         817, NOTICE, "owner", "the age of the replica on which a group is taken over; only in the cluster history"
     ),
+    "SITE-TAKEOVER": JournalCode(
+        543,
+        WARNING,
+        "the node",
+        "an operator has taken over from a lost site; only in the cluster history",
+        msg("see 'sundog status' before you reconnect the sites"),
+    ),
     "NODE-LEAVES": JournalCode(
         580, NOTICE, "the node", "the node's coordinator is shutting down cleanly; only in the cluster history"
     ),

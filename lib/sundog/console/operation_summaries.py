@@ -60,6 +60,7 @@ SUMMARIES = {
     "site-plan": "Preview the switchover or takeover of a site",
     "start-despite-silent-site": "Start a group that waits for a silent site",
     "site-switchover": "Move all groups to a site",
+    "site-takeover": "Record the author of a takeover",
     "site-abandon": "Give up a takeover before the sites reconnect",
     "replicas": "List the replicated datasets",
     "replica-sync": "Send a replica's latest writes to its standbys now",

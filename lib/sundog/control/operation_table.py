@@ -493,6 +493,12 @@ OPERATIONS: dict[str, Operation] = {
         "Begins to move all groups to a site. `nodes` has the target of each group that `site-plan` moves "
         "or starts; the request is refused if that plan has changed. `move_votes` needs the right `configure`",
     ),
+    "site-takeover": Operation(
+        COMMAND,
+        CONFIGURE,
+        {"site": TEXT, "by": OPTIONAL_TEXT},
+        "Records the author of a takeover that needs no forced quorum. It starts no group",
+    ),
     "site-abandon": Operation(
         COMMAND,
         CONFIGURE,

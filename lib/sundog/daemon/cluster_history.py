@@ -41,6 +41,7 @@ _LOCAL_CODES = (
     "LAST-WORDS",
     "SELF-FENCING",
     "DOUBLE-OWNER",
+    entry_fields.SITE_TAKEOVER,
     *entry_fields.WARNING_SOURCES,
 )
 #: With these causes, Sundog itself has decided that a group stays offline.

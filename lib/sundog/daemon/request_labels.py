@@ -27,6 +27,7 @@ _LABELS = {
     "fence-test": msg_in("request", "fence-test"),
     "drill": msg_in("request", "drill"),
     "site switchover": msg_in("request", "site switchover"),
+    "site takeover": msg_in("request", "site takeover"),
     "site abandon": msg_in("request", "site abandon"),
     "quorum force": msg_in("request", "quorum force"),
     "replica pause": msg_in("request", "replica pause"),

@@ -58,7 +58,7 @@ class NodeReport(NamedTuple):
     awaited_services: Mapping[str, tuple[HostServiceProblem, ...]] = {}  # by starting group
     verdicts: Optional[Mapping[str, Verdict]] = None  # by group; None if an earlier release wrote or forwarded it
     last_rounds: Mapping[str, str] = {}  # group -> the time of this node's copy, while no source updates it
-    kept_datasets: Mapping[str, str] = {}  # group -> the first dataset with kept data
+    kept_datasets: Mapping[str, str] = {}  # only earlier releases report it
 
 
 class ClusterView(NamedTuple):
@@ -99,6 +99,7 @@ class Evidence(NamedTuple):
     relayed_node: Optional[str] = None  # the member that the observer reaches only through a quorum device
     #: The node and the command that show why something has failed (resource/parts/_inspections.py).
     find_inspection: Callable[[Cluster, str, Cause, str], Optional[tuple[str, str]]] = lambda *failure: None
+    takeover: str = ""  # the state of the observer's last takeover, from _takeover_state.py; "" if there was none
 
     def is_up(self, node: str) -> bool:
         """Return whether the node sends heartbeats and, if there is quorum to admit it, has joined the cluster."""

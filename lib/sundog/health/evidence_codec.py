@@ -56,7 +56,6 @@ def read_report(plain: Mapping[str, Any]) -> NodeReport:
         },
         verdicts=_read_verdicts(plain.get("verdicts")),
         last_rounds=_texts(plain.get("last_rounds", {})),
-        kept_datasets=_texts(plain.get("kept_datasets", {})),
     )
 
 
@@ -86,6 +85,7 @@ def _read_problem(fields: list[Any]) -> Problem:
         str(remedy),
         str(group) if group else None,
         bool(planned),
+        *map(int, fields[7:_REPORTED_FIELDS]),
     )
     if problem.code not in PROBLEM_TYPES:
         # A later version reported this code. This version cannot evaluate the problem, but must not hide it.

@@ -14,7 +14,8 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry
 from sundog.core.placement import manual_standbys
 from sundog.health import service_state
 from sundog.health._applications import is_blame_uncertain
-from sundog.health.evidence import Evidence, NodeReport
+from sundog.health._takeover_state import ABANDONED, REVERSIBLE
+from sundog.health.evidence import Evidence
 from sundog.health.problem import NextStep, Problem
 from sundog.health.votes import VoteCount
 from sundog.messages import join, msg
@@ -29,6 +30,7 @@ _ADVICE = {
 #: The arguments of `sundog` for each action.
 _COMMANDS = {
     "site-takeover": "site takeover {site}",
+    "site-abandon": "site abandon {site}",
     "move-votes": "site switchover {site} --move-votes",
     "force-quorum": "quorum force",
     "fence-confirm": "fence confirm {node}",
@@ -70,6 +72,8 @@ def choose_routine_step(problem: Problem) -> Optional[NextStep]:
 
 def add_next_step(root: Problem, consequences: Sequence[Problem], evidence: Evidence, votes: VoteCount) -> Problem:
     """Return the root cause with its next step, if it has one."""
+    if root.site is not None and root.site["takeover"] == ABANDONED:
+        return root  # the site lacks quorum on purpose
     step = _choose_takeover(root, evidence) or _choose_release([root, *consequences], evidence, votes)
     step = step or _choose_group_step(root, consequences, evidence) or choose_routine_step(root)
     advice = _advise_start(root, evidence)
@@ -190,10 +194,8 @@ def _choose_group_step(root: Problem, consequences: Sequence[Problem], evidence:
         return {"action": "move-votes", "site": root.name}
     if waiting := _list_waiting_groups([root, *consequences], evidence):
         return {"action": "start-despite-silent-site", "group": waiting[0]}
-    if root.code == "replica-kept-data":
-        dataset = evidence.reports.get(root.node or "", NodeReport()).kept_datasets.get(group)
-        if dataset:
-            return {"action": "discard-kept", "group": group, "node": root.node or "", "dataset": dataset}
+    if root.site is not None and root.site["takeover"] == REVERSIBLE:
+        return {"action": "site-abandon", "site": evidence.cluster.nodes[evidence.observer].site}
     return None
 
 

@@ -4,7 +4,7 @@ Each node reports on its own copies, and a source also on the lag of its standby
 so lags are rounded down to one significant digit.
 """
 
-from typing import Any, Iterable, Iterator, Mapping, Optional
+from typing import Any, Iterable, Iterator, Mapping, Optional, Sequence
 
 from sundog._cautions import interrupting_users
 from sundog.config.replica_fields import set_aside_command
@@ -13,9 +13,10 @@ from sundog.core.lead import cluster_stop
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
 from sundog.durations import format_duration
+from sundog.health._kept_data import describe_kept, sort_newest_first
 from sundog.health.evidence import Evidence
-from sundog.health.problem import Problem, join_names
-from sundog.messages import msg
+from sundog.health.problem import Problem
+from sundog.messages import join, msg
 from sundog.text import clean, format_bytes
 
 Replica = Mapping[str, Any]  # as in the status
@@ -23,6 +24,7 @@ Replica = Mapping[str, Any]  # as in the status
 #: A pause excuses this much lag. Beyond it, the pause may have been forgotten, so alerts are sent.
 PLANNED_LAG_S = 3600.0
 _MAX_REMEDY_CHARS = 300
+_MAX_KEPT = 3
 
 
 def find_node_problems(node: str, replicas: Iterable[Replica], ledger: Ledger) -> Iterator[Problem]:
@@ -54,11 +56,6 @@ def list_last_rounds(node: str, replicas: Iterable[Replica], ledger: Ledger) -> 
         elif not has_source and copy and copy["age_s"] is None:
             rounds[replica["group"]] = ""
     return rounds
-
-
-def list_kept_datasets(node: str, replicas: Iterable[Replica]) -> dict[str, str]:
-    """Return the first kept dataset of each group on `node`."""
-    return {one["group"]: kept[0]["name"] for one in replicas if (kept := one["copies"].get(node, {}).get("kept"))}
 
 
 def find_pauses(evidence: Evidence) -> Iterator[Problem]:
@@ -118,27 +115,35 @@ def _own_problems(replica: Replica, node: str) -> Iterator[Problem]:
             group,
         )
     if copy["kept"]:
-        names = [kept["name"] for kept in copy["kept"]]
-        yield Problem(
-            "replica-kept-data",
-            group,
-            node,
-            msg(
-                "{node} keeps data of group {group} that the source does not have: {datasets}",
-                node=node,
-                group=group,
-                datasets=join_names(names),
-            ),
-            msg(
-                "try it with 'sundog drill {group} --kept {dataset} --node {node}', "
-                "serve it with 'sundog replica restore {group} {dataset} --node {node}', "
-                "or destroy it with 'sundog replica discard {group} {dataset} --node {node}'",
-                group=group,
-                dataset=names[0].rpartition("/")[2],
-                node=node,
-            ),
-            group,
-        )
+        yield _kept_data_problem(group, node, copy["kept"])
+
+
+def _kept_data_problem(group: str, node: str, kept: Sequence[Mapping[str, Any]]) -> Problem:
+    """Only the operator knows which data is wanted: the newest may be that of a mistaken takeover."""
+    shown = [describe_kept(one, format_iso_time) for one in sort_newest_first(kept)[:_MAX_KEPT]]
+    if len(kept) > _MAX_KEPT:
+        shown.append(msg("{count} older ones", count=len(kept) - _MAX_KEPT))
+    return Problem(
+        "replica-kept-data",
+        group,
+        node,
+        msg(
+            "{node} keeps data of group {group} that the source does not have: {datasets}",
+            node=node,
+            group=group,
+            datasets=join("; ", shown),
+        ),
+        msg(
+            "try it with 'sundog drill {group} --kept {dataset} --node {node}', "
+            "serve it instead of the present data with 'sundog replica restore {group} {dataset} --node {node}', "
+            "or destroy it with 'sundog replica discard {group} {dataset} --node {node}'",
+            group=group,
+            dataset=kept[0]["name"].rpartition("/")[2] if len(kept) == 1 else "DATASET",
+            node=node,
+        ),
+        group,
+        occurrences=len(kept),
+    )
 
 
 def _unknown_lag_problems(replica: Replica, node: str, ledger: Ledger) -> Iterator[Problem]:

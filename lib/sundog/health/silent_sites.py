@@ -2,10 +2,11 @@
 
 from typing import Iterator, Optional, Sequence
 
-from sundog.core.cause.utc_times import format_iso_time
+from sundog.core.cause.utc_times import format_iso_time, format_utc
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.core.placement.manual_standbys import home_node
 from sundog.health import votes
+from sundog.health._takeover_state import ABANDONED, FINAL, REVERSIBLE
 from sundog.health.evidence import Evidence
 from sundog.health.problem import Problem, join_names
 from sundog.messages import join, msg, msg_plural
@@ -25,14 +26,62 @@ def find_silent_sites(evidence: Evidence, problems: Sequence[Problem]) -> Iterat
             continue
         groups = _list_stranded_groups(evidence, nodes)
         copies = [copy for group in groups if (copy := _find_newest_copy(evidence, group))]
+        is_written_off = set(nodes) <= set(evidence.ledger.written_off)
+        takeover = evidence.takeover if is_written_off or evidence.takeover == ABANDONED else ""
         yield Problem(
             "site-unreachable",
             site,
             None,
-            join("; ", _describe(site, groups, copies, waiting)),
-            msg("check the power at site {site}, and the network to it", site=site),
+            join("; ", [*_describe(site, groups, copies, waiting), *_describe_takeover(evidence, takeover)]),
+            _advise(evidence, site, takeover),
             is_critical=bool(groups or waiting) or _has_cost_quorum(evidence, site, problems),
-            site={"groups": groups, "copies": copies, "waiting": waiting},
+            site={"groups": groups, "copies": copies, "waiting": waiting, "takeover": takeover},
+        )
+
+
+def _advise(evidence: Evidence, site: str, takeover: str) -> str:
+    """The reconnection makes a takeover final, so neither site is told to reconnect without a word about that."""
+    if takeover == ABANDONED:
+        return msg("reconnect the sites now")
+    if takeover == FINAL:
+        return msg(
+            "restore the network to site {site}, and then its power; if it still runs, its nodes are then reset, "
+            "and its writes become kept data",
+            site=site,
+        )
+    if takeover == REVERSIBLE:
+        return msg(
+            "if site {site} still runs, run 'sundog site abandon {here}' before you reconnect the sites; "
+            "if it was lost, restore its network, and then its power",
+            site=site,
+            here=evidence.cluster.nodes[evidence.observer].site,
+        )
+    check = msg("check the power at site {site}, and the network to it", site=site)
+    if not _runs_group_of(evidence, evidence.cluster.sites[site]):
+        return check
+    caution = msg("if that site has taken over, run 'sundog site abandon {site}' there before you reconnect", site=site)
+    return join("; ", [check, caution])
+
+
+def _runs_group_of(evidence: Evidence, nodes: Sequence[str]) -> bool:
+    """Return whether a group that these silent nodes could take over is online elsewhere."""
+    return evidence.has_quorum and any(
+        entry.state == ONLINE and entry.owner not in nodes and not set(nodes).isdisjoint(group.nodes)
+        for name, group in evidence.cluster.groups.items()
+        for entry in [evidence.ledger.groups.get(name, NEW_ENTRY)]
+    )
+
+
+def _describe_takeover(evidence: Evidence, takeover: str) -> Iterator[str]:
+    forced = evidence.ledger.forced
+    if takeover == ABANDONED:
+        yield msg("the takeover was abandoned")
+    elif takeover and forced is not None:
+        yield msg(
+            "{user} took over at site {site} at {time}",
+            user=forced.by,
+            site=evidence.cluster.nodes[evidence.observer].site,
+            time=format_utc(forced.at),
         )
 
 

@@ -32,6 +32,7 @@ LAST_HEARD = "LAST-HEARD"
 QUORUM_LOST = "QUORUM-LOST"
 STILL_HEARD = "STILL-HEARD"
 LAST_ROUND = "LAST-ROUND"
+SITE_TAKEOVER = "SITE-TAKEOVER"
 #: The codes of the owner's health checks. A local restart of a resource changes nothing in the ledger.
 HEALTH_CHECK_CODES = ("RESOURCE-ILL", "RESTARTING", "RESOURCE-WELL", SERVICE_DOWN)
 

@@ -5,6 +5,7 @@ from typing import Any, Iterator, Mapping, Optional, Sequence
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields
+from sundog.incident._takeovers import merge_takeovers
 from sundog.incident.double_runs import DoubleRunEvidence, find_double_runs
 from sundog.incident.model import OFF, SERVES, Entry, Incident, NodeFinding
 from sundog.incident.timestamps import parse_timestamp
@@ -18,7 +19,7 @@ _EXCERPT_TEXTS = ("node", "resource", "method", "logged", "result", "file")
 
 
 def add_group_details(incidents: Sequence[Incident], history: Sequence[Entry]) -> list[Incident]:
-    """Return the incidents with these details, and with a further incident for each double run."""
+    """Return the incidents with these details, and with a further incident for each double run without a takeover."""
     result = [_with_configuration_changes(_with_reasons_for_waiting(one)) for one in incidents]
     rounds = {
         _identify_start(entry): time
@@ -51,7 +52,9 @@ def add_group_details(incidents: Sequence[Incident], history: Sequence[Entry]) -
         _append(
             result, periods.find_incident(run.group, parse_timestamp(time)), run.group, "double_runs", run._asdict()
         )
-    for evidence in double_runs:
+    result = merge_takeovers(result, history, double_runs)
+    told = [run for one in result if one.takeover for run in one.takeover.double_runs]
+    for evidence in (one for one in double_runs if one.run not in told):
         earlier = (index for index, one in enumerate(result, 1) if one.began <= evidence.run.until)
         result.insert(max(earlier, default=0), _build_incident(evidence))
     return result

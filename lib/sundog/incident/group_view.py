@@ -15,13 +15,17 @@ def restrict_to_groups(incidents: list[Incident], groups: Optional[Sequence[str]
     return [
         _restrict(incident, groups)
         for incident in incidents
-        if any(part.group in groups for part in (*incident.groups, incident.finding) if part)
+        if incident._list_named_groups().intersection(groups) or (incident.finding and incident.finding.group in groups)
     ]
 
 
 def _restrict(incident: Incident, groups: Sequence[str]) -> Incident:
     if incident.finding:
         return incident
+    if incident.takeover:
+        runs = [run for run in incident.takeover.double_runs if run.group in groups]
+        takeover = incident.takeover._replace(double_runs=runs)
+        incident = incident._replace(takeover=takeover, double_run=next(iter(runs), None))
     outcomes = tuple(outcome for outcome in incident.groups if outcome.group in groups)
     entries = tuple(entry for entry in incident.entries if entry.get("group") in groups or entry["code"] in _NODE_CODES)
     if not entries:  # Only a loss of quorum is known so far, whose fields name other groups.

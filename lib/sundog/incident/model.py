@@ -72,6 +72,17 @@ class DoubleRun(NamedTuple):
         return self.group == other.group and self.since <= other.until and other.since <= self.until
 
 
+class Takeover(NamedTuple):
+    """An operator's start of a lost site's groups at another site."""
+
+    user: str
+    site: str
+    time: str
+    lost_sites: list[str]
+    abandoned: str  # the time; "" if the takeover stands
+    double_runs: list[DoubleRun]
+
+
 class Incident(NamedTuple):
     """A failure and its consequences.
 
@@ -93,9 +104,14 @@ class Incident(NamedTuple):
     finding: Optional[NodeFinding] = None  # set if the incident is only about this finding
     by: str = ""  # the node that has opened an `own` incident
     lasted_s: Optional[float] = None  # by a monotonic clock; None while it lasts
-    double_run: Optional[DoubleRun] = None  # set if the finding is that a group ran twice
+    double_run: Optional[DoubleRun] = None  # set if the finding, or a takeover, has a group that ran twice
     missing_votes: tuple[str, ...] = ()  # set if the cause is a loss of quorum
     silent_sites: tuple[str, ...] = ()  # the sites with missing votes from which no node was heard
+    takeover: Optional[Takeover] = None
+
+    def _list_named_groups(self) -> set[str]:
+        runs = self.takeover.double_runs if self.takeover else [self.double_run]
+        return {one.group for one in self.groups}.union(run.group for run in runs if run)
 
     @property
     def is_open(self) -> bool:

@@ -52,9 +52,7 @@ def incidents(
     every = restrict_to_groups(every, visible)
     listed = [one for one in every if planned or not _is_hidden(one)]
     found = [_find_by_id(wanted, every, listed, history, now, visible)] if wanted else listed
-    found = [
-        one for one in found if not group or any(part and part.group == group for part in (*one.groups, one.double_run))
-    ]
+    found = [one for one in found if not group or group in one._list_named_groups()]
     if wanted and not found:
         raise ConfigProblem(
             msg("incident {id} is not about group {group}", id=quoted(wanted), group=group),

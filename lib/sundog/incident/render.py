@@ -8,6 +8,7 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.durations import format_downtime
 from sundog.incident import entry_fields
+from sundog.incident._takeover_sentences import describe_takeover, list_takeover_steps
 from sundog.incident.log_excerpts import format_excerpt
 from sundog.incident.model import (
     BLOCKED,
@@ -24,6 +25,7 @@ from sundog.incident.model import (
     GroupOutcome,
     Incident,
     LostNode,
+    Takeover,
 )
 from sundog.incident.outcome_sentences import (
     classify_outcome,
@@ -83,6 +85,7 @@ def state_signature(incident: Incident) -> tuple[Any, ...]:
         ),
         sorted((one.node, bool(one.back)) for one in incident.nodes),
         incident.leaderless,
+        *([bool(incident.takeover.abandoned), bool(incident.double_run)] if incident.takeover else ()),
     )
 
 
@@ -96,6 +99,9 @@ def incident_severity(incident: Incident) -> str:
 
 def render_headline(incident: Incident) -> str:
     """Return a one-line summary: the first failure, then the groups in order of severity, then the nodes."""
+    if incident.takeover:
+        rest = render_headline(incident._replace(takeover=None, double_run=None))
+        return join("; ", filter(None, [*describe_takeover(incident.takeover), rest]))
     if incident.double_run:
         return msg(
             "{group} ran on several nodes at once: {nodes}",
@@ -268,8 +274,10 @@ def render_report(
 def _iter_data_risks(incident: Incident) -> Iterator[str]:
     """Describe each possible loss of writes, and each double run."""
     runs: list[Mapping[str, Any]] = [incident.double_run._asdict()] if incident.double_run else []
+    if incident.takeover:
+        runs = [run._asdict() for run in incident.takeover.double_runs]
     for outcome in incident.groups:
-        runs += outcome.double_runs
+        runs += [run for run in outcome.double_runs if run not in runs]
         for loss in outcome.lost_writes:
             node = loss["node"]
             if loss["max_s"] is None:
@@ -348,11 +356,13 @@ def _iter_journal_remedies(incident: Incident) -> Iterator[str]:
         elif outcome.state not in (SERVES, OFF, STARTING, STOPPING) and outcome.code != entry_fields.QUORUM_LOST:
             yield find_remedy(outcome.code, outcome.group) or see_health
     if not incident.asked and any(not lost.back and not lost.cut_off_leader for lost in incident.nodes):
-        yield find_remedy("NODE-DOWN")
+        yield find_remedy(entry_fields.SITE_TAKEOVER if incident.takeover else "NODE-DOWN")
 
 
 def _iter_steps_of_history(incident: Incident) -> Iterator[str]:
-    if incident.double_run:
+    if incident.takeover:
+        yield from list_takeover_steps(incident, incident.takeover)
+    elif incident.double_run:
         yield msg(
             "check the data of {group}, because each copy may have accepted writes", group=incident.double_run.group
         )
@@ -385,6 +395,7 @@ def as_json(incident: Incident, causes: Sequence[Mapping[str, Any]] = ()) -> dic
         "groups": [outcome_as_json(one) for one in incident.groups],
         "data_risks": list(_iter_data_risks(incident)),
         "double_run": incident.double_run._asdict() if incident.double_run else None,
+        "takeover": _takeover_as_json(incident.takeover) if incident.takeover else None,
         "nodes": [{**one._asdict(), "back": one.back or None} for one in incident.nodes],
         "todo": next_steps(incident, [cause["remedy"] for cause in causes if cause["remedy"]]),
         "problems": list(causes),
@@ -392,6 +403,11 @@ def as_json(incident: Incident, causes: Sequence[Mapping[str, Any]] = ()) -> dic
         "lasted_s": None if incident.late else incident.lasted_s,
         "entries": [{name: value for name, value in one.items() if name != "seen_as"} for one in incident.entries],
     }
+
+
+def _takeover_as_json(takeover: Takeover) -> dict[str, Any]:
+    runs = [run._asdict() for run in takeover.double_runs]
+    return {**takeover._asdict(), "abandoned": takeover.abandoned or None, "double_runs": runs}
 
 
 def outcome_as_json(outcome: GroupOutcome) -> dict[str, Any]:

@@ -6,6 +6,7 @@ continues where an interrupted one has ended.
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING, Optional
 
 from sundog import runtime
@@ -73,6 +74,9 @@ def carry_out(session: ProcedureSession, plan: SitePlan, timeout_s: float) -> st
     if plan["needs_force"]:
         forced_quorum.carry_out(session, plan["lost_nodes"])
         session.report(msg("quorum is forced"))
+    elif rows_with(plan, "start"):
+        with suppress(Refused):  # a coordinator of an earlier release lacks the operation
+            session.control.ask(op="site-takeover", site=plan["site"], by=current_user_label())
     before = await_release(session, plan, timeout_s)
     request_starts(session, plan)
     return await_groups(session, plan, before, timeout_s, began_at)

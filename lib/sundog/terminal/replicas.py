@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Callable, Iterable, Mapping, Optional
 
 from sundog.durations import format_seconds
+from sundog.health._kept_data import describe_kept, sort_newest_first
 from sundog.messages import msg
 from sundog.terminal import formatting
 from sundog.terminal.formatting import Row, TerminalSize
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
 
 
 COLUMNS = ("GROUP", "DATASET", "NODE", "ROLE", "LAG", "UNSENT", "STATE")
-KEPT_COLUMNS = ("GROUP", "NODE", "KEPT DATASET", "SIZE", "SINCE")
+KEPT_COLUMNS = ("GROUP", "NODE", "KEPT DATASET", "SIZE", "SINCE", "DIVERGED")
 HISTORY_COLUMNS = ("GROUP", "NODE", "COPY", "LAST ROLE", "LAST START", "LAST ROUND")
 BAR_WIDTH = 20
 _CONDITIONS = {
@@ -151,13 +152,15 @@ def kept_lines(replicas: Iterable[ReplicaInfo]) -> list[str]:
             kept["name"],
             format_size(kept["used_bytes"]),
             formatting.format_clock_time(kept["created"]) or "-",
+            formatting.format_clock_time(kept.get("diverged")) or "-",
         )
         for replica in replicas
         for node, copy in replica["copies"].items()
-        for kept in copy["kept"]
+        for kept in sort_newest_first(copy["kept"])
     ]
+    legend = msg("kept data has the writes from DIVERGED to SINCE that the replica lacks")
     advice = msg("kept data stays until you run 'sundog replica discard GROUP DATASET' or 'sundog replica restore'")
-    return [formatting.table(KEPT_COLUMNS, rows), advice] if rows else []
+    return [formatting.table(KEPT_COLUMNS, rows), legend, advice] if rows else []
 
 
 def restore_plan_lines(
@@ -180,5 +183,9 @@ def restore_plan_lines(
         msg("group {group} starts on {node} with the kept data", group=group, node=node),
         msg("each node keeps the present data aside, and cannot take over until it has the restored data"),
         *(msg("{node} did not reply", node=other) for other in plan["unreached"]),
+        *(
+            msg("warning: {node} has newer kept data: {kept}", node=one["node"], kept=describe_kept(one, format_time))
+            for one in plan.get("newer", ())
+        ),
     ]
     return [formatting.printable(line) for line in lines]

@@ -4,12 +4,9 @@ With SUNDOG_SCREENSHOTS set to a directory, the test saves each stage there in b
 """
 
 import logging
-import mailbox
 import os
-import subprocess
-import sys
 import time
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 from types import SimpleNamespace
 
 import pytest
@@ -17,6 +14,7 @@ from playwright.sync_api import expect
 
 from lab.console.window import open_window
 from lab.example import Example
+from lab.mail_server import mail_server
 from lab.order_client import OrderClient
 from lab.two_sites import two_sites
 from sunlab.demo import console
@@ -28,17 +26,6 @@ LOG = logging.getLogger(__name__)
 TIMEOUT_S = 10  # as in the example
 MAIL_WITHIN_S = TIMEOUT_S + 30
 TASK_MS = 180_000
-
-
-@contextmanager
-def mail_server(lab, host, address, folder):
-    inbox = mailbox.Maildir(folder)
-    command = [sys.executable, "-m", "aiosmtpd", "-n", "-l", f"{address}:25", "-c", "aiosmtpd.handlers.Mailbox"]
-    with lab.popen(host, [*command, str(folder)], stdin=subprocess.DEVNULL) as server:
-        try:
-            yield inbox
-        finally:
-            server.kill()
 
 
 def start_console(lab):

@@ -169,7 +169,7 @@ def check(top: ParsedSection, cluster: Cluster, report: ProblemCollector) -> Non
                     group=group.name,
                     names=names,
                 )
-            remedy = msg("name the one that it checks, as in 'resource: {resource}'", resource=candidates[0].name)
+            remedy = msg("name the one that it checks, as in 'resource: {resource}'", resource="NAME")
             report.say(section.names[monitor.name], text, remedy, WARNING)
 
 

@@ -73,6 +73,17 @@ class IncidentDoubleRun(TypedDict):
     until: Annotated[str, "The last evidence that both copies ran, in UTC."]
 
 
+class IncidentTakeover(TypedDict):
+    """A takeover from a lost site."""
+
+    user: Annotated[str, "Its author."]
+    site: Annotated[str, "The site that took over."]
+    time: Annotated[str, "Its time, in UTC."]
+    lost_sites: Annotated[list[str], "The sites that did not answer."]
+    abandoned: Annotated[Optional[str], "When it was abandoned, in UTC; null if it stands."]
+    double_runs: Annotated[list[IncidentDoubleRun], "The groups that ran at both sites."]
+
+
 class IncidentGroup(TypedDict):
     """The outcome of an incident for one group."""
 
@@ -142,6 +153,7 @@ class IncidentReport(TypedDict):
     problems: NotRequired[Annotated[list[IncidentProblem], "Its root causes that the status still has."]]
     data_risks: NotRequired[Annotated[list[str], "A sentence for each possible loss of writes and each double run."]]
     double_run: NotRequired[Annotated[Optional[IncidentDoubleRun], "The double run that it is about, or null."]]
+    takeover: NotRequired[Annotated[Optional[IncidentTakeover], "The takeover that it is about, or null."]]
     groups: Annotated[list[IncidentGroup], "The groups affected."]
     nodes: Annotated[list[IncidentNode], "The nodes lost."]
     finding: Annotated[Optional[IncidentCheck], "The health check that it is about, or null."]

@@ -32,7 +32,14 @@ class KeptDatasetInfo(TypedDict):
 
     name: Annotated[str, "The dataset."]
     used_bytes: Annotated[Optional[int], "Its size; null if unknown."]
-    created: Annotated[Optional[str], "The time at which it was set aside, in UTC; null if unknown."]
+    created: Annotated[Optional[str], "Its last snapshot, in UTC; null if unknown."]
+    diverged: NotRequired[Annotated[Optional[str], "The last snapshot that it shares with the replica; or null."]]
+
+
+class NewerKeptDataset(KeptDatasetInfo):
+    """Kept data that is newer than the data to be restored."""
+
+    node: Annotated[str, "The node that keeps it."]
 
 
 class CopyHistoryInfo(TypedDict):
@@ -133,6 +140,7 @@ class ReplicaRestoreReply(Reply):
     kept_until: Annotated[Optional[str], "Its last snapshot. After a crash, that was taken when the host returned."]
     common_until: Annotated[Optional[str], "The last snapshot that it shares with the group's present data."]
     displaced_until: Annotated[Optional[str], "The last known round of the group's present data."]
+    newer: NotRequired[Annotated[list[NewerKeptDataset], "The group's kept data with a later last snapshot."]]
     stops_on: Annotated[Optional[str], "The node on which the group is stopped first; null if it is offline."]
     unreached: Annotated[list[str], "The nodes that did not reply. They follow when they return."]
     plan: Annotated[str, "Identifies the kept dataset and the group's state, for the confirmed request."]

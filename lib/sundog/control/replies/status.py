@@ -136,6 +136,7 @@ class SilentSite(TypedDict):
     groups: Annotated[list[str], "The groups that should be online, and last ran there."]
     copies: Annotated[list[SurvivingCopy], "Their known copies."]
     waiting: Annotated[list[str], "The groups that stay down because the site may have taken them over."]
+    takeover: NotRequired[Annotated[str, "After a takeover without it: `reversible`, `final` or `abandoned`."]]
 
 
 class ProblemCommand(TypedDict):
@@ -149,7 +150,7 @@ class ProblemCommand(TypedDict):
 class ProblemExtras(TypedDict):
     """Fields that only some problems have."""
 
-    count: NotRequired[Annotated[int, "Only for a failure under Pacemaker: the fail count, which is at least 1."]]
+    count: NotRequired[Annotated[int, "The number of kept datasets, or under Pacemaker the fail count."]]
     id: NotRequired[Annotated[str, "The problem's ID. Releases before 0.4.0 lack it and the next two fields."]]
     caused_by: NotRequired[Annotated[Optional[str], "The `id` of its root cause; null for a root cause."]]
     next_step: NotRequired[Annotated[Optional[dict[str, str]], "For a root cause: an `action` with its fields."]]

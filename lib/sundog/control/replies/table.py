@@ -83,6 +83,7 @@ REPLY_TYPES: dict[str, type] = {
     "accept-loss": groups.AcceptLossReply,
     "site-plan": sites.SitePlanReply,
     "site-switchover": sites.SiteSwitchoverReply,
+    "site-takeover": common.Reply,
     "site-abandon": sites.SiteAbandonReply,
     "site-report": sites.SiteReportReply,
     "stale-devices": peers.StaleDevicesReply,

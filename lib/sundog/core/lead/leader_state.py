@@ -6,6 +6,7 @@ was sent after the heartbeat arrived (rule 3). Any later leader learns of that a
 waits for the lease to expire.
 """
 
+import math
 from collections import defaultdict
 from dataclasses import replace
 from typing import Iterable, Mapping, Optional
@@ -94,6 +95,7 @@ class Leadership:
         self._departures: dict[str, Departure] = {}
         self._unchanged_inputs: list[object] = []
         self.waits = ""  # the reason why a due change of the voters has to wait
+        self._log_wait_at = math.inf
         self._outdated_nodes = ""  # the nodes that were logged as holding back the ledger format
         self._leaving: dict[str, float] = {}  # node -> when it announced its shutdown
 
@@ -227,7 +229,7 @@ class Leadership:
         if measure is not None and draft.ledger.version != ledger.version:
             fitted = ledger_size.fit_ledger(draft.ledger, measure)
             draft.ledger = ledger if replace(fitted, version=ledger.version) == ledger else fitted
-        self._log_voter_wait(draft.waits)
+        self._log_voter_wait(now, draft.waits, cluster.timing.timeout_s)
         self._log_outdated_nodes(draft.outdated_nodes)
         self._requests = {}
         self.plan_at = draft.wake_at
@@ -242,8 +244,12 @@ class Leadership:
         self._pending = draft
         return draft.ledger
 
-    def _log_voter_wait(self, reason: str) -> None:
-        if reason and reason != self.waits:
+    def _log_voter_wait(self, now: float, reason: str, patience_s: float) -> None:
+        """Log a wait once it has lasted. Every new voter is silent until the leader has first written to it."""
+        if reason != self.waits:
+            self._log_wait_at = now + patience_s
+        if reason and now >= self._log_wait_at:
+            self._log_wait_at = math.inf
             self._out.append(
                 JournalMessage(
                     "VOTERS-WAIT",

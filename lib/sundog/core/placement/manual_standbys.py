@@ -60,19 +60,27 @@ def is_home_site_lost(group: Group, entry: GroupEntry, up: Container[str]) -> bo
 
 
 def takeover_remedy(group: Group, entry: GroupEntry, up: Container[str]) -> str:
-    """Name the command that starts a group that is down on a manual standby, or return "" if none is `up`."""
+    """Name the command that starts a group that is down on a manual standby, or return "" if none is `up`.
+
+    The command names no site or outdated copy if there are several, because only their data can tell which is better.
+    """
     automatic = automatic_nodes(group, entry)
-    node = next((node for node in group.nodes if node in up and node not in automatic), None)
-    if node is None:
+    nodes = [node for node in group.nodes if node in up and node not in automatic]
+    if not nodes:
         return ""
     if is_home_site_lost(group, entry, up):
-        return msg("to take over, run 'sundog site takeover {site}'", site=group.node_sites[node])
+        sites = {group.node_sites[node] for node in nodes}
+        return msg("to take over, run 'sundog site takeover {site}'", site=sites.pop() if len(sites) == 1 else "SITE")
     record = entry.replica
-    if record is not None and not record.has_every_write(node) and node not in record.in_step:
-        return msg(
-            "to take over, run 'sundog group online {group} --node {node} --accept-loss'", group=group.name, node=node
-        )
-    return msg("to take over, run 'sundog group online {group} --node {node}'", group=group.name, node=node)
+    current = [node for node in nodes if record is None or record.has_every_write(node)]
+    current += [node for node in nodes if record is not None and node in record.in_step]
+    if current:
+        return msg("to take over, run 'sundog group online {group} --node {node}'", group=group.name, node=current[0])
+    return msg(
+        "to take over, run 'sundog group online {group} --node {node} --accept-loss'",
+        group=group.name,
+        node=nodes[0] if len(nodes) == 1 else "NODE",
+    )
 
 
 def with_request(group: Group, entry: GroupEntry, node: str) -> GroupEntry:

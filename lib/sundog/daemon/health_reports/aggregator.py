@@ -23,6 +23,7 @@ from sundog.daemon.status.quorum import QuorumContext, explain_no_leader, list_m
 from sundog.daemon.timestamps.service_times import ServiceTimes
 from sundog.health import assessment, core_evidence, evidence_codec, redundancy, service_state, unfenced_vms
 from sundog.health._relayed_node import find_relayed_node
+from sundog.health._takeover_state import find_takeover_state
 from sundog.health.assessment import Assessment
 from sundog.health.evidence import ClusterView, Evidence, NodeReport
 from sundog.health.problem import Notice, Problem, overall_health, sort_worst_first
@@ -143,6 +144,7 @@ class HealthAggregator:
             observer=self._name,
             relayed_node=relayed_node,
             find_inspection=find_inspection,
+            takeover=find_takeover_state(node.ledger, node.former),
             has_listened=has_quorum or now - self._started_at >= node.links.patience_s,
             virtual_machines={
                 name: VirtualMachine(item.report.hypervisor, item.report.system_uuid)

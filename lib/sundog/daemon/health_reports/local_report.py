@@ -121,7 +121,6 @@ class LocalReportBuilder:
             last_rounds=replica_problems.list_last_rounds(
                 self._name, replicas, record_abandoned(daemon.node.ledger, daemon.node.former.abandoned)
             ),
-            kept_datasets=replica_problems.list_kept_datasets(self._name, replicas),
             awaited_services={
                 name: tuple(awaited)
                 for name, track in daemon.execution.tracks.items()

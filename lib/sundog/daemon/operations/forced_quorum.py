@@ -19,6 +19,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
 from sundog.core.messages import events
 from sundog.core.placement import manual_standbys
 from sundog.core.vote import voters
+from sundog.daemon._takeover_record import record_takeover
 from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.request_labels import describe_request
@@ -75,6 +76,7 @@ async def force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str]
                 msg("the coordinator of {node} is shutting down", node=daemon.name),
                 msg("run the command again when it is back"),
             )
+        record_takeover(daemon, daemon.cluster.nodes[daemon.name].site, plan["survivors"], operator)
     return {"ok": True, "force": plan, "changed": not dry_run}
 
 

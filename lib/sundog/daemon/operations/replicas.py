@@ -19,6 +19,7 @@ from sundog.daemon.replication.replica_status import describe_fault_on, silent_s
 from sundog.daemon.request_labels import describe_request
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.errors import NotPermitted, SundogError
+from sundog.health._kept_data import sort_newest_first
 from sundog.messages import join, msg
 from sundog.replication.duties import DutyList, KeptDataset, ReplicaTask, TaskKind, TaskResult, encode_message
 
@@ -182,11 +183,15 @@ async def restore_kept(
     timeline = int.from_bytes(runtime.current().random_bytes(8), "big")
     await daemon.request(RestoreKeptData(group, keeper, entry.epoch, kept.guid, timeline, dry_run))
     last_round = max(daemon.replication.knowledge(group, each).copy.created for each in configured.nodes)
+    kept_until = format_reported_time(kept.created or 0)
+    copies = daemon.replication.statuses()[group]["copies"]
+    others = [{**one, "node": each} for each, copy in copies.items() for one in copy["kept"]]
     return {
         "ok": True,
         "node": keeper,
         "dataset": kept.name,
-        "kept_until": format_reported_time(kept.created or 0),
+        "kept_until": kept_until,
+        "newer": sort_newest_first(one for one in others if (one["created"] or "") > (kept_until or "")),
         "common_until": format_reported_time(kept.diverged or 0),
         "displaced_until": format_reported_time(last_round),
         "stops_on": None if entry.state == OFFLINE else entry.owner,

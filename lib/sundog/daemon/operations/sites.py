@@ -21,6 +21,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY
 from sundog.core.messages.requests import MoveVotes, OnlineGroups
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.vote import site_votes
+from sundog.daemon._takeover_record import record_takeover
 from sundog.daemon.components import Daemon
 from sundog.daemon.config_changes import group_request_preview, node_checks
 from sundog.daemon.operations import Answer, ClientCall
@@ -67,6 +68,14 @@ async def switch_site_over(
     if move_votes and not refused:
         await daemon.request(MoveVotes(site))
     return {"ok": True, "refused": refused}
+
+
+async def _note_takeover(call: ClientCall, site: str, by: str) -> Answer:
+    daemon = call.daemon
+    require_site(daemon, site)
+    call.log_request(by, describe_request("site takeover", site))
+    record_takeover(daemon, site, daemon.members(), by)
+    return {"ok": True}
 
 
 async def report_for_site(call: ClientCall, request: str) -> Answer:
@@ -293,4 +302,9 @@ def _describe_loss(daemon: Daemon, step: SiteStep, report: Answer) -> Optional[S
     }
 
 
-HANDLERS = {"site-plan": plan_for_site, "site-switchover": switch_site_over, "site-report": report_for_site}
+HANDLERS = {
+    "site-plan": plan_for_site,
+    "site-switchover": switch_site_over,
+    "site-takeover": _note_takeover,
+    "site-report": report_for_site,
+}

@@ -79,11 +79,11 @@ def without_manual_standbys(group: Group, entry: GroupEntry, copies: Mapping[str
     newest = copy_order.newest_nodes(copies_for_core(copies))
     if newest and automatic.keys().isdisjoint(newest):
         raise NotPermitted(
-            msg("the newest available copy is on {newest}, which takes over only on request", newest=newest[0]),
+            msg("the newest available copy is on {newest}, which takes over only on request", newest=", ".join(newest)),
             msg(
                 "to start it there, run 'sundog group online {group} --node {newest} --accept-loss'",
                 group=group.name,
-                newest=newest[0],
+                newest="NODE" if copy_order.unordered_nodes(copies_for_core(copies)) else newest[0],
             ),
         )
     return automatic

@@ -242,4 +242,9 @@ def _damage_fault(group: str, node: str) -> ReplicaFaultInfo:
 
 def _describe_kept(kept: KeptDataset) -> KeptDatasetInfo:
     created = None if kept.created is None else time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(kept.created))
-    return {"name": kept.name, "used_bytes": kept.used, "created": created}
+    return {
+        "name": kept.name,
+        "used_bytes": kept.used,
+        "created": created,
+        "diverged": format_reported_time(kept.diverged or 0),
+    }

@@ -82,7 +82,9 @@ def test_status_joins_the_reports_of_source_and_standby_and_states_their_age():
         "full_copy": {"sent_bytes": 1, "total_bytes": 2},
         "cause": {"code": "no-space", "detail": "tank is full", "remedy": ""},
         "skipped_properties": None,
-        "kept": [{"name": "tank/shop.sundog/kept-1", "used_bytes": 9, "created": "1970-01-01T00:00:00Z"}],
+        "kept": [
+            {"name": "tank/shop.sundog/kept-1", "used_bytes": 9, "created": "1970-01-01T00:00:00Z", "diverged": None}
+        ],
         "age_s": 0.0,
     }
 

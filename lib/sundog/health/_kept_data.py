@@ -1,0 +1,16 @@
+"""Orders and describes kept datasets, as the status has them. Unlike their numbers, their times are comparable."""
+
+from typing import Any, Callable, Iterable, Mapping, TypeVar
+
+from sundog.messages import msg
+
+Kept = TypeVar("Kept", bound=Mapping[str, Any])
+
+
+def sort_newest_first(kept: Iterable[Kept]) -> list[Kept]:
+    return sorted(kept, key=lambda one: one["created"] or "", reverse=True)
+
+
+def describe_kept(kept: Mapping[str, Any], format_time: Callable[[str], str]) -> str:
+    since, until = (format_time(kept.get(key) or "") or msg("unknown") for key in ("diverged", "created"))
+    return msg("{dataset}, with writes from {since} to {until}", dataset=kept["name"], since=since, until=until)
