@@ -15,7 +15,7 @@ from sundog.core.placement import manual_standbys
 from sundog.health import service_state
 from sundog.health._applications import is_blame_uncertain
 from sundog.health._takeover_state import ABANDONED, REVERSIBLE
-from sundog.health.evidence import Evidence
+from sundog.health.evidence import Evidence, NodeReport
 from sundog.health.problem import NextStep, Problem
 from sundog.health.votes import VoteCount
 from sundog.messages import join, msg
