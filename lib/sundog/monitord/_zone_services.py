@@ -16,7 +16,7 @@ _TIMEOUT_S = 2.0
 _SHARED_S = 4.0
 _MAX_NAMES = 3
 #: The zone controls the output, so only a line with the form of a short FMRI counts.
-_FAILED = re.compile(r"^maintenance\*? +(svc:/[\w/.,:-]{1,100})$", re.MULTILINE | re.ASCII)
+_FAILED = re.compile(r"^maintenance\*? +(svc:/[\w/.,:-]{1,100}) *$", re.MULTILINE | re.ASCII)
 
 
 def name_failed_service(cache: CommandCache, order: CheckOrder, result: ProbeResult) -> ProbeResult:
@@ -24,13 +24,14 @@ def name_failed_service(cache: CommandCache, order: CheckOrder, result: ProbeRes
     zone = order.spec.service_zone
     if result.state != BAD or not zone:
         return result
+    from sundog.solaris.smf import SVCS
     from sundog.solaris.zone import services
 
     def run(argv: Sequence[str], *, timeout_s: float) -> CommandResult:
         return cache.get_or_run(argv, order.at - _SHARED_S, _TIMEOUT_S, None)[0]
 
     try:
-        output = services.query(run, zone, services.SVCS, ["-H", "-o", "state,fmri"]).out
+        output = services.query(run, zone, SVCS, ["-H", "-o", "state,fmri"]).out
     except (SundogError, OSError):
         return result
     names = sorted(fmri for fmri in _FAILED.findall(output) if fmri not in result.text)[:_MAX_NAMES]

@@ -11,7 +11,7 @@ from sundog.system import _untrusted
 from sundog.system.run import CommandResult
 
 SPEC = {"type": "tcp", "params": {}, "every_s": 5, "within_s": 5, "needs": [], "start_wait_s": 30}
-SERVICES = "online         svc:/network/ssh:default\nmaintenance    svc:/site/erp:default\n"
+SERVICES = "online         svc:/network/ssh:default\nmaintenance    svc:/site/erp:default   \n"
 NAMED = "refused; in maintenance in zone erp: svc:/site/erp:default"
 
 

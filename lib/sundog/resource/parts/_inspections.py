@@ -26,7 +26,8 @@ def find_inspection(cluster: Cluster, group: str, cause: codes.Cause, owner: str
     monitors = definition.monitors if definition and cause.resource else cluster.monitors
     monitor = next((one for one in monitors if one.name == cause.monitor), None)
     resource = definition.find_resource(cause.resource) if definition else None
-    for part in filter(None, (monitor, resource) if cause.code != codes.FAILED else ()):
+    parts: list[Union[Resource, Monitor]] = [one for one in (monitor, resource) if one is not None]
+    for part in parts if cause.code != codes.FAILED else ():
         template = _find_template(part)
         if template and "{" not in template:
             return cause.node, template
@@ -49,7 +50,7 @@ def find_inspection(cluster: Cluster, group: str, cause: codes.Cause, owner: str
 
 def _find_template(part: Union[Resource, Monitor]) -> str:
     """Return the type's command. Those are commands of Solaris, for the global zone."""
-    if platforms.current().name != "solaris" or getattr(part, "zone", ""):
+    if platforms.current().name != "solaris" or (isinstance(part, Monitor) and part.zone):
         return ""
     try:
         return (MONITORS if isinstance(part, Monitor) else RESOURCES).hook(part.type, "INSPECT") or ""
