@@ -9,6 +9,7 @@ from sundog import resource
 from sundog.config.load import parse
 from sundog.config.membership_edits import without_node
 from sundog.core.ledger.ledger import GroupEntry
+from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.placement import manual_standbys
 from sundog.daemon.replication.accept_replica_loss import without_manual_standbys
 from sundog.errors import ConfigProblem, NotPermitted
@@ -114,3 +115,15 @@ def test_a_consent_without_a_node_chooses_no_manual_standby():
     with pytest.raises(NotPermitted) as refused:
         without_manual_standbys(read(SOURCE).groups["web"], GroupEntry(owner="n1"), copies)
     assert f"{ONLINE} --accept-loss" in refused.value.remedy
+
+
+def test_no_remedy_chooses_between_copies_that_may_differ():
+    source = SOURCE.replace("nodes: [n1, n3]", "nodes: [n1, n2, n3]").replace("nodes: [n3]", "nodes: [n2, n3]")
+    group = read(source).groups["web"]
+    copies = {node: CopyReport(CopyState.COMPLETE, int(node[1]), was_source=True) for node in ("n2", "n3")}
+    with pytest.raises(NotPermitted) as refused:
+        without_manual_standbys(group, GroupEntry(owner="n1"), copies)
+    assert "--node NODE --accept-loss" in refused.value.remedy
+    for in_step, choice in (((), "--node NODE --accept-loss'"), (("n3",), "--node n3'")):
+        entry = GroupEntry(owner="n1", replica=ReplicaRecord("tank/web", 30.0, "n1", in_step=in_step))
+        assert manual_standbys.takeover_remedy(group, entry, ["n2", "n3"]).endswith(choice)
