@@ -85,7 +85,7 @@ def _read_problem(fields: list[Any]) -> Problem:
         str(remedy),
         str(group) if group else None,
         bool(planned),
-        *map(int, fields[7:_REPORTED_FIELDS]),
+        int(fields[7]) if len(fields) > 7 else 0,
     )
     if problem.code not in PROBLEM_TYPES:
         # A later version reported this code. This version cannot evaluate the problem, but must not hide it.

@@ -185,13 +185,18 @@ async def restore_kept(
     last_round = max(daemon.replication.knowledge(group, each).copy.created for each in configured.nodes)
     kept_until = format_reported_time(kept.created or 0)
     copies = daemon.replication.statuses()[group]["copies"]
-    others = [{**one, "node": each} for each, copy in copies.items() for one in copy["kept"]]
+    newer = [
+        {**one, "node": each}
+        for each, copy in copies.items()
+        for one in copy["kept"]
+        if (one["created"] or "") > (kept_until or "")
+    ]
     return {
         "ok": True,
         "node": keeper,
         "dataset": kept.name,
         "kept_until": kept_until,
-        "newer": sort_newest_first(one for one in others if (one["created"] or "") > (kept_until or "")),
+        "newer": sort_newest_first(newer),
         "common_until": format_reported_time(kept.diverged or 0),
         "displaced_until": format_reported_time(last_round),
         "stops_on": None if entry.state == OFFLINE else entry.owner,
