@@ -8,6 +8,7 @@ import time
 from typing import Any, Callable, Mapping, Optional, Protocol, Union
 
 from sundog.alert import PING, Message
+from sundog.alertd._flapping_nodes import FlappingNodes
 from sundog.alertd.clock import SteadyClock
 from sundog.alertd.delivery_records import Deliveries
 from sundog.alertd.failover_tracker import FailoverTracker
@@ -65,7 +66,9 @@ class AlertDispatcher:
         self._clock = SteadyClock(self._folder, monotonic)
         now = self._clock.now()
         self.queue, self._deliveries = AlertQueue(self._folder, now), Deliveries(self._folder)
-        self._notes, self._problems = IncidentTracker(self._folder, now, wall()), ProblemTracker(self._folder)
+        flapping = FlappingNodes()
+        self._notes = IncidentTracker(self._folder, now, wall(), flapping)
+        self._problems = ProblemTracker(self._folder, flapping)
         self._failovers = FailoverTracker(self._folder)
         self._receipts = Receipts(self._folder)
         self._duty = SenderElection(now)
@@ -108,6 +111,9 @@ class AlertDispatcher:
         for one in due:
             self._problems.record_recoveries(list_recovered_groups(one.message))
             self._offer(one, now, wall)
+        is_over = {**self._problems._is_over, **dict.fromkeys(self._notes._list_recoveries(now), True)}
+        for channel in self._channels.values():
+            channel._follow_outcomes(is_over, now)
         if due or (
             now >= self._asked_at + POLL_INTERVAL_S and any(one.is_waiting() for one in self._channels.values())
         ):

@@ -27,6 +27,7 @@ class GroupStates:
             services = {name: one["service"] for name, one in status.get("groups", {}).items() if "service" in one}
         self._unserved = {name: one for name, one in services.items() if one["state"] not in _SETTLED}
         problems = status.get("problems", ()) if status else ()
+        self._has_leader = bool(status and status.get("leader"))
         self._relayed_nodes = {one["node"] for one in problems if one["code"] == "all-links-lost"}
 
     def select_unserved(self, groups: Sequence[str]) -> list[str]:

@@ -13,6 +13,10 @@ import os
 from itertools import takewhile
 from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
+from sundog.alertd._flapping_nodes import FLAP_QUIET_S as FLAP_QUIET_S
+from sundog.alertd._flapping_nodes import FLAPS as FLAPS
+from sundog.alertd._flapping_nodes import FLAPS_WITHIN_S as FLAPS_WITHIN_S
+from sundog.alertd._flapping_nodes import FlappingNodes
 from sundog.alertd.delivery_records import Deliveries
 from sundog.alertd.group_states import GroupStates, list_recovered_groups
 from sundog.alertd.messages import (
@@ -27,7 +31,7 @@ from sundog.alertd.state_files import parse_rows, read_object, write_object
 from sundog.incident import render
 from sundog.incident._present_causes import RootCauses
 from sundog.incident.failure_keys import identify_failures
-from sundog.incident.model import DOWN, OFF, SERVES, Incident
+from sundog.incident.model import DOWN, OFF, SERVES, UNKNOWN, Incident
 from sundog.incident.timestamps import ClusterClockReading, parse_timestamp
 
 FILE = "incidents"
@@ -38,11 +42,8 @@ SETTLES_S = 3.0
 OUTAGE_DELAY_S = 10.0
 #: Any other change of an open incident is sent after this long.
 MAX_DELAY_S = 60.0
-#: When a failure has caused FLAPS outages within FLAPS_WITHIN_S, the next opens an alert, however short it is. That
-#: alert stays open until FLAP_QUIET_S have passed without the failure.
-FLAPS = 3
-FLAPS_WITHIN_S = 3600.0
-FLAP_QUIET_S = 600.0
+#: When a failure has caused FLAPS outages within FLAPS_WITHIN_S, the next opens an alert, however short it is. This
+#: suffix marks its state.
 _FLAPPING = " flapping"
 #: An incident that ended this long before alertd first saw it is not sent.
 OLD_S = 600.0
@@ -79,7 +80,8 @@ class IncidentTracker:
     `states` has the current state of each incident, and `late` the incidents that this node learned of only afterwards.
     """
 
-    def __init__(self, folder: str, now: float, wall: float) -> None:
+    def __init__(self, folder: str, now: float, wall: float, _flapping: Optional[FlappingNodes] = None) -> None:
+        self._flapping = _flapping or FlappingNodes()
         self._path = os.path.join(folder, FILE)
         self._notes = parse_rows(read_object(self._path), lambda row: _parse(row, now))
         self._saved = dict(self._notes)
@@ -135,6 +137,7 @@ class IncidentTracker:
     def follow(self, incidents: Sequence[Incident], now: float, present: CurrentTime) -> None:
         """Update the records from the open, recent and unfinished incidents."""
         self._remember_omitted({incident.id for incident in incidents})
+        self._flapping.follow(incidents, [one for one in incidents if one.nodes and not present.is_old(one)], now)
         self._incidents = [one._replace(entries=()) for one in incidents]
         self._failures = {incident.id: identify_failures(incident.entries) for incident in incidents}
         self.states = {incident.id: _state(incident, len(self._failures[incident.id])) for incident in incidents}
@@ -186,6 +189,7 @@ class IncidentTracker:
             if note is None and not is_past and (incident.lasted_s or 0.0) >= MAX_DELAY_S:
                 note = self._notes[incident.id] = IncidentRecord("", now, 1)
             is_past = note is None or not note.messages
+        is_past = is_past or (incident.id in self._flapping.flaps and not (incident.is_open or incident.groups))
         if incident.ended and not was_opened and is_past:
             if note is None or note.state != self.states[incident.id]:
                 self._record(incident, now, note.messages if note else 0, is_open=False)
@@ -209,10 +213,25 @@ class IncidentTracker:
         """Return whether the incident has an outage or a failure that no message has reported."""
         note = self._notes[incident.id]
         is_new = not note.messages or len(self._failures[incident.id]) > (note.failures or 0)
-        is_new = is_new or (not note.down and _count_relapses(incident) > note.relapses)
+        has_relapsed = not note.down and _count_relapses(incident) > note.relapses
+        is_new = is_new or (has_relapsed and not self._find_successor(incident))
         if note.opened is not None:  # a further group may have failed and recovered since
             is_new = is_new or any(one.group not in note.opened["groups"] for one in incident.groups)
         return bool(incident.groups) and (is_new or not set(_list_down(incident)) <= set(note.down))
+
+    def _find_successor(self, incident: Incident) -> str:
+        """Return the ID of a later incident whose message has reported all groups of this one, or ""."""
+        groups = {one.group for one in incident.groups}
+        for later in takewhile(lambda one: one.id != incident.id, reversed(self._incidents)) if groups else ():
+            note = self._notes.get(later.id)
+            if note and note.messages and groups <= {one.group for one in later.groups}:
+                return later.id
+        return ""
+
+    def _list_recoveries(self, now: float) -> list[str]:
+        """Return the IDs of the incidents whose next message is good news, and is due soon."""
+        soon = (self._changed[name] for name, at in self._schedule().items() if at <= now + MAX_DELAY_S)
+        return [one.id for one in soon if not _is_unresolved(one) or (self._notes[one.id].down and not _list_down(one))]
 
     def has_pending(self) -> bool:
         """Return whether a message will become due without any further event."""
@@ -239,6 +258,8 @@ class IncidentTracker:
             message = self._groups.keep_open(message)
         if not note.messages:
             message = add_omitted_count(message, self._count_omitted(incident))
+        if message.resolved and (successor := self._find_successor(incident)):
+            message = message._replace(headline=f"{message.headline} (superseded by incident {successor})")
         is_recent_outage = now < self._worse_since.pop(name, -math.inf) + MAX_DELAY_S
         if is_recent_outage and self._is_flapping(incident):
             message = mark_flapping(message, self._count_recent_outages(incident), FLAP_QUIET_S)
@@ -278,6 +299,9 @@ class IncidentTracker:
 
     def _due_at(self, incident: Incident) -> float:
         name = incident.id
+        has_outage = name in self._worse_since and any(one.state != UNKNOWN for one in incident.groups)
+        if name in self._flapping.flaps and not (has_outage or self._is_open(incident)):
+            return self._quiet_since[name][1] + FLAP_QUIET_S  # A loss that lasts this long is no flap.
         # A loss of quorum is recorded only when it has lasted. The status may need longer to confirm a silent site.
         is_diagnosed = incident.leaderless and (not incident.silent_sites or self._list_advised(incident))
         latest = self._worse_since.get(name, math.inf) + (SETTLES_S if is_diagnosed else OUTAGE_DELAY_S)

@@ -5,8 +5,9 @@ from collections import Counter
 from typing import Any, Collection, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.alert import DEGRADED, problem_key
+from sundog.alertd._flapping_nodes import FLAPS_WITHIN_S, FlappingNodes
 from sundog.alertd.group_states import GroupStates
-from sundog.alertd.incident_tracker import FLAPS_WITHIN_S, OUTAGE_DELAY_S
+from sundog.alertd.incident_tracker import OUTAGE_DELAY_S
 from sundog.alertd.messages import DueMessage, digest, problem_message
 from sundog.alertd.recorded_downtime import RecordedDowntime
 from sundog.alertd.state_files import parse_rows, read_object, write_object
@@ -36,7 +37,17 @@ MAX_PER_CODE = 10
 #: `when: [warning]` selects the first of these, and the incident of the failure has reported the second.
 _NEVER_SENT = ("check-warning", "failure-recorded")
 #: A node with one of these cannot report its own incidents.
-_SILENCING = ("alertd-down", "state-disk-full", "history-failed")
+_SILENCING = ("alertd-down", "history-failed")
+#: A problem has not ended if another of its subject, with one of these codes, has taken its place.
+_SUCCESSORS = {
+    "link-loses-data": ("link-lost",),
+    "network-impaired": ("network-lost",),
+    "network-lost": ("network-impaired",),
+    "replica-behind": ("replica-unknown",),
+    "standby-not-ready": ("no-standby",),
+    "state-disk-low": ("state-disk-full",),
+    "vote-unreachable": ("vote-lost",),
+}
 NO_QUORUM = "no-quorum"
 #: An alert whose `when` has all these kinds hears of every root cause.
 _CAUSE_KINDS = frozenset((AWAY, HOST_LOST, DEGRADED))
@@ -51,7 +62,10 @@ class OpenProblem(NamedTuple):
 
 
 class ProblemTracker:
-    def __init__(self, folder: str) -> None:
+    def __init__(self, folder: str, _flapping: Optional[FlappingNodes] = None) -> None:
+        self._flapping = _flapping or FlappingNodes()
+        self._leaderless_at = float("-inf")  # when this node last had no leader
+        self._is_over: dict[str, bool] = {}  # True if an open problem is gone, False if one is not reported yet
         self._path = os.path.join(folder, FILE)
         self._opened = parse_rows(read_object(self._path), _parse)
         self._saved = dict(self._opened)
@@ -86,7 +100,11 @@ class ProblemTracker:
         if "problems" not in status:
             self._gone_since.clear()
             return []
-        view = _StatusView(status, unresolved, advised)
+        # The problem of a lost quorum keeps one alert open for a flapping node, which its incidents cannot.
+        unresolved = [one for one in unresolved if not (one.leaderless and one.id in self._flapping.flaps)]
+        view = _StatusView(status, unresolved, advised, list(self._flapping.list_problems(now)))
+        if not status["leader"] and "manager" not in status:
+            self._leaderless_at = now
         present = {problem_key(problem): problem for problem in view.problems}
         self._suppressed_at = {
             key: now if view.is_suppressed(one) else self._suppressed_at.get(key, float("-inf"))
@@ -115,11 +133,22 @@ class ProblemTracker:
             for key, one in self._opened.items()
             if key not in present and view.shows_end_of(one.problem)
         }
-        return [*due, *self._resolve(cluster, now, wall, recorded)]
+        due += self._resolve(cluster, now, wall, recorded)
+        returned = (key for key, one in present.items() if key not in self._opened and not view.is_suppressed(one))
+        self._is_over = {**dict.fromkeys(returned, False), **dict.fromkeys(self._gone_since, True)}
+        return due
 
     def _find_excused_at(self, key: str, problem: Problem) -> float:
-        """Return the time from which the problem's delay counts. A consequence needs time to follow its cause's end."""
-        return self._suppressed_at[key] if _is_folded(problem) else max(self._suppressed_at[key], self._folded_at[key])
+        """Return the time from which the problem's delay counts.
+
+        A consequence needs time to follow its cause's end, and a node that has rejoined to learn what has ended.
+        """
+        times = [self._suppressed_at[key]]
+        if not _is_folded(problem):
+            times.append(self._folded_at[key])
+        if problem["severity"] != "critical" and "leaderless" not in problem:
+            times.append(self._leaderless_at)
+        return max(times)
 
     @property
     def ending(self) -> dict[str, str]:
@@ -193,14 +222,21 @@ class ProblemTracker:
 class _StatusView:
     """One status, with the incidents that this node knows to be unresolved."""
 
-    def __init__(self, status: Mapping[str, Any], unresolved: Sequence[Incident], advised: Collection[str]) -> None:
+    def __init__(
+        self,
+        status: Mapping[str, Any],
+        unresolved: Sequence[Incident],
+        advised: Collection[str],
+        flapping: Sequence[Problem],
+    ) -> None:
         problems = RootCauses(status).list_problems()
         self._advised = advised
         self._sites = {name: node.get("site") for name, node in status["nodes"].items()}
         self._me = status["node"]
         self._groups = GroupStates(status)
         sent = {one["id"] for one in problems if "id" in one and one["code"] not in _NEVER_SENT}
-        self.problems = [_prepare(one, one.get("caused_by") in sent) for one in problems]
+        self.problems = [*(_prepare(one, one.get("caused_by") in sent) for one in problems), *flapping]
+        self._is_flapping = any(one["node"] == self._me for one in flapping)
         # After a forced quorum, such a loss outlasts its cause for the time of the election.
         self.explained_losses = [one["id"] for one in problems if one["code"] == NO_QUORUM and one.get("caused_by")]
         if not status["leader"] and "manager" not in status:
@@ -250,6 +286,12 @@ class _StatusView:
         """
         if self._is_incomplete or self._groups.select_unserved(_list_groups(problem)):
             return False
+        if problem["code"] == NO_QUORUM and self._is_flapping:
+            return False
+        for one in self.problems:
+            is_here = one["subject"] == problem["subject"] and one.get("node") in (None, problem.get("node"))
+            if is_here and one["code"] in _SUCCESSORS.get(problem["code"], ()):
+                return False
         return problem.get("node") not in self._unheard and problem.get("group") not in self._critical_groups
 
 

@@ -14,6 +14,7 @@ from sundog.alertd.rate_limit import RepeatLimiter, can_repeat, subjects
 from sundog.alertd.sender_election import SenderElection
 from sundog.alertd.sender_thread import LONGEST_PAUSE_S, PAUSES_S, SenderThread, SendResult, log_line, retry_delay
 from sundog.config.model import Alert
+from sundog.durations import format_duration
 
 #: An incident's message that is undelivered for this long is dropped, unless it closes an alert.
 MAX_AGE_S = 3 * 86400.0
@@ -22,6 +23,10 @@ REFUSED_PAUSES_S = (*PAUSES_S, 300.0, 900.0, 900.0, 900.0)
 #: When the oldest message has failed this often, the newest is tried as well, because the fault may be in the message.
 _SUSPECT_AFTER = 2
 _BATCH = 20
+#: A message that has waited this long, or has failed, is checked against the present state.
+_RECHECK_AFTER_S = 30.0
+#: A message that has waited this long says so. Elections and the turns of other nodes take less.
+_DELAYED_S = 120.0
 
 
 @dataclass
@@ -55,10 +60,16 @@ class AlertChannel:
         self._retry_at = 0.0
         self._paused_until = min(max([0.0, *(item.paused_until for item in self.items())]), now + LONGEST_PAUSE_S)
         self._groups = GroupStates(None)
+        self._is_over: Mapping[str, bool] = {}  # by key
         self.has_claim = False
 
     def follow_groups(self, groups: GroupStates) -> None:
         self._groups = groups
+
+    def _follow_outcomes(self, is_over: Mapping[str, bool], now: float) -> None:
+        """Learn which troubles have ended, or have returned, before their next message is due."""
+        self._is_over = is_over
+        self._apply_limits(now)
 
     def items(self) -> list[QueuedMessage]:
         return self._queue.items(self.alert.name)
@@ -77,7 +88,8 @@ class AlertChannel:
         name = self.alert.name
         message = due.message
         wanted = is_wanted_by(self.alert, message) and (due.only is None or name in due.only)
-        if not wanted and not self._must_follow_up(message.key):
+        queued = self._queue.find(name, message.key)
+        if not (wanted or self._must_follow_up(message.key) or (queued and _is_late(queued, now))):
             return False
         evicted = self._queue.put(name, message, now, wall, due.state, self._deliveries.serial(name, message.key))
         if is_urgent(message):
@@ -156,7 +168,7 @@ class AlertChannel:
                 log_line(f"{item.alert}: not delivered within three days, and dropped: {message.subject}")
                 self._queue.drop(item)
             else:
-                if is_held or self._groups.is_premature(message):
+                if is_held or self._groups.is_premature(message) or self._is_outdated(item, now):
                     progress.free_since = None
                 elif progress.free_since is None:
                     progress.free_since = now
@@ -166,6 +178,13 @@ class AlertChannel:
         if not kept:
             self._failures = 0
             self._retry_at = 0.0
+
+    def _is_outdated(self, item: QueuedMessage, now: float) -> bool:
+        """Return whether the message is no longer true. It waits until it is replaced, or is true again."""
+        message = item.message
+        has_changed = self._is_over.get(message.key, message.resolved) != message.resolved
+        has_regained_quorum = bool(message.facts.get("leaderless")) and self._groups._has_leader
+        return _is_late(item, now) and (has_changed or has_regained_quorum)
 
     # ---- deliveries by other nodes
 
@@ -226,6 +245,8 @@ class AlertChannel:
 
     def send(self, duty: SenderElection, now: float) -> None:
         """Send the ready messages. Call this after the claim was reported and all other nodes were queried."""
+        if self.has_claim:
+            self._drop_false_alarms(duty)
         ready = self._ready_items(duty, now)
         if not self.has_claim or not ready or self._find_rivals(duty, ready, now):
             return
@@ -235,9 +256,22 @@ class AlertChannel:
         self.has_claim = False
         self.outlet.start(
             self.alert,
-            [self._final_message(item) for item in batch],
-            self._final_message(ready[-1]) if is_suspect else None,
+            [self._final_message(item, now) for item in batch],
+            self._final_message(ready[-1], now) if is_suspect else None,
         )
+
+    def _drop_false_alarms(self, duty: SenderElection) -> None:
+        """Drop the end of each loss of quorum that no node has sent. An outage has its own incident."""
+        # An attempt that has timed out may have opened an alert, and closing none disturbs nobody there.
+        if duty._has_heard_all() and not alert.keeps_alerts_open(self.alert.type, self.alert.params):
+            for item in list(self._progress):
+                if (
+                    item.closes
+                    and _is_about_quorum(item.message)
+                    and not self._deliveries.last(item.alert, item.message.key)
+                ):
+                    self._queue.drop(item)
+                    del self._progress[item]
 
     def _ready_items(self, duty: SenderElection, now: float) -> list[QueuedMessage]:
         if self.outlet.is_busy or now < max(self._retry_at, self._paused_until):
@@ -247,6 +281,7 @@ class AlertChannel:
             for item, progress in self._progress.items()
             if progress.free_since is not None
             and now >= progress.retry_at
+            and not (item.message.facts.get("leaderless") and duty._has_peer_with_leader(item.alert, now))
             and now >= progress.free_since + self._wait_s(duty, item.message, now)
         ]
 
@@ -258,8 +293,10 @@ class AlertChannel:
             return duty.urgent_wait_s(self.alert.name, bool(message.problem))
         return duty.wait_s(self.alert.name, bool(message.problem)) if duty.is_settled(now) else float("inf")
 
-    def _final_message(self, item: QueuedMessage) -> Message:
+    def _final_message(self, item: QueuedMessage, now: float) -> Message:
         message = item.message
+        if now >= item.at + _DELAYED_S:
+            message = _mark_delayed(message, now - item.at)
         missed = self.repeats.dropped_count(item.message)
         last = self._deliveries.last(item.alert, message.key)
         if last is not None and not message.problem:
@@ -270,7 +307,8 @@ class AlertChannel:
     def report(self, now: float) -> dict[str, Any]:
         free_since = [one.free_since for one in self._progress.values() if one.free_since is not None]
         overdue = self.outlet.overdue(self.alert)
-        error = overdue or next((item.error for item in self._progress if item.error), "")
+        errors = (item.error for item in self._progress if item.error and not self._is_outdated(item, now))
+        error = overdue or next(errors, "")
         return {
             "waiting": len(self._progress),
             "held": len(self._progress) - len(free_since),
@@ -280,8 +318,28 @@ class AlertChannel:
             "error": error,
             "claimed": self.has_claim or (self.outlet.is_busy and not overdue),
             "sending_s": round(self.outlet.sending_s, 1),
+            "has_leader": self._groups._has_leader,
             "paused": now < self._paused_until,
         }
+
+
+def _is_late(item: QueuedMessage, now: float) -> bool:
+    return bool(item.error) or now >= item.at + _RECHECK_AFTER_S
+
+
+def _is_about_quorum(message: Message) -> bool:
+    if message.problem:
+        return bool(message.problem["code"] == "no-quorum")
+    return not (message.groups or message.nodes or message.facts.get("finding"))
+
+
+def _mark_delayed(message: Message, delay_s: float) -> Message:
+    delay = format_duration(delay_s)
+    return message._replace(
+        headline=f"{message.headline} (delayed by {delay})",
+        text=f"This message was written {delay} ago. For the present state, run 'sundog health'.\n\n{message.text}",
+        facts={**message.facts, "delayed_s": round(delay_s)},
+    )
 
 
 def _first_batch(ready: list[QueuedMessage]) -> list[QueuedMessage]:

@@ -48,6 +48,7 @@ class SenderElection:
         self.me = ""
         self._order: list[str] = []
         self._others: list[str] = []
+        self._members: list[str] = []  # the other nodes, whether or not they are up
         self._peers: dict[str, PeerReport] = {}
         self._has_leader = False
         self.has_had_leader = False
@@ -61,6 +62,7 @@ class SenderElection:
             self._held_until = now
             return
         leader = status["leader"]
+        self._members = [name for name in status["nodes"] if name != self.me]
         up = [name for name, node in status["nodes"].items() if node["state"] == "up" or name in (self.me, leader)]
         self._order = sorted(up, key=lambda name: (name != leader, name))
         self._others = sorted(name for name in (up if leader else status["nodes"]) if name != self.me)
@@ -79,6 +81,14 @@ class SenderElection:
             self._peers[node] = PeerReport(
                 reports.get(node), now, node in answer.get("receipts", {}) and node not in reports
             )
+
+    def _has_peer_with_leader(self, alert: str, now: float) -> bool:
+        fresh = (peer for peer in self._peers.values() if now - peer.asked_at < STALE_S)
+        return any(peer.channel(alert).get("has_leader") for peer in fresh)
+
+    def _has_heard_all(self) -> bool:
+        """Return whether the deliveries of every node are known."""
+        return all(name in self._peers and self._peers[name].is_working for name in self._members)
 
     def is_settled(self, now: float) -> bool:
         return now >= self._held_until

@@ -60,6 +60,8 @@ class _CauseRules:
             "vote-lost": self._explain_lost_vote,
             "vote-unreachable": self._explain_lost_vote,
             "link-lost": self._explain_lost_link,
+            "all-links-lost": lambda one: self._find("network-impaired"),
+            "network-impaired": self._explain_impaired_network,
             "report-missing": lambda one: self._find("all-links-lost", node=one.node),
             "ping-target-lost": lambda one: self._find_dead_network([one.name], one.node),
             "fence-device-failed": lambda one: self._find_silent_site(one.node or ""),
@@ -146,8 +148,16 @@ class _CauseRules:
             return self._find("vote-lost", name=device) or self._find(
                 "vote-unreachable", name=device, node=problem.node
             )
-        losses = (self._find("network-lost", name=one, node=problem.node) for one in self._list_subnets(problem.name))
+        losses = (
+            self._find("network-lost", "network-impaired", name=one, node=problem.node)
+            for one in self._list_subnets(problem.name)
+        )
         return next(filter(None, losses), None) or self._find("all-links-lost")
+
+    def _explain_impaired_network(self, problem: Problem) -> Optional[Problem]:
+        """A network that several nodes miss has one fault, such as a switch."""
+        first = min(self._index[problem.code, problem.name], key=lambda one: one.node or "")
+        return None if first.node == problem.node else first
 
     def _explain_failed_channel(self, problem: Problem) -> Optional[Problem]:
         """Return the silent site that has the channel's server, in a subnet that no other site shares."""
@@ -243,7 +253,7 @@ class _CauseRules:
         split = self._find("all-links-lost") if entry.replica else None
         faults = [
             self._find_node_fault(group, node)
-            or self._find("maintenance", node=node)
+            or self._find("maintenance", "network-impaired", node=node)
             or self._find(*_COPY_FAULTS, "replica-behind", name=group.name, node=node)
             or (self._find("failure-recorded", name=group.name) if node in failed_on else split)
             for node in expected_standbys(group, entry)

@@ -1,10 +1,13 @@
 """A node whose coordinator is disabled stops its groups in agreement with the cluster, and is not fenced."""
 
+from types import SimpleNamespace
+
 import pytest
 
 from simulation.world import World
 from sundog.core.lead import vote_handover
 from sundog.core.ledger._node_readiness import SHUTDOWN_MARK
+from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.events import PreflightChecked
 from sundog.core.messages.requests import QueryShutdown
 
@@ -112,3 +115,18 @@ def test_nodes_that_shut_down_together_hand_over_no_votes() -> None:
         until=lambda: world.entry("web").state == "offline" and not world.invariants.latest.long_leases, within_s=20
     )
     assert not world.await_reply(world.submit(QueryShutdown("n3"), at="n3")).text and world.has_all_voters()
+
+
+def test_a_node_that_waits_for_its_long_lease_is_not_told_to_wait_for_itself(monkeypatch) -> None:
+    monkeypatch.setattr(vote_handover, "_is_heard", lambda *_: True)
+    monkeypatch.setattr(vote_handover, "_lease_holders", lambda *_: set())
+    monkeypatch.setattr(vote_handover, "_serving_nodes", lambda *_: set())
+    view = SimpleNamespace(leaving={"n1": 0.0, "n2": 0.0}, cluster=SimpleNamespace(groups={}))
+
+    def ask(*long_leases: str) -> str:
+        ledger = Ledger(long_leases=dict.fromkeys(long_leases, 50.0))
+        present = SimpleNamespace(answering={})
+        return vote_handover.answer_shutdown_query(QueryShutdown("n1"), view, ledger, present).text
+
+    assert ask("n1") == "its long lease has not ended yet"
+    assert ask("n1", "n2") == "the shutdown of n2 has not finished"

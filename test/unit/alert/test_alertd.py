@@ -115,7 +115,8 @@ def test_a_repetition_is_sent_three_times_an_hour_whatever_the_clock_does(site, 
     assert len(site.sent) == 3 and site["n2"].channel()["held"] == 1
     site.until(REPEAT_INTERVAL_S + 400, step=100)
     assert site.subjects()[3:] == [
-        "OK: [shop] monitor swap on n2 recovered from: 99 % used (6 more times since the last alert)"
+        "OK: [shop] monitor swap on n2 recovered from: 99 % used (delayed by 15 min) "
+        "(6 more times since the last alert)"
     ]
 
 

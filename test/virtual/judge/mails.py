@@ -45,6 +45,20 @@ class MailJudge:
                 if self._is_false_ok(mail, outage):
                     said = f"at {mail.at:.2f} {mail.sender} sends '{mail.message.subject}'"
                     yield f"false OK: {outage.group} is down for {outage}, but {said}"
+        for mail in filter(self._is_stale, self._mails):
+            yield f"stale mail: at {mail.at:.2f} {mail.sender} sends '{mail.message.subject}'"
+
+    def _is_stale(self, mail):
+        """Return whether a group is said to flap, although the sender has reported the end of its last outage."""
+        groups = set(mail.message.groups)
+        if not (mail.message.number and "flapping, with" in mail.message.subject):
+            return False
+        ended_at = max((one.ended_at for one in self._client.outages if one.group in groups), default=0.0)
+        return any(
+            one.sender == mail.sender and ended_at < one.at < mail.at - MAILED_WITHIN_S
+            for one in self._mails
+            if one.message.resolved and not one.message.problem and groups <= set(one.message.groups)
+        )
 
     def _list_unmailed(self):
         confirmed = (one for one in self._client.outages if one.confirmation)

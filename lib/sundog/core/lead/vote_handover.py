@@ -147,8 +147,11 @@ def answer_shutdown_query(
     unfinished = (ledger.long_leases.keys() & view.leaving.keys()) - ledger.active_owners()
     unfinished |= others & (view.leaving.keys() - _serving_nodes(view, ledger))
     awaited = [node for node in unfinished if _is_heard(view, node, ledger)]
+    if awaited == [request.node]:
+        return RequestOutcome(ledger, True, msg("its long lease has not ended yet"))
     if awaited:
-        return RequestOutcome(ledger, True, msg("the shutdown of {nodes} has not finished", nodes=_join_names(awaited)))
+        nodes = _join_names([node for node in awaited if node != request.node])
+        return RequestOutcome(ledger, True, msg("the shutdown of {nodes} has not finished", nodes=nodes))
     if not others:
         return RequestOutcome(ledger, True, "")
     if not voters.has_quorum(voters.active_sets(ledger, {}), staying):
