@@ -26,6 +26,7 @@ def test_a_lost_site_is_one_red_banner_in_every_view(browser, tmp_path):
             assert_one_banner(window, "bad", "Site east does not answer.", "Take over")
             expect(window.button("Move here")).to_have_count(0)
         expect(window.main.locator(".diagnosis")).to_contain_text("db ran there. The copy of db at site west is from")
+        expect(window.main.locator(".remedy")).to_contain_text("run Take over at west")
         expect(window.main.locator(".wan")).to_contain_text("no contact")
         expect(window.main.get_by_role("group", name="Site east").locator(".vote")).to_have_count(3)
         expect(window.main.locator(".tally")).to_have_text("0 of 3 votes present, 2 needed for quorum")

@@ -64,12 +64,13 @@ function fullCopy(node, { sent_bytes: sent, total_bytes: total }) {
     h("p.muted", `${formatBytes(sent)} / ${formatBytes(Math.max(total, sent))}`)];
 }
 
+const nodeWithSite = ({ status }, node) => [node, siteOf(status, node) && [" ", h("span.tag", siteOf(status, node))]];
+
 function copyTable(cluster, replica, placement) {
   const { drills } = cluster.status.groups[replica.group];
   const heads = [t("Node"), t("Placement"), tIn("noun", "Copy"), t("Lag"), t("Unsent"), t("Last drill"), t("Actions")];
   return table(t("Copies"), heads,
-    Object.entries(replica.copies).map(([node, copy]) => row(node,
-      [node, siteOf(cluster.status, node) && [" ", h("span.tag", siteOf(cluster.status, node))]],
+    Object.entries(replica.copies).map(([node, copy]) => row(node, nodeWithSite(cluster, node),
       placement.get(node)?.verdict ?? "–",
       [condition(copy), copy.full_copy && fullCopy(node, copy.full_copy),
         copy.cause
@@ -82,11 +83,10 @@ function copyTable(cluster, replica, placement) {
 /** Lists the kept data of all nodes, the newest first, with a button for each of `actions`. */
 function keptTable(cluster, replica, actions = [restoreButton, discardButton]) {
   const kept = Object.entries(replica.copies).flatMap(([node, copy]) => copy.kept.map((item) => ({ ...item, node })));
-  const timeOf = (item) => formatTime(item.diverged ?? item.created);
-  kept.sort((a, b) => timeOf(b).localeCompare(timeOf(a)));
-  const heads = [t("Kept data"), t("Node"), t("Written on"), t("Diverged"), t("Set aside"), t("Size"), t("Actions")];
+  kept.sort((a, b) => formatTime(b.created).localeCompare(formatTime(a.created)));
+  const heads = [t("Kept data"), t("Node"), t("Diverged"), t("Set aside"), t("Size"), t("Actions")];
   const line = (item) => row(`${item.node} ${item.name}`, h("span", { title: item.name }, item.name.split("/").at(-1)),
-    item.node, item.origin ?? "–", formatTime(item.diverged), formatTime(item.created), formatBytes(item.used_bytes),
+    nodeWithSite(cluster, item.node), formatTime(item.diverged), formatTime(item.created), formatBytes(item.used_bytes),
     h("div.tools", actions.map((action) => action(cluster, replica.group, item))));
   return kept.length > 0 && table(t("Kept data"), heads, kept.map(line));
 }
