@@ -1,5 +1,8 @@
 """`sundog resource`: lists resources, and restarts or suspends one while the rest of its group keeps running."""
 
+import contextlib
+import os
+from functools import partial
 from typing import Sequence
 
 import click
@@ -8,7 +11,9 @@ from sundog.cli.group import wait_options
 from sundog.cli.parts import completion, recovery_suspension, resource_table
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.group_patterns import match_groups
+from sundog.control.client import Refused
 from sundog.control.operation_table import MAX_RESTART_WAIT_S
+from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.procedures import resource_restart
 
@@ -53,8 +58,9 @@ def list_resources(session: Session, groups: Sequence[str]) -> None:
 
 @command.command(epilog=EXITS)
 @click.argument("resource", shell_complete=completion.complete_resources)
+@click.option("--update", is_flag=True, help="Download a zone's updates, and install them during the restart.")
 @wait_options
-def restart(session: Session, resource: str, wait: bool, timeout: float) -> None:
+def restart(session: Session, resource: str, wait: bool, timeout: float, update: bool = False) -> None:
     """Restart RESOURCE and its dependents on their current node.
 
     RESOURCE is a name, or GROUP.NAME. The rest of the group keeps running, and the restart does not count against
@@ -62,10 +68,13 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
 
     The command is refused if the group is not online, or if a resource that would stop is suspended or in use.
 
+    Run --update as root on the zone's node. The zone is not restarted if it has no updates.
+
     \b
     Examples:
       sundog resource restart shop.db
       sundog resource restart db --timeout 10m --json
+      sundog resource restart shop.zone --update
     """
     if timeout > MAX_RESTART_WAIT_S:
         raise click.BadParameter(
@@ -77,8 +86,38 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
         )
     group, name = recovery_suspension.resolve_active_name(session, "resource", resource)
     with resource_table.explain_older_coordinator(f"sundog group restart {group}"):
-        text = resource_restart.carry_out(session, group, name, timeout, wait)
+        if update:
+            text = _restart_with_update(session, group, name, timeout, wait)
+        else:
+            text = resource_restart.carry_out(session, group, name, timeout, wait)
     session.print_result(text, {"ok": True, **session.facts})
+
+
+def _restart_with_update(session: Session, group: str, name: str, timeout: float, wait: bool) -> str:
+    from sundog.cli.local import config_file
+    from sundog.resource import hook
+    from sundog.resource.parts._zone_update import UPDATE_TIMEOUT_S
+    from sundog.solaris.host import Host
+
+    label = f"{group}.{name}"
+    if not wait or os.geteuid() != 0:
+        raise click.UsageError(msg("--update needs root, and cannot be combined with --no-wait"))
+    config = config_file.load_active(session).groups[group].find_resource(name)
+    if config is None or hook(config.type, "prepare_update") is None:
+        raise click.UsageError(msg("--update applies only to a zone"))
+    session.step(msg("downloading the updates of {resource}", resource=label))
+    if not hook(config.type, "prepare_update")(Host(), config.params):
+        session.record_change(False)
+        return msg("{resource} has no updates that its host can install", resource=label)
+    finish = partial(hook(config.type, "finish_update"), Host(), config.params)
+    try:
+        text = resource_restart.carry_out(session, group, name, timeout + UPDATE_TIMEOUT_S)
+    except Refused:
+        with contextlib.suppress(SundogError):
+            finish()
+        raise
+    finish()
+    return msg("{text}; its packages are updated", text=text)
 
 
 @command.command(epilog=EXITS)

@@ -15,7 +15,7 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import CARRIED, STOPPING_PREFIX, Activity, Condition, Permit, Problem, State
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
-from sundog.resource.parts import host_dependencies, manual_zonecfg_edits, zone_file, zone_vnic_cleanup
+from sundog.resource.parts import _zone_update, host_dependencies, manual_zonecfg_edits, zone_file, zone_vnic_cleanup
 from sundog.resource.parts._guest_files import list_guest_files
 from sundog.resource.parts.zone_attach import (
     ATTACH_TIMEOUT_S,
@@ -141,8 +141,30 @@ def bring_up(host: Host, params: Params, permit: Permit) -> None:
         raise ZoneFailed(msg("zone {zone} is {state}", zone=params.zone, state=state), state_remedy(params.zone, state))
     with manual_zonecfg_edits.accept_brand_changes(host, params.zone, os.path.join(CONFIG_COPIES_DIR, params.zone)):
         if state in ("configured", "unavailable"):
-            attach_zone(host, params.zone, permit, None if is_reconfigured else existing)
+            _attach_and_update(host, params, permit, None if is_reconfigured else existing)
         zones.run_zoneadm(host.run, params.zone, "boot", timeout_s=BOOT_TIMEOUT_S)
+
+
+def _attach_and_update(host: Host, params: Params, permit: Permit, existing: Optional[zones.Zone]) -> None:
+    zone = existing or zones.list_zones(host.run)[params.zone]
+    _zone_update.undo_unfinished(host.run, zone.path)
+    attach_zone(host, params.zone, permit, zone)
+    _zone_update.apply_download(host.run, params.zone, zone.path)
+
+
+def prepare_update(host: Host, params: Params) -> bool:
+    existing = zones.list_zones(host.run).get(params.zone)
+    if existing is None or existing.state != "running":
+        raise SundogError(
+            msg("zone {zone} is not running", zone=params.zone), msg("run the command on the node that runs the zone")
+        )
+    return _zone_update.is_updated_by_host(existing.brand) and _zone_update.download(
+        host.run, params.zone, existing.path
+    )
+
+
+def finish_update(host: Host, params: Params) -> None:
+    _zone_update.finish(params.zone)
 
 
 def _adopt_config(host: Host, params: Params) -> None:

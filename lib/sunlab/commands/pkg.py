@@ -196,29 +196,11 @@ def unset_publisher(argv: list[str]) -> int:
     return 0
 
 
-def _run_in_zone_image(image: str, argv: list[str]) -> int:
-    """Run `pkg -R IMAGE`, which can only add and list the publishers of a zone."""
-    from sunlab.zones.install import _image_publishers
-
-    def add(args: list[str]) -> int:
-        _, names = parse(args, "g:", ("no-refresh",))
-        if len(names) != 1:
-            raise PkgError("requires one publisher name", USAGE)
-        _image_publishers.add(image, names[0])
-        return 0
-
-    def show(args: list[str]) -> int:
-        options, _ = parse(args, "H")
-        for line in [*([] if "-H" in options else ["PUBLISHER"]), *_image_publishers.read_list(image)]:
-            _print_unless_quiet(options, line)
-        return 0
-
-    return dispatch("pkg", {"set-publisher": add, "publisher": show}, argv)
-
-
 def main(argv: list[str]) -> int:
     if argv[:1] == ["-R"] and len(argv) > 1:
-        return _run_in_zone_image(argv[1], argv[2:])
+        from sunlab.ips import _zone_image
+
+        return _zone_image.main(argv[1], argv[2:])
     return dispatch(
         "pkg",
         {

@@ -1,4 +1,4 @@
-"""pkgrepo(1): creates a repository, and sets its default publisher."""
+"""pkgrepo(1): creates a repository, sets its default publisher, and takes in the downloads of an image."""
 
 from sunlab.ips.command import USAGE, dispatch, parse, require_option
 from sunlab.ips.manifest import PkgError
@@ -21,5 +21,13 @@ def set_property(argv: list[str]) -> int:
     return 0
 
 
+def _rebuild(argv: list[str]) -> int:
+    options, _ = parse(argv, "s:", ("no-index",))
+    path = Repository(require_option(options, "-s")).path
+    for file in path.glob("publisher/*/*"):
+        file.rename(path / file.parent.name / file.name)
+    return 0
+
+
 def main(argv: list[str]) -> int:
-    return dispatch("pkgrepo", {"create": create, "set": set_property}, argv)
+    return dispatch("pkgrepo", {"create": create, "set": set_property, "rebuild": _rebuild}, argv)

@@ -14,6 +14,7 @@ from sunlab.ips.manifest import Action, Manifest
 
 #: The gid of illumos's group noaccess, which Debian lacks.
 NOACCESS = 60002
+_STATE = "state/lab.json"
 
 
 def to_merged_usr(path: str) -> str:
@@ -36,16 +37,21 @@ class Installation:
         self.folder = root / "var/pkg"
         manifests = (Manifest.parse(path.read_text(encoding="utf-8")) for path in self.folder.glob("installed/*"))
         self.packages = {manifest.fmri.name: manifest for manifest in manifests}
-        state = json.loads((self.folder / "state").read_text()) if (self.folder / "state").exists() else {}
+        state = json.loads((self.folder / _STATE).read_text()) if (self.folder / _STATE).exists() else {}
         #: Name -> its "origins" and "properties". The publisher of the operating system is not among them.
         self.publishers: dict[str, dict[str, Any]] = state.get("publishers", {})
         #: The directories that exist only for these packages. All others belong to the operating system.
         self._own_directories: set[str] = set(state.get("folders", ()))
 
     def save(self) -> None:
-        self.folder.mkdir(parents=True, exist_ok=True)
+        (self.folder / "state/installed").mkdir(parents=True, exist_ok=True)
         state = {"publishers": self.publishers, "folders": sorted(self._own_directories)}
-        (self.folder / "state").write_text(json.dumps(state))
+        (self.folder / _STATE).write_text(json.dumps(state))
+        # This file has the format of pkg5 (doc/catalog-v1.txt).
+        catalog: dict[str, dict[str, Any]] = {}
+        for fmri in (manifest.fmri for manifest in self.packages.values()):
+            catalog.setdefault(fmri.publisher, {})[fmri.name] = [{"version": fmri.version, "metadata": {"states": [2]}}]
+        (self.folder / "state/installed/catalog.base.C").write_text(json.dumps(catalog, separators=(",", ":")))
 
     def difference(self, install: Sequence[Manifest], remove: Sequence[str]) -> Difference:
         replaced = [*remove, *(manifest.fmri.name for manifest in install)]

@@ -8,12 +8,12 @@ from typing import Iterator, Mapping, Sequence
 from sundog.kinds import Problem
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
-from sundog.resource.parts import zone_file, zone_requirements
+from sundog.resource.parts import _zone_update, zone_file, zone_requirements
 from sundog.resource.parts._guest_files import list_guest_files
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs
 from sundog.solaris.storage._listing import read_listing
-from sundog.solaris.zone import zones
+from sundog.solaris.zone import _package_data, zones
 from sundog.solaris.zone.brands import get_brand
 from sundog.system.run import CommandFailed, Run
 
@@ -30,12 +30,32 @@ def find_problems(host: Host, zone: str, text: str, known: Mapping[str, str], ma
     if existing is not None and get_brand(existing.brand).files:
         problems += _check_parent(zone, existing.path)
         problems += filter(None, [zone_requirements.parent_problem(host, zone, known, text)])
+    if existing is not None and _zone_update.is_updated_by_host(existing.brand):
+        problems += _compare_packages(zone, existing.path)
     if _AUTOBOOT.search(zones.read_config_xml(zone)):
         what = msg("zone {zone} has autoboot=true, so the host would boot it on its own", zone=zone)
         problems.append(CodedProblem("starts-outside-cluster", what, f"zonecfg -z {zone} set autoboot=false"))
     elif manual_edit:
         problems.append(CodedProblem("zone-edited", manual_edit))
     return problems
+
+
+def _compare_packages(zone: str, zonepath: str) -> Iterator[Problem]:
+    on_host = _package_data.read_core_versions(_package_data.HOST_ROOT)
+    in_zone = _package_data.read_core_versions(f"{zonepath}/root")
+    for name in [name for name in in_zone if on_host.get(name, in_zone[name]) != in_zone[name]][:1]:
+        yield CodedProblem(
+            "zone-outdated",
+            msg(
+                "the core packages of zone {zone} differ from those of its host: {package} is {in_zone} in the zone, "
+                "and {on_host} on the host",
+                zone=zone,
+                package=name,
+                in_zone=in_zone[name],
+                on_host=on_host[name],
+            ),
+            msg("when all nodes are patched, run on the zone's host: sundog resource restart RESOURCE --update"),
+        )
 
 
 def _check_paths(run: Run, zone: str, text: str) -> Iterator[Problem]:

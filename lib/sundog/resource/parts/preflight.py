@@ -148,7 +148,7 @@ def _call_hooks(host: Host, check: GroupCheck, files: Mapping[str, str]) -> list
     if "monitors" in check.hooks and group.monitors:
         findings += _check_monitors(group)
     return readiness.without_repeats(
-        one._replace(text=_name_group(one.text, group.name), remedy=_name_group(one.remedy, group.name))
+        one._replace(text=_name_group(one.text, group.name), remedy=_name_group(one.remedy, group.name, one.resource))
         for one in findings
     )
 
@@ -251,8 +251,9 @@ def _check_monitors(group: Group) -> Iterator[Finding]:
             yield _read_error("", config.type, error)._replace(severity=WARNING)
 
 
-def _name_group(text: str, group: str) -> str:
+def _name_group(text: str, group: str, name: str = "") -> str:
     """Complete the commands in a message. A type does not know which group it is checked for (`kinds.own_group`)."""
+    text = edit(text, lambda part: part.replace("restart RESOURCE", f"restart {group}.{name}")) if name else text
     return edit(text, lambda part: _COMMAND_FOR_GROUP.sub(rf"\1 {group}", part))
 
 

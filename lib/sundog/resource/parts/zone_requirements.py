@@ -1,13 +1,14 @@
 """Records on the owner which OS release, host paths and datalinks a zone needs, and checks them on standbys."""
 
 import os
+import re
 from typing import Iterator, Mapping, Optional, Sequence
 
 from sundog._cautions import after_drain
 from sundog.kinds import Problem, accept
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
-from sundog.resource.parts import _guest_files, _link_comparison, zone_file, zonepath_parent
+from sundog.resource.parts import _guest_files, _link_comparison, _zone_update, zone_file, zonepath_parent
 from sundog.resource.parts.local_storage import local_paths as local_paths
 from sundog.resource.parts.zone_attach import has_files
 from sundog.solaris import os_release
@@ -15,17 +16,19 @@ from sundog.solaris.host import Host
 from sundog.solaris.net import dladm, ipadm
 from sundog.solaris.net._link_layout import LinkLayout
 from sundog.solaris.storage import mnttab, zfs
+from sundog.solaris.zone import _package_data
 from sundog.solaris.zone.brands import get_brand
 from sundog.solaris.zone.zones import Zone
 
 ANY_RELEASE = "-"  # the zone's packages do not depend on the host's release
 MAX_PATHS = 8  # limited because the paths are stored in the ledger
+_CORE_PACKAGE = "SUNWcs"  # it changes with every update of the kernel and libc on illumos
 
 
 def describe_requirements(host: Host, zone: Zone, text: str) -> str:
     """Return the zone's requirements as one line. Raises CommandFailed.
 
-    The line has the release, paths and datasets, and then the records of links and files, which earlier releases skip.
+    The line has the release, paths and datasets. Earlier releases skip the rest: links, files and core packages.
     """
     rules = get_brand(zone.brand)
     version = os_release.read_release(host.run) if rules.packaged else ANY_RELEASE
@@ -38,7 +41,10 @@ def describe_requirements(host: Host, zone: Zone, text: str) -> str:
     guest_files = _list_guest_files(text)
     local_files = local_paths(host, [one.path for one in guest_files])
     files = _guest_files.describe_files(one for one in guest_files if one.path in local_files)
-    return " ".join([version, *[name for name in needs if " " not in name][:MAX_PATHS], *links, *files])
+    is_updated = _zone_update.is_updated_by_host(zone.brand)
+    core = _package_data.read_core_versions(f"{zone.path}/root").get(_CORE_PACKAGE) if is_updated else None
+    packages = [f"{_CORE_PACKAGE}@{core}"] if core else []
+    return " ".join([version, *[name for name in needs if " " not in name][:MAX_PATHS], *links, *files, *packages])
 
 
 def _list_guest_files(text: str) -> list[_guest_files.GuestFile]:
@@ -69,20 +75,7 @@ def requirement_problems(host: Host, name: str, known: Mapping[str, str], text: 
     """
     wanted, _, rest = known.get(identity_key(name), "").partition(" ")
     if wanted not in ("", ANY_RELEASE):
-        local_release = os_release.read_release(host.run)
-        if os_release.is_later(wanted, local_release):
-            yield CodedProblem(
-                "installation-differs",
-                msg(
-                    "zone {name} has the packages of {wanted}, and this host is older: {local_release}",
-                    name=name,
-                    wanted=wanted,
-                    local_release=local_release,
-                ),
-                msg(
-                    "update this host, because a zone cannot be downgraded; to try anyway: {command}", command=accept()
-                ),
-            )
+        yield from _compare_versions(name, wanted, os_release.read_release(host.run), rest)
     paths = zone_file.host_paths(text)
     datasets = zone_file.datasets(text)
     zonepath = zone_file.zonepath(name, text)
@@ -113,6 +106,42 @@ def requirement_problems(host: Host, name: str, known: Mapping[str, str], text: 
     yield from used_link_problems(
         host, name, [link_name for link_name in zone_file.exclusive_links(text) if link_key(link_name) not in known]
     )
+
+
+def _compare_versions(name: str, release: str, local_release: str, records: str) -> Iterator[Problem]:
+    """Compare the zone's packages with this host's. No attach downgrades the core packages."""
+    in_zone = next((word for word in records.split() if word.startswith(f"{_CORE_PACKAGE}@")), "")
+    on_host = _package_data.read_core_versions(_package_data.HOST_ROOT).get(_CORE_PACKAGE) if in_zone else None
+    is_later_release = os_release.is_later(release, local_release)
+    if is_later_release or on_host and _rank(in_zone) > _rank(on_host):
+        yield CodedProblem(
+            "installation-differs",
+            msg(
+                "zone {name} has the packages of {wanted}, and this host is older: {local_release}",
+                name=name,
+                wanted=release if is_later_release else in_zone,
+                local_release=local_release if is_later_release else on_host,
+            ),
+            msg("update this host, because a zone cannot be downgraded; to try anyway: {command}", command=accept()),
+            # Within a release the attach accepts the zone, and trying its libc on this kernel is better than no start.
+            is_doubtful=not is_later_release,
+        )
+    elif os_release.is_later(local_release, release):
+        yield CodedProblem(
+            "installation-differs",
+            msg(
+                "this host has a later release than zone {name}, whose start here would need the package servers, and "
+                "could not be undone",
+                name=name,
+            ),
+            msg("update the other nodes too"),
+            is_latent=True,
+        )
+
+
+def _rank(version: str) -> list[int]:
+    """Return the numbers of a package's branch and timestamp. A later version compares greater."""
+    return [int(number) for number in re.findall(r"\d+", version.partition("-")[2])]
 
 
 def _list_addresses(text: str, link_name: str) -> list[str]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 
-STATE = "/var/pkg/state"  # as in sunlab.ips.installation, which is too slow to import for each attach
+STATE = "/var/pkg/state/lab.json"  # as in sunlab.ips.installation, which is too slow to import for each attach
 DEFAULTS = {"PKG_CLIENT_MAX_TIMEOUT": 4, "PKG_CLIENT_CONNECT_TIMEOUT": 60, "PKG_CLIENT_LOWSPEED_TIMEOUT": 30}
 
 

@@ -56,6 +56,8 @@ def create_root(zonepath: str, zone: str) -> None:
     """Create a new root. Raises OSError if the zonepath's parent is missing or a file is in the way."""
     import shutil  # Imported here because attach needs only `is_present`, and must start quickly.
 
+    from sunlab.ips import _zone_image
+
     os.makedirs(zonepath, exist_ok=True)
     os.chmod(zonepath, 0o700)
     root = f"{zonepath}/root"
@@ -74,6 +76,7 @@ def create_root(zonepath: str, zone: str) -> None:
         shutil.copy(LOGIN, f"{root}/var/svc/manifest/system/console-login.xml")
     set_release(zonepath)
     _image_publishers.copy_from_host(root)
+    _zone_image.install_core_packages(root)
     with open(f"{root}/etc/shadow", "w", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
         file.write("root::::::::\n")  # In a new zone, root has no password.
     with open(f"{root}/etc/pam.d/other", "w") as file:

@@ -1,0 +1,100 @@
+"""Reads the package data (var/pkg) of a host, or of a zone whose root user is not trusted.
+
+`pkg -R` runs as root of the global zone. It checks some paths for links before it uses them, but a running zone can
+replace a path after that check. The functions here follow no link below a zone's root, even one that has just appeared.
+"""
+
+import contextlib
+import errno
+import os
+import re
+import stat
+from typing import Iterator
+
+from sundog.system._untrusted import read_open_file
+
+#: The attach compares `entire`, which names no versions on OmniOS. The others are built together with the kernel.
+CORE_PACKAGES = ("entire", "SUNWcs", "system/library")
+HOST_ROOT = "/"
+MAX_CATALOG_BYTES = 4 << 20
+MAX_COPY_BYTES = 1 << 30
+MAX_COPY_DEPTH = 8
+MAX_COPY_FILES = 50_000
+#: These directories hold caches, or data about a host. pkg needs none of them to plan an update.
+_NOT_COPIED = ("cache", "file", "history", "linked", "lost+found")
+_FLAGS = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_NOCTTY
+
+
+@contextlib.contextmanager
+def _open_below(root: str, path: str) -> Iterator[int]:
+    fd = os.open(root, _FLAGS)
+    try:
+        for name in path.split("/"):
+            parent = fd
+            fd = os.open(name, _FLAGS, dir_fd=parent)
+            os.close(parent)
+        yield fd
+    finally:
+        os.close(fd)
+
+
+def read_core_versions(root: str) -> dict[str, str]:
+    """Return the versions of the core packages that the image has, or none if its catalog cannot be read.
+
+    pkg takes a second to answer that, and health checks ask often. The catalog is JSON (pkg5, doc/catalog-v1.txt), but
+    is only searched, because parsing would multiply its size.
+    """
+    try:
+        with _open_below(root, "var/pkg/state/installed/catalog.base.C") as fd:
+            catalog = read_open_file(root, fd, MAX_CATALOG_BYTES).decode("ascii", "replace")
+    except OSError:
+        return {}
+    entry = r'"{}": ?\[\{{[^\]]{{0,1000}}?"version": ?"(\d[\d.,:TZ-]{{0,80}})"'
+    without_states = re.sub(r'"states": ?\[[\d, ]{0,100}\]', "", catalog)
+    return {name: match[1] for name in CORE_PACKAGES if (match := re.search(entry.format(name), without_states))}
+
+
+def copy_package_data(root: str, target: str) -> None:
+    """Make `target` an image that has the packages of `root` in its records, but none of their files.
+
+    Raises OSError.
+    """
+    left_bytes = MAX_COPY_BYTES
+    left_files = MAX_COPY_FILES
+    with _open_below(root, "var/pkg") as top:
+        for path, directories, files, directory in os.fwalk(".", dir_fd=top):
+            directories[:] = [one for one in directories if one not in _NOT_COPIED or path.endswith("/pkg")]
+            left_files -= len(directories) + len(files)
+            if left_files < 0 or path.count("/") > MAX_COPY_DEPTH:
+                raise OSError(errno.EFBIG, os.strerror(errno.EFBIG), f"{root}/var/pkg")
+            os.makedirs(os.path.normpath(f"{target}/var/pkg/{path}"))
+            for name in (one for one in files if stat.S_ISREG(os.lstat(one, dir_fd=directory).st_mode)):
+                left_bytes -= _copy_file(directory, name, f"{target}/var/pkg/{path}/{name}", left_bytes)
+
+
+def _copy_file(directory: int, name: str, target: str, max_bytes: int) -> int:
+    """Return the size of the copy."""
+    with open(os.open(name, _FLAGS, dir_fd=directory), "rb", 0) as source, open(target, "xb") as copy:
+        while block := read_open_file(name, source.fileno(), 1 << 20):
+            copy.write(block)
+            if copy.tell() > max_bytes:
+                raise OSError(errno.EFBIG, os.strerror(errno.EFBIG), name)
+        return copy.tell()
+
+
+def find_escaping_link(root: str) -> str:
+    """Return a link that leads out of a halted zone from a place where pkg writes without a check, or else "".
+
+    pkg checks the parent directories of packaged files, but not its own data and the account files.
+    """
+    root = os.path.realpath(root)
+    accounts = ("passwd", "shadow", "group", "user_attr", "ftpd", "ftpd/ftpusers")
+    paths = [f"{root}/{one}" for one in ("var", "var/pkg", "etc", *(f"etc/{name}" for name in accounts))]
+
+    def list_paths() -> Iterator[str]:
+        yield from paths
+        for parent, directories, files in os.walk(f"{root}/var/pkg"):
+            yield from (f"{parent}/{name}" for name in (*directories, *files))
+
+    links = filter(os.path.islink, list_paths())
+    return next((one for one in links if not os.path.realpath(one).startswith(f"{root}/")), "")

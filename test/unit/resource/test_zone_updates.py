@@ -1,0 +1,162 @@
+"""The update of a zone by its host: the untrusted image, the download, the rollback, and older standbys."""
+
+import json
+import os
+from pathlib import Path
+
+import pytest
+
+from sundog.errors import SundogError
+from sundog.resource.parts import _zone_update, zone_requirements
+from sundog.solaris.zone import _package_data, root_datasets
+from sundog.system.run import CommandResult
+from unit.scripted import host
+
+OLD = "0.5.11,5.11-151054.0:20260101T000000Z"
+NEW = "0.5.11,5.11-151054.0:20260301T000000Z"
+SNAPSHOT = f"tank/web1/ROOT/zbe@{_zone_update.SNAPSHOT}"
+
+
+def write_catalog(root: Path, version: str) -> None:
+    entry = [{"metadata": {"states": [0, 2, 7]}, "signature-sha-1": "2c02", "version": version}]
+    (root / "var/pkg/state/installed").mkdir(parents=True, exist_ok=True)
+    catalog = {"omnios": {"SUNWcsd": [{"version": "1"}], "SUNWcs": entry}}
+    (root / "var/pkg/state/installed/catalog.base.C").write_text(json.dumps(catalog))
+
+
+class Commands:
+    """Succeeds with every command, except those that have the word `failing`."""
+
+    def __init__(self, failing: str = "") -> None:
+        self.failing = failing
+        self.lines: "list[str]" = []
+
+    def __call__(self, argv, *, timeout_s, input=None):
+        self.lines.append(" ".join(argv))
+        if argv[1] == "create":
+            os.mkdir(argv[2])
+        out = f"{SNAPSHOT}\ntank/web1/ROOT/zbe@daily\n" if argv[1] == "list" else ""
+        return CommandResult(tuple(argv), int(self.failing in argv), out, "the reason", False, 0.0)
+
+    def having(self, word: str) -> "list[str]":
+        return [line for line in self.lines if word in line]
+
+
+@pytest.fixture
+def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.setattr(_package_data, "HOST_ROOT", str(tmp_path / "host"))
+    monkeypatch.setattr(_zone_update, "DOWNLOADS_DIR", str(tmp_path / "downloads"))
+    monkeypatch.setattr(root_datasets, "find_datasets", lambda run, path: ("tank/web1", "tank/web1/ROOT/zbe"))
+    write_catalog(tmp_path / "host", NEW)
+    write_catalog(tmp_path / "web1/root", OLD)
+    (tmp_path / "web1/root/var/pkg/publisher").mkdir()
+    return tmp_path / "web1"
+
+
+def restart(path: Path, run: Commands) -> None:
+    assert _zone_update.download(Commands(), "web1", str(path))
+    _zone_update.apply_download(run, "web1", str(path))
+
+
+def test_pkg_never_gets_the_image_of_a_running_zone(path: Path) -> None:
+    run = Commands()
+    assert _zone_update.download(run, "web1", str(path))
+    assert run.having(f"pkg:/SUNWcs@{NEW}") and not run.having(str(path))
+
+
+def test_the_copy_of_the_package_data_has_no_link_and_no_fifo(path: Path) -> None:
+    data = path / "root/var/pkg"
+    (data / "directory").symlink_to(path.parent / "host")
+    (data / "secret").symlink_to(path.parent / "host/var/pkg/state/installed/catalog.base.C")
+    os.mkfifo(data / "fifo")
+    (data / "publisher/omnios/pkg/file").mkdir(parents=True)
+    _package_data.copy_package_data(str(path / "root"), str(path / "copy"))
+    assert sorted(os.listdir(path / "copy/var/pkg")) == ["publisher", "state"]
+    assert (path / "copy/var/pkg/publisher/omnios/pkg/file").is_dir()
+
+
+def test_a_link_in_place_of_the_package_data_is_not_followed(path: Path) -> None:
+    (path / "root/var").rename(path / "root/moved")
+    (path / "root/var").symlink_to(path.parent / "host/var")
+    assert _package_data.read_core_versions(str(path / "root")) == {}
+    with pytest.raises(SundogError):
+        _zone_update.download(Commands(), "web1", str(path))
+
+
+def test_the_copy_is_limited(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(_package_data, "MAX_COPY_BYTES", 10)
+    with pytest.raises(SundogError):
+        _zone_update.download(Commands(), "web1", str(path))
+    assert not os.listdir(_zone_update.DOWNLOADS_DIR)
+
+
+@pytest.mark.parametrize("link", ["etc", "var/pkg/publisher/omnios"])
+def test_a_zone_with_a_link_to_the_host_is_not_updated(path: Path, link: str) -> None:
+    (path / "root" / link).symlink_to(path.parent / "host")
+    run = Commands()
+    restart(path, run)
+    assert not run.lines
+    with pytest.raises(SundogError, match=link):
+        _zone_update.finish("web1")
+
+
+def test_a_start_runs_no_command_without_a_recent_download(path: Path) -> None:
+    with pytest.raises(SundogError):
+        _zone_update.download(Commands("refresh"), "web1", str(path))
+    run = Commands()
+    _zone_update.undo_unfinished(run, str(path))
+    _zone_update.apply_download(run, "web1", str(path))
+    _zone_update.download(Commands(), "web1", str(path))
+    os.utime(f"{_zone_update.DOWNLOADS_DIR}/web1/ready", (0, 0))
+    _zone_update.apply_download(run, "web1", str(path))
+    assert not run.lines
+    with pytest.raises(SundogError):
+        _zone_update.finish("web1")
+
+
+def test_a_failed_update_is_rolled_back_and_not_repeated(path: Path) -> None:
+    run = Commands("update")
+    restart(path, run)
+    _zone_update.undo_unfinished(run, str(path))
+    _zone_update.apply_download(run, "web1", str(path))
+    assert len(run.having(" update ")) == 1
+    assert run.having("rollback") == [f"/usr/sbin/zfs rollback -r {SNAPSHOT}"]
+    with pytest.raises(SundogError, match="the reason"):
+        _zone_update.finish("web1")
+
+
+@pytest.mark.parametrize("failing", ["", "snapshot", "destroy"])
+def test_no_later_start_returns_to_a_snapshot_that_remains(path: Path, failing: str) -> None:
+    run = Commands(failing)
+    restart(path, run)
+    _zone_update.undo_unfinished(run, str(path))
+    assert not run.having("rollback")
+    assert bool(run.having(" update ")) == (failing != "snapshot")
+
+
+def test_a_zone_that_has_booted_since_an_interrupted_update_is_not_rolled_back(path: Path) -> None:
+    (path / _zone_update.UNFINISHED).touch()
+    os.utime(path / _zone_update.UNFINISHED, (1, 1))
+    (path / "root/var/adm").mkdir()
+    (path / "root/var/adm/utmpx").touch()
+    run = Commands()
+    _zone_update.undo_unfinished(run, str(path))
+    assert run.having("destroy") and not run.having("rollback")
+
+
+@pytest.mark.parametrize(
+    "release, on_host, expected",
+    [
+        ("r151054", NEW, []),
+        ("r151054", OLD, ["last resort"]),
+        ("r151052", "0.5.11,5.11-151052.0:20260401T000000Z", ["not ready"]),
+        ("r151056", "0.5.11,5.11-151056.0:20260201T000000Z", ["warning"]),
+    ],
+)
+def test_a_standby_compares_its_packages_with_the_zones(path: Path, release: str, on_host: str, expected) -> None:
+    write_catalog(path.parent / "host", on_host)
+    standby, _ = host(uname=(0, f"omnios-{release}-1a\n", ""))
+    known = {"zone web1": f"omnios-r151054-2b SUNWcs@{NEW}"}
+    kinds = {(False, False): "not ready", (True, False): "last resort", (False, True): "warning"}
+    problems = zone_requirements.requirement_problems(standby, "web1", known, "create -b\n")
+    assert [kinds[one.is_doubtful, one.is_latent] for one in problems] == expected
