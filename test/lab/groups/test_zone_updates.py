@@ -35,7 +35,9 @@ def list_findings(site, host):
 
 
 def update(site, host):
-    return json.loads(site.lab.exec(host, ["/bin/sh", "-c", UPDATE], check=False, timeout=WITHIN_S).stdout)
+    result = site.lab.exec(host, ["/bin/sh", "-c", UPDATE], check=False, timeout=WITHIN_S)
+    print(result.stdout, result.stderr)
+    return json.loads(result.stdout)
 
 
 def test_a_zone_is_updated_at_a_restart_and_survives_a_failed_and_an_interrupted_update():
