@@ -225,7 +225,7 @@ class IncidentTracker:
         for later in takewhile(lambda one: one.id != incident.id, reversed(self._incidents)) if groups else ():
             note = self._notes.get(later.id)
             if note and note.messages and groups <= {one.group for one in later.groups}:
-                return later.id
+                return str(later.id)
         return ""
 
     def _list_recoveries(self, now: float) -> list[str]:
