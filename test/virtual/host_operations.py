@@ -4,7 +4,9 @@ from sundog.core.group.readiness import ERROR, LINK_DOWN, Finding
 from sundog.daemon.groups._stop_ladder import find_zone
 from sundog.daemon.groups.host_operations import HostOperations
 from sundog.resource import by_hook
+from sundog.solaris.host import Host
 from virtual import threads
+from virtual.packages import VirtualPackages
 from virtual.service_manager import VirtualServiceManager
 
 
@@ -14,6 +16,7 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
         self.manager = self
         self._hostid = hostid
         self.is_powering_off = False
+        self.packages = VirtualPackages(machine)
         self.problems = {}  # by group: why its preflight fails, as a text or a list of findings
         self.network = {}  # by group: which datalink it lacks
         self.pools_answer = threads.Event()  # preflights hang while it is clear
@@ -73,6 +76,9 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
 
     def _is_powering_off(self):
         return self.is_powering_off
+
+    def _get_update_host(self):
+        return Host(self.packages.run)
 
     def shut_down(self, is_reboot):
         self.machine.shut_down(is_reboot)

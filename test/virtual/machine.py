@@ -86,6 +86,8 @@ class Machine(Host):
         """Boot at once."""
         assert not self.is_on
         self.note("boots")
+        if not self.smf.packages.boot():
+            return
         if self._power_cuts:
             shutil.rmtree(self.paths.run)
             self.paths.create_directories()

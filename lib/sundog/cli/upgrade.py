@@ -1,4 +1,4 @@
-"""`sundog upgrade`: a rolling upgrade of the package, one node at a time, while groups keep running."""
+"""`sundog upgrade`: a rolling upgrade of the package or of the operating system, one node at a time."""
 
 from __future__ import annotations
 
@@ -9,9 +9,11 @@ from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any, Iterator, Optional, Sequence
 
 import click
+from click.core import ParameterSource
 
 from sundog import platforms, runtime
-from sundog.cli.parts import completion, dialogue
+from sundog.cli.parts import _patching, completion
+from sundog.cli.parts._patching import print_progress
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.timeout_multiplier import FACTOR, find_multiplier, set_multiplier, timeouts_of
@@ -38,11 +40,18 @@ _IPS_UPDATE = "pkg update --deny-new-be sundog"
 _POLL_S = 0.1
 _INSTALL_S = 1800  # each node's share of the multiplier's duration, which must expire even if this command is killed
 _STDERR = 2
+_PATCH_TIMEOUT_S = 1800
+_PACKAGE_OPTIONS = {"line": "--run", "via": "--via", "factor": "--stretch"}
+_PATCH_OPTIONS = {"pkg_args": "--pkg-args", "wait": "--no-wait", "cancel": "--cancel"}
 
 
 def _parse_via_option(context: click.Context, option: click.Parameter, value: str) -> list[str]:
     if value and "{node}" not in value:
         raise click.BadParameter(msg("write {node} where the host's name goes: 'ssh root@{node}'"), context, option)
+    return _split_words(context, option, value)
+
+
+def _split_words(context: click.Context, option: click.Parameter, value: str) -> list[str]:
     try:
         return shlex.split(value)
     except ValueError as error:
@@ -51,6 +60,16 @@ def _parse_via_option(context: click.Context, option: click.Parameter, value: st
 
 @click.command(epilog=EXITS)
 @click.argument("nodes", metavar="[NODE]...", nargs=-1, shell_complete=completion.complete_nodes)
+@click.option("--os", "patches", is_flag=True, help="Patch the operating system: drain, update and reboot each node.")
+@click.option(
+    "--pkg-args",
+    default="",
+    metavar="WORDS",
+    callback=_split_words,
+    help="With --os: further arguments of 'pkg update', such as --accept.",
+)
+@click.option("--wait/--no-wait", default=True, help="With --os: follow the run until it ends.  [default: wait]")
+@click.option("--cancel", is_flag=True, help="With --os: stop the run in progress.")
 @click.option(
     "--run",
     "line",
@@ -85,28 +104,69 @@ def _parse_via_option(context: click.Context, option: click.Parameter, value: st
     show_default=True,
     metavar="DURATION",
     callback=parse_duration_option,
-    help="How long to wait after each node until the cluster is healthy.",
+    help="How long to wait after each node until the cluster is healthy. With --os, it limits each wait, such as "
+    "that for a reboot, and the default is 30m.",
 )
-@click.option("--dry-run", "-n", is_flag=True, help="Only show the commands that would run.")
+@click.option("--dry-run", "-n", is_flag=True, help="Only show the commands; with --os, the order and the outages.")
 @json_option
 @pass_session
 def command(
-    session: Session, nodes: tuple[str, ...], line: str, via: list[str], factor: float, within_s: int, dry_run: bool
+    session: Session,
+    nodes: tuple[str, ...],
+    patches: bool,
+    pkg_args: list[str],
+    wait: bool,
+    cancel: bool,
+    line: str,
+    via: list[str],
+    factor: float,
+    within_s: int,
+    dry_run: bool,
 ) -> None:
-    """Upgrade Sundog node by node, while groups keep running.
+    """Upgrade Sundog or patch the operating system, node by node.
 
     Nodes with the fewest groups are upgraded first, and this node last. After each node, the command waits until the
     new coordinator has joined and every group is as healthy as before. It stops at the first node that fails. To
     continue, run it again with the remaining nodes.
+
+    With --os, each node that has updates is drained, updated into a new boot environment, rebooted and resumed.
+    Standbys go first, and zones are updated last. The coordinators do the work, so it continues when this host reboots.
+    After a failure, repeat the command.
 
     On Linux, upgrade with pip instead, and then repeat the host's 'sundog init' command.
 
     \b
     Examples:
       sundog upgrade --dry-run
+      sundog upgrade --os --dry-run
       sundog upgrade --run "pkg install -I -g /net/repo/sundog.p5p sundog"
       sundog upgrade n2 n3 --via "ssh root@{node}-admin"
     """
+    given = _list_given_parameters()
+    for name, option in (_PACKAGE_OPTIONS if patches else _PATCH_OPTIONS).items():
+        if name in given:
+            text = msg("{option} cannot be used with --os") if patches else msg("{option} needs --os")
+            raise click.UsageError(text.format(option=option))
+    if cancel and (nodes or dry_run):
+        raise click.UsageError(msg("--cancel takes no node and no --dry-run"))
+    if patches and not _has_ips():
+        raise Failed(msg("--os needs Solaris or illumos"), msg("use the system's package manager"), code="unsupported")
+    if cancel:
+        _patching.cancel(session)
+    elif patches:
+        _patching.patch(session, nodes, pkg_args, within_s if "within_s" in given else _PATCH_TIMEOUT_S, dry_run, wait)
+    else:
+        _upgrade_package(session, nodes, line, via, factor, within_s, dry_run)
+
+
+def _list_given_parameters() -> set[str]:
+    context = click.get_current_context()
+    return {name for name in context.params if context.get_parameter_source(name) is not ParameterSource.DEFAULT}
+
+
+def _upgrade_package(
+    session: Session, nodes: tuple[str, ...], line: str, via: list[str], factor: float, within_s: int, dry_run: bool
+) -> None:
     if line == _IPS_UPDATE and not _has_ips():
         raise Failed(
             msg("on Linux, pip upgrades Sundog"),
@@ -133,7 +193,7 @@ def command(
             plan, {"ok": True, "plan": [{"node": node, "command": call} for node, call in calls.items()]}
         )
         return
-    _print_progress(session, plan)
+    print_progress(session, plan)
     done: list[dict[str, Any]] = []
     session.facts["hosts"] = done
     with _longer_timeouts(session, first, factor, len(order) * _INSTALL_S):
@@ -147,7 +207,7 @@ def command(
                 raise Failed(msg("interrupted at {node}", node=node), continue_hint) from None
     count = sum(result["upgraded"] for result in done)
     if not count and _has_ips():
-        _print_progress(
+        print_progress(
             session, msg("pkg found no newer package; for a package file, use --run 'pkg install -I -g FILE sundog'")
         )
     session.print_result(
@@ -199,6 +259,8 @@ def _require_ready(status: ClusterStatus, order: Sequence[str]) -> None:
                 msg("there is no node {node}; there are {nodes}", node=node, nodes=", ".join(status["nodes"]))
             )
     problems = find_upgrade_blockers(status, status)
+    if "patch" in status and status["patch"]["state"] == "running":
+        problems.append(msg("the cluster is being patched"))
     if problems:
         raise Failed(
             msg("nothing is upgraded: {problems}", problems=join("; ", problems)),
@@ -214,11 +276,6 @@ def _version(status: ClusterStatus, node: str) -> str:
     return str(status["nodes"][node].get("version") or msg("version unknown"))
 
 
-def _print_progress(session: Session, text: str) -> None:
-    session.close()
-    dialogue.echo(text, err=session.json)
-
-
 @contextmanager
 def _longer_timeouts(session: Session, status: ClusterStatus, factor: float, for_s: int) -> Iterator[None]:
     """Set a timeout multiplier for the duration of the upgrade, unless an operator has already set one."""
@@ -228,7 +285,7 @@ def _longer_timeouts(session: Session, status: ClusterStatus, factor: float, for
             set_multiplier(session, factor, for_s, reason="sundog upgrade")
     except Refused as refused:
         ours = False
-        _print_progress(session, msg("the timeout multiplier was not set: {what}", what=refused.what))
+        print_progress(session, msg("the timeout multiplier was not set: {what}", what=refused.what))
     try:
         yield
     finally:
@@ -242,7 +299,7 @@ def _upgrade_node(
 ) -> dict[str, Any]:
     before = session.control.status()
     began = runtime.current().monotonic()
-    _print_progress(session, msg("{node}: upgrading", node=node))
+    print_progress(session, msg("{node}: upgrading", node=node))
     try:
         exit_status = subprocess.run(call, stdout=_STDERR, check=False).returncode
     except OSError as error:
@@ -269,7 +326,7 @@ def _upgrade_node(
     session.record_change(upgraded)
     after = _wait_until_healthy(session, node, before, within_s, continue_hint) if upgraded else before
     took_s = runtime.current().monotonic() - began
-    _print_progress(
+    print_progress(
         session,
         msg(
             "{node}: {version} -> {new_version}, healthy after {took_s:.1f} s",

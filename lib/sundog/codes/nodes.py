@@ -193,11 +193,20 @@ HOSTS: dict[str, JournalCode] = {
         "was still carried out",
         msg("test the script manually; it must finish within a minute"),
     ),
+    "PATCH-STEP": JournalCode(700, NOTICE, "any node", "`sundog upgrade --os` has begun its next step"),
+    "PATCH-DONE": JournalCode(701, NOTICE, "any node", "`sundog upgrade --os` has patched all its nodes"),
+    "PATCH-FAILED": JournalCode(
+        702,
+        ERROR,
+        "any node",
+        "`sundog upgrade --os` has stopped; the entry names the previous boot environments",
+        msg("remove the cause, then repeat 'sundog upgrade --os'"),
+    ),
     "SHUTDOWN-FAILED": JournalCode(
         620,
         ERROR,
         "the node",
-        "a host could not be shut down as clpdown or clpstdn had requested",
+        "a host could not be shut down as clpdown, clpstdn or `sundog upgrade --os` had requested",
         msg("run 'init 5' or 'init 6' on that host"),
     ),
     "SVCADM-FAILED": JournalCode(

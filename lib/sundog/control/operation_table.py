@@ -269,6 +269,22 @@ OPERATIONS: dict[str, Operation] = {
     "node-statuses": Operation(
         COMMAND, READ, {"nodes": RequestField("list", ())}, "Shows the status as this node and these nodes know it"
     ),
+    "patch": Operation(
+        COMMAND,
+        ROOT,
+        {
+            "nodes": RequestField("list", ()),
+            "pkg_args": RequestField("list", ()),
+            "timeout_s": RequestField("number", 1800),
+            "dry_run": RequestField("flag", False),
+            "by": OPTIONAL_TEXT,
+        },
+        "Begins to patch the operating system of these nodes, or of all. The status shows the progress",
+    ),
+    "patch-check": Operation(
+        COMMAND, ROOT, {"pkg_args": RequestField("list", ())}, "Between nodes: returns whether this host has updates"
+    ),
+    "patch-cancel": Operation(COMMAND, ROOT, {"by": OPTIONAL_TEXT}, "Stops the patching, and leaves a drain in place"),
     "host-shutdown": Operation(
         COMMAND,
         ROOT,

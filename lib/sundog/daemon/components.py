@@ -18,6 +18,7 @@ from sundog.core.group.service_verdict import Verdict
 from sundog.core.messages import events
 from sundog.core.messages.effects import SetReplicaOrders
 from sundog.core.node import Node
+from sundog.daemon._patching.scheduler import PatchScheduler
 from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.secret_replication import SecretReplicator
@@ -115,6 +116,7 @@ class Daemon(LocalNode):
     survey: StraySurvey
     confirmer: StopConfirmer
     _releases: Releases
+    _patching: PatchScheduler
     ledger_changed: Callable[[], None]
     network_changed: Callable[[], None]
 
@@ -235,6 +237,7 @@ class Daemon(LocalNode):
                 lambda now: maintenance_expiry.end_expired(),
                 lambda now: reattacher.attach_if_needed(),
                 FailbackWindows(self).check_windows,
+                lambda now: self._patching.check_run(now),
             ),
         )
 

@@ -27,6 +27,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.member.join import is_member
 from sundog.core.messages.events import Boot
 from sundog.core.node import Node
+from sundog.daemon._patching.scheduler import PatchScheduler
 from sundog.daemon.abandoned_records import set_aside_abandoned_records
 from sundog.daemon.boot_identity import load_boot_id, load_stored_state, set_aside_cloned_vote_file
 from sundog.daemon.components import Daemon
@@ -534,6 +535,7 @@ class DaemonRun:
         daemon.network_watch = NetworkWatch(daemon, self.host.list_next_hops, paths.var, self.host._list_links_down)
         daemon.drills = DrillController(daemon, self.host.has_drill_leftovers, paths.var)
         daemon.host_shutdown = HostShutdown(daemon, daemon.peers, self.host.shut_down, paths.run, paths.var)
+        daemon._patching = PatchScheduler(daemon, daemon.control.path, self.host._get_update_host)
         daemon.layouts = LayoutReports(rollout, daemon.peers, str(self.boot.incarnation), daemon.start_task)
         rollout.on_groups_changed = self.readiness.recheck_groups
         rollout.on_failures_changed = self._layout_failures_changed

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime, timezone
 from typing import TYPE_CHECKING, Collection, Iterable, Mapping, Sequence
 
-from sundog import platforms
+from sundog import platforms, runtime
 from sundog.control._legacy_replies import scope_of
 from sundog.health.problem_codes import OUTAGE_CODES
 from sundog.health.problem_folds import fold_problems
@@ -58,7 +58,10 @@ def render_overview(
         troubled, derived, notes = derive_overview(status, without_standby)
         lines += render_section(msg("PROBLEMS"), derived, page, "red")
     lines += render_section(
-        msg("MAINTENANCE"), [*maintenance_lines(status), *detached_node_lines(status)], page, "yellow"
+        msg("MAINTENANCE"),
+        [*_patch_lines(status), *maintenance_lines(status), *detached_node_lines(status)],
+        page,
+        "yellow",
     )
     moving = [formatting.describe_progress(name, group) for name, group in status["groups"].items()]
     lines += render_section(msg("UNDER WAY"), [line for line in moving if line], page, "yellow")
@@ -170,6 +173,20 @@ def _describe_maintenance(entry: MaintenanceEntry) -> str:
         )
     state = msg("being drained") if entry.get("groups_left") else word(entry["done"])
     return msg("{subject} is {state} {period}", subject=subject, state=state, period=period)
+
+
+def _patch_lines(status: ClusterStatus) -> list[str]:
+    """Return the progress of a patch run, or its failure until a day has passed."""
+    run = status.get("patch")
+    if run is not None and run["state"] == "running":
+        done = sum(node["step"] == "done" for node in run["nodes"])
+        text = msg(
+            "patching, {done} of {total} nodes done: {step}", done=done, total=len(run["nodes"]), step=run["text"]
+        )
+        return [join(": ", filter(None, (text, run["problem"])))]
+    if run is not None and run["state"] == "failed" and runtime.current().time() < run["changed_at"] + 86400:
+        return [msg("{text}: {problem}; {remedy}", text=run["text"], problem=run["problem"], remedy=run["remedy"])]
+    return []
 
 
 def maintenance_lines(status: ClusterStatus) -> list[str]:

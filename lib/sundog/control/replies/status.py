@@ -2,6 +2,7 @@
 
 from typing import Annotated, Optional, TypedDict, Union
 
+from sundog.control.replies._patching import PatchStatus
 from sundog.control.replies.common import FenceDeviceStatus, LayoutFailure, MonitorStatus, Reply, UnsupportedOperation
 from sundog.control.replies.groups import GroupStatus
 from sundog.control.replies.optional import NotRequired
@@ -217,6 +218,7 @@ class ClusterExtras(TypedDict):
         ]
     ]
     votes: NotRequired[Annotated[VoteTotals, "Absent under another cluster manager."]]
+    patch: NotRequired[Annotated[PatchStatus, "The last run of `sundog upgrade --os`; absent if there was none."]]
     missing_votes: NotRequired[
         Annotated[list[str], "Without a leader: the nodes and quorum devices whose votes this node cannot get."]
     ]

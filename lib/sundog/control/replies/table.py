@@ -1,6 +1,7 @@
 """The reply type of each operation in control/operation_table.py."""
 
 from sundog.control.replies import (
+    _patching,
     access,
     alerts,
     availability,
@@ -52,6 +53,9 @@ REPLY_TYPES: dict[str, type] = {
     "resource-switch": groups.ResourceRestartReply,
     "clusterpro-names": clusterpro.ClusterproNamesReply,
     "node-statuses": clusterpro.NodeStatusesReply,
+    "patch": _patching.PatchPlanReply,
+    "patch-check": _patching.PatchCheckReply,
+    "patch-cancel": common.ChangedReply,
     "host-shutdown": common.Reply,
     "cluster-shutdown": common.Reply,
     "quorum": quorum.QuorumReply,

@@ -11,6 +11,7 @@ from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
+from sundog.core.ledger._patch_run import find_running
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger, Member
 from sundog.core.placement import constraints, group_placement, state_transitions
 from sundog.core.recovery import _host_losses
@@ -51,6 +52,8 @@ def fail_back(view: LeaderView, draft: PlanDraft, group: Group, nodes: group_pla
     ] != entry.epoch:
         view.operator_placed[group.name] = entry.epoch, view.now
     if group.failback != "automatic" and group.name not in draft.windows:
+        return
+    if find_running(draft.ledger.patch):  # the run may drain the preferred node, and would move the group again
         return
     for node in homes:
         member = draft.ledger.members.get(node)

@@ -5,15 +5,16 @@ keeps the leader from stopping or placing a group. So no suspension, however lon
 """
 
 from dataclasses import replace
-from typing import Callable, Mapping, Union
+from typing import Callable, Mapping, Optional, Union
 
-from sundog.config.model import Cluster
+from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import state_change_causes
 from sundog.core.ledger._features import Feature, supports
+from sundog.core.ledger._patch_run import DRAIN_REASON, find_running
 from sundog.core.ledger.ledger import (
     NEW_ENTRY,
     OFFLINE,
@@ -231,9 +232,22 @@ def move_next_group(
         )
     ]
     for group in group_placement.drain_order(here, node, cluster):
-        target = group_placement.place_group(group, nodes, ledger).node
+        target = _choose_target(cluster, group, nodes, ledger)
         if target is not None:
             return ledger.with_group(
                 group.name, state_transitions.begin_stop(ledger.groups[group.name], cause, target, True)
             )
     return ledger
+
+
+def _choose_target(
+    cluster: Cluster, group: Group, nodes: group_placement.NodeConditions, ledger: Ledger
+) -> Optional[str]:
+    """Return the group's best node. If a patch run has yet to drain that node, prefer another one at the same site."""
+    target = group_placement.place_group(group, nodes, ledger).node
+    run = find_running(ledger.patch)
+    if run is None or target is None or target not in run.unpatched:
+        return target
+    site = cluster.nodes[target].site
+    avoided = {name: DRAIN_REASON for name, node in cluster.nodes.items() if name in run.unpatched or node.site != site}
+    return group_placement.place_group(group, replace(nodes, down={**avoided, **nodes.down}), ledger).node or target

@@ -65,6 +65,7 @@ from sundog.core.messages.requests import (
     QueryQuorum,
     QueryShutdown,
     RecordFenceFindings,
+    RecordPatchRun,
     ReplaceNode,
     RequestEnvelope,
     ResetTimeouts,
@@ -301,6 +302,14 @@ def _end_maintenance(request: EndMaintenance, context: RequestContext) -> Reques
     return maintenance.begin_or_end(request, context.view.cluster, context.ledger, context.nodes)
 
 
+def _record_patch_run(request: RecordPatchRun, context: RequestContext) -> RequestOutcome:
+    ledger = context.ledger
+    revision = 0 if ledger.patch is None else ledger.patch.revision
+    if request.run is None or request.run.revision != revision + 1 or not supports(ledger.format, Feature.PATCH_RUNS):
+        return RequestOutcome(ledger, False, msg("the patch run has just changed"), msg("see 'sundog status'"))
+    return RequestOutcome(replace(ledger, patch=request.run), True, "")
+
+
 def _change_timeouts(request: Union[StretchTimeouts, ResetTimeouts], context: RequestContext) -> RequestOutcome:
     return timeout_change.change_multiplier(request, context.view.cluster, context.ledger)
 
@@ -367,6 +376,7 @@ _HANDLERS: Mapping[type, Callable[[Any, RequestContext], RequestOutcome]] = {
     FenceNode: _fence_or_confirm,
     ConfirmFence: _fence_or_confirm,
     RecordFenceFindings: _record_fence_findings,
+    RecordPatchRun: _record_patch_run,
     BeginMaintenance: _begin_maintenance,
     EndMaintenance: _end_maintenance,
     StretchTimeouts: _change_timeouts,

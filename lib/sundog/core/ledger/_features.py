@@ -82,6 +82,7 @@ class Feature:
     OWNER_CHECKS = 6  # an owner reports what would harm the next start of its groups
     HOST_LOSSES = 6  # the ledger records that a group has cost a host, so that it costs no more
     NETWORK_GAPS = 6  # nodes compare the gaps in their answers, and report a network that is impaired for all
+    PATCH_RUNS = 6  # the coordinators patch their hosts in turn
     POWER_ON_RETRIES = 6  # the ledger records who has switched a node off, so that any node can power it on again
     ZONE_FILE_MEANING = 6  # a zone keeps running if its file is only written differently, or changes at the next boot
 

@@ -16,6 +16,7 @@ from sundog.core.cause.truncation import truncate_reason as truncate_reason
 from sundog.core.ledger import failure_causes, formats
 from sundog.core.ledger._features import is_newest
 from sundog.core.ledger._host_loss import HostLoss
+from sundog.core.ledger._patch_run import PatchRun
 from sundog.core.ledger.fence_records import FenceRecord
 from sundog.core.ledger.forced_quorum_generations import ForcedQuorum
 from sundog.core.ledger.maintenance import MaintenanceRecord
@@ -286,6 +287,7 @@ class Ledger:
     abandoned: tuple[int, ...] = field(default=(), metadata=formats.IN_FIFTH)
     # The site that has the votes in place of the configured voters (core/vote/site_votes.py).
     vote_site: str = field(default="", metadata=formats.IN_FIFTH)
+    patch: Optional[PatchRun] = field(default=None, metadata=formats.IN_SIXTH)  # the last `sundog upgrade --os`
 
     @property
     def voter_names(self) -> set[str]:

@@ -275,6 +275,7 @@ _ENCODERS: Mapping[type, Callable[[Any], Ask]] = {
     ),
     requests.ConfirmFence: lambda request: Ask("", "fence-confirm", "", request.node, request.boot_id),
     requests.RecordFenceFindings: _encode_fence_findings,
+    requests.RecordPatchRun: lambda request: Ask("", "patch", patch=request.run),
     requests.BeginMaintenance: lambda request: Ask(
         "", "suspend", request.group, request.node, voters=encode_maintenance(request.record)
     ),
@@ -352,6 +353,7 @@ _DECODERS: Mapping[str, Callable[[Ask], LeaderRequest]] = {
     "fence-forced": lambda ask: requests.FenceNode(ask.node, boot_id=ask.digest, force=True),
     "fence-confirm": lambda ask: requests.ConfirmFence(ask.node, boot_id=ask.digest),
     "fence-findings": _decode_fence_findings,
+    "patch": lambda ask: requests.RecordPatchRun(ask.patch),
     "suspend": lambda ask: requests.BeginMaintenance(_decode_maintenance(ask.voters), ask.group, ask.node),
     "resume": lambda ask: requests.EndMaintenance(
         ask.group, ask.node, _decode_expiry(ask.digest), _decode_maintenance(ask.voters)

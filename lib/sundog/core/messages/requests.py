@@ -7,6 +7,7 @@ leader's handler for each class. An empty string or tuple means that the field i
 from dataclasses import field
 from typing import Mapping, Optional, Union
 
+from sundog.core.ledger._patch_run import PatchRun
 from sundog.core.ledger.fence_records import FenceRecord
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
@@ -291,6 +292,13 @@ class RecordFenceFindings:
 
 
 @dataclass(frozen=True)
+class RecordPatchRun:
+    """Replace the previous revision of the ledger's patch run. It needs format 6."""
+
+    run: Optional[PatchRun]
+
+
+@dataclass(frozen=True)
 class BeginMaintenance:
     """Drain `node` if it is set, else suspend `group` if it is set, else suspend the cluster."""
 
@@ -408,6 +416,7 @@ LeaderRequest = Union[
     FenceNode,
     ConfirmFence,
     RecordFenceFindings,
+    RecordPatchRun,
     BeginMaintenance,
     EndMaintenance,
     StretchTimeouts,

@@ -94,6 +94,10 @@ class HostOperations(GroupHost):
         """
         return None
 
+    def _get_update_host(self) -> Host:
+        """Return the host on which the commands of a patch run are run."""
+        raise NotImplementedError
+
     def shut_down(self, is_reboot: bool) -> None:
         """Begin the orderly shutdown of this host, and return at once."""
         raise NotImplementedError
@@ -236,6 +240,9 @@ class LocalHostOperations(LocalStopForces, HostOperations):
 
     def run_probe(self, one: Resource) -> Optional[bool]:
         return activity_checks.run_probe(self._check_host.run, one, self._probe_variables(one))
+
+    def _get_update_host(self) -> Host:
+        return self.host
 
     def shut_down(self, is_reboot: bool) -> None:
         self.platform.host_control.shut_down(self.host.run, is_reboot)

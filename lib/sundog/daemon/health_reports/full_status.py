@@ -3,6 +3,7 @@
 from typing import Protocol
 
 from sundog.control.replies.status import ClusterStatus
+from sundog.daemon._patching.progress import describe_run
 from sundog.daemon.health_reports.aggregator import HealthAggregator
 from sundog.daemon.health_reports.exception_guard import HEALTH, InternalErrors
 from sundog.daemon.status.cluster_status import StatusContext, build_status
@@ -18,7 +19,11 @@ class FullStatusContext(StatusContext, Protocol):
 def build_full_status(daemon: FullStatusContext) -> ClusterStatus:
     with daemon.defects.convert(HEALTH):
         assessment = daemon.board.assess()
-        return {
+        status: ClusterStatus = {
             **build_status(daemon, assessment, daemon.strays.probes.untrusted_resources, daemon.replica_statuses()),
             **daemon.board.as_status(assessment),
         }
+        ledger = daemon.node.ledger
+        if ledger.patch is not None:
+            status["patch"] = describe_run(ledger, ledger.patch)
+        return status

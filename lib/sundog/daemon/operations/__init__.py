@@ -153,7 +153,7 @@ def load_handlers() -> dict[str, Handler]:
     """Return the handlers of all modules in this package."""
     by_operation: dict[str, Handler] = {}
     for file in sorted(os.listdir(os.path.dirname(__file__))):
-        if file.endswith(".py") and file[0].isalpha():
+        if file.endswith(".py") and file.removeprefix("_")[0].isalpha():
             by_operation.update(getattr(import_module(f"{__name__}.{file[:-3]}"), "HANDLERS", {}))
     return by_operation
 

@@ -1,0 +1,124 @@
+"""`sundog upgrade --os`: asks the coordinators to patch the operating system, and shows the plan and the progress."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Iterator, Sequence
+
+from sundog import runtime
+from sundog.cli.parts import dialogue
+from sundog.cli.parts.command_context import Failed, Session
+from sundog.cli.parts.dry_run import format_estimate
+from sundog.control.audit_user_name import current_user_label
+from sundog.control.client import NoDaemon
+from sundog.messages import join, msg
+from sundog.procedures.session import continues_after_interrupt
+
+if TYPE_CHECKING:
+    from sundog.control.replies._patching import PatchPlanReply, PatchStatus, PatchSwitchover
+
+_PLAN_TIMEOUT_S = 4000.0  # the coordinator's own limits end earlier
+_POLL_S = 1.0
+
+
+def patch(
+    session: Session, nodes: Sequence[str], pkg_args: Sequence[str], within_s: int, dry_run: bool, wait: bool
+) -> None:
+    """Raises Failed, Refused."""
+    session.record_change(False)
+    plan = session.ask_as_step(
+        _PLAN_TIMEOUT_S,
+        msg("asking each node for its updates"),
+        op="patch",
+        nodes=list(nodes),
+        pkg_args=list(pkg_args),
+        timeout_s=within_s,
+        dry_run=dry_run,
+        by=current_user_label(),
+    )
+    text = join("\n", _describe_plan(plan))
+    session.record_change(plan["started"] and bool(plan["nodes"]))
+    if not plan["started"]:
+        session.print_result(text, plan)
+        return
+    notice = msg("the run continues if this command ends or this host reboots; 'sundog status' shows it on every node")
+    if not wait:
+        session.print_result(join("\n", (text, notice)), plan)
+        return
+    print_progress(session, join("\n", (text, notice)))
+    with continues_after_interrupt(msg("the patching")):
+        result = _follow(session, within_s)
+    session.record_change(result["updated_resources"] > 0)
+    session.facts.update(patch=result)
+    if result["state"] == "failed":
+        raise Failed(_describe_step(result), result["remedy"], code="patch-failed")
+    session.print_result(result["text"], {**plan, "patch": result})
+
+
+def cancel(session: Session) -> None:
+    changed = session.control.ask(op="patch-cancel", by=current_user_label())["changed"]
+    session.record_change(changed)
+    run = session.control.status().get("patch")
+    if not changed or run is None:
+        session.print_result(msg("the cluster is not being patched"), {"ok": True})
+        return
+    session.print_result(join("; ", (_describe_step(run), run["remedy"])), {"ok": True, "patch": run})
+
+
+def _describe_plan(plan: PatchPlanReply) -> Iterator[str]:
+    for node in plan["up_to_date"]:
+        yield msg("{node}: up to date", node=node)
+    for node in plan["nodes"]:
+        yield msg("{node}: drain, update and reboot", node=node)
+        moves = [one for one in plan["switchovers"] if one["source"] == node and not one["is_failback"]]
+        yield from map(_describe_switchover, moves)
+    failbacks = [one for one in plan["switchovers"] if one["is_failback"]]
+    if plan["restarts"] or failbacks:
+        yield msg("after the last node:")
+    for restart in plan["restarts"]:
+        yield "  " + msg(
+            "{resource} restarts if it has updates; downtime: {estimate}, plus the update",
+            resource=restart["resource"],
+            estimate=format_estimate(restart["away_s"]),
+        )
+    yield from map(_describe_switchover, failbacks)
+
+
+def _describe_switchover(move: PatchSwitchover) -> str:
+    return "  " + msg(
+        "{group} moves from {source} to {target}; downtime: {estimate}",
+        group=move["group"],
+        source=move["source"],
+        target=move["target"],
+        estimate=format_estimate(move["away_s"]),
+    )
+
+
+def _follow(session: Session, within_s: int) -> PatchStatus:
+    """Print each step, and return the run when it has ended. Raises NoDaemon if the coordinator stays away."""
+    clock = runtime.current()
+    answered_at = clock.monotonic()
+    shown = ""
+    while True:
+        clock.sleep(_POLL_S)
+        try:
+            run = session.control.status()["patch"]
+        except NoDaemon:
+            if clock.monotonic() >= answered_at + within_s:
+                raise
+            continue
+        answered_at = clock.monotonic()
+        if run["state"] != "running":
+            return run
+        if run["text"] != shown:
+            shown = run["text"]
+            print_progress(session, shown)
+        session.step(run["problem"] or shown)
+
+
+def _describe_step(run: PatchStatus) -> str:
+    return join(": ", filter(None, (run["text"], run["problem"])))
+
+
+def print_progress(session: Session, text: str) -> None:
+    session.close()
+    dialogue.echo(text, err=session.json)

@@ -1,0 +1,60 @@
+"""The ledger's record of a run of `sundog upgrade --os`, which patches the operating system of one node after another.
+
+The core decides nothing about a run. It stores the record, and keeps groups from moving more often than the run needs.
+The coordinator of the node whose turn it is carries the steps out (daemon/_patching/).
+"""
+
+from typing import Optional
+
+from sundog.records import dataclass
+
+#: The steps of one node, in order.
+CHECK = "check"
+DRAIN = "drain"
+UPDATE = "update"
+REBOOT = "reboot"
+VERIFY = "verify"
+#: After the last node, the owner of each group updates the resources that have packages of their own.
+RESOURCES = "resources"
+
+RUNNING = "running"
+DONE = "done"
+FAILED = "failed"
+
+#: The reason of a run's drains. A run ends no other drain.
+DRAIN_REASON = "sundog upgrade --os"
+
+
+@dataclass(frozen=True)
+class PatchRun:
+    """The last run. A record replaces only the previous `revision`, so two nodes never both take the next step."""
+
+    revision: int
+    by: str
+    since: int  # the start of the run, in seconds since 1970
+    within_s: int  # the limit of each wait
+    pkg_args: tuple[str, ...]
+    nodes: tuple[str, ...]  # the nodes to patch, in order
+    boot_environments: tuple[str, ...]  # that of each of these nodes before the run
+    updates_resources: bool  # false if the run leaves out a node that has updates
+    node: str  # the node whose turn it is
+    step: str
+    changed_at: int  # the time of this revision, in seconds since 1970
+    state: str = RUNNING
+    boot_id: str = ""  # in the step REBOOT: the boot that is to end
+    last_group: str = ""  # in the step RESOURCES, which takes the groups by name: the last one that is done
+    updated_resources: int = 0
+    problem: str = ""  # why the step waits, or why it has failed
+    remedy: str = ""
+
+    @property
+    def unpatched(self) -> tuple[str, ...]:
+        """The node whose turn it is, and the nodes after it."""
+        if self.state == DONE or self.step == RESOURCES or self.node not in self.nodes:
+            return ()
+        return self.nodes[self.nodes.index(self.node) :]
+
+
+def find_running(run: Optional[PatchRun]) -> Optional[PatchRun]:
+    """Return the run unless it has ended."""
+    return run if run is not None and run.state == RUNNING else None

@@ -1,0 +1,70 @@
+"""Chooses the order of a patch run, and forecasts its switchovers with the leader's own rules. Pure."""
+
+from dataclasses import replace
+from typing import Collection, Mapping, NamedTuple, Optional
+
+from sundog.config.model import Cluster
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.lead.failback import preferred_nodes
+from sundog.core.ledger._patch_run import PatchRun
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.maintenance import find_drain
+from sundog.core.placement.constraints import NodeConditions
+from sundog.core.placement.forecast import run_forecast
+from sundog.core.placement.state_transitions import begin_stop
+from sundog.daemon._patching.progress import is_drained_by_run
+from sundog.daemon.config_changes.group_request_preview import simulate_drain
+from sundog.daemon.config_changes.impact import owner
+from sundog.errors import SundogError
+from sundog.messages import join, msg
+
+
+class Switchover(NamedTuple):
+    group: str
+    source: str
+    target: str
+    is_failback: bool = False
+
+
+def order_nodes(ledger: Ledger, nodes: Collection[str]) -> tuple[str, ...]:
+    """Return the nodes with the fewest groups first. The node at which an earlier run has stopped precedes them."""
+    owners = [owner(ledger, name) for name in ledger.groups]
+    return tuple(sorted(nodes, key=lambda node: (not is_drained_by_run(ledger, node), owners.count(node), node)))
+
+
+def forecast_switchovers(cluster: Cluster, nodes: NodeConditions, ledger: Ledger, run: PatchRun) -> list[Switchover]:
+    """Return the switchovers of the drains, and then the failbacks. Raises SundogError if a node cannot be emptied."""
+    switchovers: list[Switchover] = []
+    for node in run.nodes:
+        ledger = replace(ledger, patch=replace(run, node=node))
+        targets, stays = simulate_drain(cluster, nodes, ledger, node)
+        stays.update({name: msg("it would stop") for name, target in targets.items() if target is None})
+        if stays:
+            groups = join("; ", (f"{name}: " + reason for name, reason in stays.items()))
+            raise SundogError(
+                msg("the other nodes cannot carry the groups of {node}: {groups}", node=node, groups=groups),
+                msg("make another node ready for each group, or stop it with 'sundog group offline GROUP'"),
+                code="no-node",
+            )
+        switchovers += [Switchover(name, node, target) for name, target in targets.items() if target]
+        ledger = _move_groups(cluster, nodes, ledger, node, targets)
+        if is_drained_by_run(ledger, node):
+            nodes = replace(nodes, down={name: reason for name, reason in nodes.down.items() if name != node})
+    for name, source in {one.group: one.target for one in switchovers}.items():
+        homes = [
+            node
+            for node in preferred_nodes(cluster.groups[name], source)
+            if find_drain(ledger.maintenance, node) is None or is_drained_by_run(ledger, node)
+        ]
+        if homes and cluster.groups[name].failback == "automatic":
+            switchovers.append(Switchover(name, source, homes[0], is_failback=True))
+    return switchovers
+
+
+def _move_groups(
+    cluster: Cluster, nodes: NodeConditions, ledger: Ledger, node: str, targets: Mapping[str, Optional[str]]
+) -> Ledger:
+    cause = Cause(codes.DRAINED, node)
+    stopping = {name: begin_stop(ledger.groups[name], cause, target, True) for name, target in targets.items()}
+    return run_forecast(cluster, nodes, ledger.with_groups(stopping))[0]

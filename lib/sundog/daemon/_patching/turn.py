@@ -1,0 +1,315 @@
+"""Takes this node's turn in a patch run. It blocks, so it has a thread of its own.
+
+A turn sends the same requests to the control socket as an operator's commands, so a drain, a reboot and a restart have
+their usual checks and journal entries. Each step is recorded in the ledger before it begins, and can be repeated: after
+an interruption, a new turn begins at the recorded step.
+"""
+
+import math
+from dataclasses import replace
+from typing import Any, Callable, Iterable, Iterator, Protocol
+
+from sundog import resource, runtime
+from sundog.config.model import Group, Resource
+from sundog.config.start_stop_timeouts import restart_s
+from sundog.control.client import APPLY_TIMEOUT_S, Control, NoDaemon, Refused
+from sundog.control.operation_table import MAX_RESTART_WAIT_S
+from sundog.control.replies.nodes import SwitchOffHazard
+from sundog.control.replies.status import ClusterStatus
+from sundog.core.cause import codes
+from sundog.core.group.readiness import read_finding
+from sundog.core.ledger import _patch_run
+from sundog.core.ledger._patch_run import PatchRun
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
+from sundog.core.ledger.maintenance import find_drain
+from sundog.daemon._patching.progress import find_blockers, is_drained_by_run, list_updatable
+from sundog.daemon.config_changes.impact import owner
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.errors import SundogError
+from sundog.messages import join, msg
+from sundog.solaris import _system_update
+from sundog.solaris.host import Host
+from sundog.system.run import CommandResult
+
+_POLL_S = 1.0
+#: The interval of a check that runs commands on the hosts, after it has found a problem.
+_RECHECK_S = 10.0
+#: A group may be without a node for this long, for example while the hosts return from a power cut.
+_UNPLACED_S = 10.0
+
+
+class TurnContext(Coordinator, Protocol):
+    is_shutting_down: bool
+
+
+class Interrupted(Exception):
+    """The turn ends without a result, because the coordinator stops or the record has changed."""
+
+
+class NodeUnfit(SundogError):
+    """The node is not as it should be after its reboot. It stays drained."""
+
+
+def list_hazards(status: ClusterStatus, hazards: Iterable[SwitchOffHazard]) -> list[SwitchOffHazard]:
+    """Return those reasons against cutting a node's power that also speak against its orderly reboot.
+
+    Other drained nodes are up, which `find_blockers` checks. One of only two voters hands its vote to the other.
+    """
+    voters = [name for name, node in status["nodes"].items() if node.get("votes")]
+    is_pair = len(voters) == status["votes"]["present"] == status["votes"]["total"] == 2
+    return [one for one in hazards if one["code"] != "other-drains" and not (is_pair and one["code"] == "vote-needed")]
+
+
+def find_lasting_hazards(status: ClusterStatus, hazards: Iterable[SwitchOffHazard]) -> list[SwitchOffHazard]:
+    """Return the reasons against a node's reboot that its drain would not remove."""
+    removed = ("not-drained", "groups-left", "replica-source")
+    return [one for one in list_hazards(status, hazards) if one["code"] not in removed]
+
+
+class Turn:
+    """`store` writes a record to the ledger, and returns it with its revision. It raises Interrupted."""
+
+    def __init__(
+        self, daemon: TurnContext, control: str, host: Host, run: PatchRun, store: Callable[[PatchRun], PatchRun]
+    ) -> None:
+        self._daemon = daemon
+        self._node = daemon.name
+        self._control = Control(control, APPLY_TIMEOUT_S, message_ids=True)
+        self._plain_host = host
+        self._host = Host(self._run_command)
+        self._run = run
+        self._store = store
+        self._known_failures = set(self._list_failures())
+        self._unplaced_since = math.inf
+        self._checked_at = -math.inf
+
+    def take(self) -> None:
+        """Carry out the steps until the turn passes to another node, or the run ends. Raises Interrupted."""
+        steps = {
+            _patch_run.CHECK: self._check,
+            _patch_run.DRAIN: self._drain,
+            _patch_run.UPDATE: self._update,
+            _patch_run.REBOOT: self._reboot,
+            _patch_run.VERIFY: self._verify,
+            _patch_run.RESOURCES: self._update_next_group,
+        }
+        self._record()  # proves that this node's copy of the ledger is current
+        try:
+            while self._run.state == _patch_run.RUNNING and self._run.node == self._node:
+                steps[self._run.step]()
+        except NoDaemon:
+            raise Interrupted from None
+        except SundogError as error:
+            self._raise_if_interrupted()
+            if self._daemon.node.leader is None:
+                raise Interrupted from None
+            if not isinstance(error, NodeUnfit):
+                self._resume()
+            problem = msg("{what}: {said}", what=error.what, said=error.said) if error.said else error.what
+            self._record(state=_patch_run.FAILED, problem=problem, remedy=error.remedy)
+
+    # ---- steps
+
+    def _check(self) -> None:
+        self._wait(self._find_blockers)
+        self._wait(self._find_drain_obstacles, _RECHECK_S)
+        self._record(step=_patch_run.DRAIN)
+
+    def _drain(self) -> None:
+        groups = [group for group in self._daemon.cluster.groups.values() if self._is_owner(group)]
+        if find_drain(self._daemon.node.ledger.maintenance, self._node) is None:
+            self._maintain("suspend")
+        self._wait(self._find_reboot_obstacles, extra_s=sum(map(restart_s, groups)))
+        self._record(step=_patch_run.UPDATE)
+
+    def _update(self) -> None:
+        _system_update.update(self._host.run, self._run.pkg_args)
+        found = _system_update.read_boot_environments(self._host.run)
+        if found.next == found.current:  # nothing was left to update
+            self._record(step=_patch_run.VERIFY)
+            return
+        self._wait(self._find_reboot_obstacles)
+        self._record(step=_patch_run.REBOOT, boot_id=self._daemon.boot.boot_id)
+
+    def _reboot(self) -> None:
+        if self._run.boot_id == self._daemon.boot.boot_id:
+            self._wait(self._find_reboot_obstacles)
+            self._control.ask(op="host-shutdown", reboot=True, by=_patch_run.DRAIN_REASON)
+            self._wait(lambda: [msg("the host has not shut down")], error=NodeUnfit)
+        previous = self._run.boot_environments[self._run.nodes.index(self._node)]
+        if _system_update.read_boot_environments(self._host.run).current == previous:
+            raise NodeUnfit(msg("the host has booted its previous boot environment, {name}", name=previous))
+        self._record(step=_patch_run.VERIFY)
+
+    def _verify(self) -> None:
+        runtime.current().sleep(2 * self._daemon.cluster.timing.timeout_s)  # a crash would show in this time
+        self._wait(self._find_missing_prerequisites, _RECHECK_S, error=NodeUnfit)
+        self._resume()
+        later = self._run.unpatched[1:]
+        if later:
+            self._record(node=later[0], step=_patch_run.CHECK)
+        else:
+            self._record(step=_patch_run.RESOURCES)
+
+    def _update_next_group(self) -> None:
+        """Update the resources of the next group, or pass the turn to its owner."""
+        self._wait(self._find_blockers)
+        ledger = self._daemon.node.ledger
+        groups = self._daemon.cluster.groups if self._run.updates_resources else {}
+        due = [name for name in groups if name > self._run.last_group and owner(ledger, name)]
+        group = next(filter(list_updatable, (groups[name] for name in sorted(due))), None)
+        if group is None:
+            self._record(state=_patch_run.DONE)
+        elif not self._is_owner(group):
+            self._record(node=owner(ledger, group.name))
+        else:
+            count = sum(self._update_resource(group, one) for one in list_updatable(group))
+            self._record(last_group=group.name, updated_resources=self._run.updated_resources + count)
+
+    def _update_resource(self, group: Group, one: Resource) -> bool:
+        """Download the update while the resource serves, and restart it. Return whether there was an update."""
+        prepare_update = resource.hook(one.type, "prepare_update")
+        if not prepare_update(self._host, one.params):
+            return False
+        label = f"{group.name}.{one.name}"
+        wait_s = min(math.ceil(self._run.within_s + restart_s(group)), MAX_RESTART_WAIT_S)
+        reply = Control(self._control.path, wait_s + APPLY_TIMEOUT_S, message_ids=True).ask(
+            op="resource-restart", group=group.name, resource=one.name, wait_s=wait_s, by=_patch_run.DRAIN_REASON
+        )
+        remedy = msg("see 'sundog status {group}' and 'sundog log'", group=group.name)
+        if reply["result"] != "done":
+            text = msg("the restart of {resource} failed on {node}: {reason}")
+            raise SundogError(text.format(resource=label, node=self._node, reason=reply["reason"]), remedy)
+        self._wait(self._find_blockers)
+        if prepare_update(self._host, one.params):
+            raise SundogError(msg("{resource} has restarted with its old packages", resource=label), remedy)
+        return True
+
+    # ---- conditions
+
+    def _find_blockers(self) -> Iterable[str]:
+        return find_blockers(self._control.status())
+
+    def _find_drain_obstacles(self) -> Iterator[str]:
+        yield from self._find_blockers()
+        for preview in self._control.ask(op="preview-drain", node=self._node)["previews"]:
+            for reason in filter(None, [preview["refusal"], *preview["obstacles"]]):
+                yield msg("group {group} cannot move: {reason}", group=preview["group"], reason=reason)
+        hazards = self._control.ask(op="drain-status", node=self._node)["hazards"]
+        yield from (one["message"] for one in find_lasting_hazards(self._control.status(), hazards))
+
+    def _find_reboot_obstacles(self) -> Iterator[str]:
+        reply = self._control.ask(op="drain-status", node=self._node)
+        for row in reply["groups"]:
+            if row["step"] == "blocked":
+                reason = msg("group {group} cannot move: {reason}", group=row["group"], reason=row["reason"])
+                if row["code"] in ("in-use", "stop-failed"):  # each further attempt could interrupt the group
+                    raise SundogError(reason, msg("see 'sundog status'"))
+                yield reason
+        status = self._control.status()
+        yield from (one["message"] for one in list_hazards(status, reply["hazards"]))
+        yield from find_blockers(status)
+
+    def _find_missing_prerequisites(self) -> Iterator[str]:
+        for row in self._control.ask(op="preflight", here=True, skip_fencing=True)["preflight"]:
+            for finding in map(read_finding, row["findings"]):
+                if finding.is_obstacle:
+                    yield msg("it is not ready for group {group}: {reason}", group=row["group"], reason=finding.text)
+
+    def _wait(
+        self,
+        find_problems: Callable[[], Iterable[str]],
+        interval_s: float = _POLL_S,
+        extra_s: float = 0.0,
+        error: type[SundogError] = SundogError,
+    ) -> None:
+        """Wait until there is no problem. The record shows the problems that last. Raises `error` after the limit."""
+        clock = runtime.current()
+        began = shown_at = clock.monotonic()
+        while True:
+            self._raise_if_over()
+            try:
+                problems = join("; ", find_problems())
+            except Refused as refused:  # for example, during an election
+                problems = refused.what
+            if not problems:
+                return
+            now = clock.monotonic()
+            if now >= began + self._run.within_s + extra_s:
+                raise error(problems, msg("see 'sundog status'"))
+            if now >= shown_at + _RECHECK_S and problems != self._run.problem:
+                shown_at = now
+                self._record(problem=problems)
+            while clock.monotonic() < now + interval_s:
+                clock.sleep(_POLL_S)
+                self._raise_if_over()
+
+    def _raise_if_interrupted(self) -> None:
+        stored = self._daemon.node.ledger.patch
+        if self._daemon.is_shutting_down or stored is None or stored.revision > self._run.revision:
+            raise Interrupted
+
+    def _raise_if_over(self) -> None:
+        """Raise Interrupted, or SundogError if a group has failed or needs this node."""
+        self._raise_if_interrupted()
+        ledger = self._daemon.node.ledger
+        for (group, node, epoch), reason in self._list_failures().items():
+            if (group, node, epoch) not in self._known_failures:
+                raise SundogError(
+                    msg("group {group} has failed on {node}: {reason}", group=group, node=node, reason=reason),
+                    msg("see 'sundog explain {name}'", name=group),
+                )
+        now = runtime.current().monotonic()
+        unplaced = [name for name in self._daemon.cluster.groups if self._needs_node(name)]
+        self._unplaced_since = min(self._unplaced_since, now) if unplaced else math.inf
+        if now >= self._unplaced_since + _UNPLACED_S and is_drained_by_run(ledger, self._node):
+            raise SundogError(
+                msg("no other node can run {groups}", groups=", ".join(unplaced)), msg("see 'sundog status'")
+            )
+
+    def _list_failures(self) -> dict[tuple[str, str, int], str]:
+        """Return the reason for each failure, by its group, node and epoch."""
+        groups = self._daemon.node.ledger.groups
+        return {(name, one.node, one.epoch): one.reason for name, entry in groups.items() for one in entry.failures}
+
+    def _needs_node(self, name: str) -> bool:
+        entry = self._daemon.node.ledger.groups.get(name, NEW_ENTRY)
+        return (entry.wanted, entry.state, entry.cause.code) == (ONLINE, OFFLINE, codes.NO_NODE)
+
+    def _is_owner(self, group: Group) -> bool:
+        return owner(self._daemon.node.ledger, group.name) == self._node
+
+    # ---- actions
+
+    def _run_command(self, argv: list[str], **options: Any) -> CommandResult:
+        """Run a command of the host, and kill it if the turn ends meanwhile."""
+        endings: list[Exception] = []
+
+        def is_over() -> bool:
+            now = runtime.current().monotonic()
+            if not endings and now >= self._checked_at + _POLL_S:
+                self._checked_at = now
+                try:
+                    self._raise_if_over()
+                except (Interrupted, SundogError) as ending:
+                    endings.append(ending)
+            return bool(endings)
+
+        result = self._plain_host.run(argv, **{**options, "over": is_over})
+        if endings:
+            raise endings[0]
+        return result
+
+    def _maintain(self, request: str) -> None:
+        reason = _patch_run.DRAIN_REASON
+        self._control.ask(op="maintain", request=request, node=self._node, reason=reason, by=self._run.by)
+
+    def _resume(self) -> None:
+        if is_drained_by_run(self._daemon.node.ledger, self._node):
+            try:
+                self._maintain("resume")
+            except SundogError:
+                raise Interrupted from None  # the next turn tries again
+
+    def _record(self, **changes: Any) -> None:
+        self._run = self._store(replace(self._run, **{"problem": "", **changes}))

@@ -1,0 +1,161 @@
+"""Operations that plan, begin and cancel the patching of the operating system (daemon/_patching/)."""
+
+import asyncio
+from dataclasses import replace
+from typing import Collection
+
+from sundog import runtime
+from sundog.control.operation_table import BadRequest
+from sundog.core.cause.truncation import truncate_reason
+from sundog.core.ledger import _patch_run
+from sundog.core.ledger._features import Feature, supports
+from sundog.core.ledger._patch_run import PatchRun, find_running
+from sundog.daemon._patching import plan, progress
+from sundog.daemon._patching.turn import find_lasting_hazards
+from sundog.daemon.config_changes.impact import owner
+from sundog.daemon.config_changes.past_versions_and_durations import group_durations
+from sundog.daemon.operations import Answer, ClientCall, one_line
+from sundog.daemon.operations.placement_forecasts import get_drain_status
+from sundog.daemon.status.forecast_inputs import query_conditions
+from sundog.daemon.tasks import in_thread
+from sundog.errors import NotPermitted, SundogError
+from sundog.messages import join, msg
+from sundog.solaris import _system_update
+from sundog.solaris.storage._state_file_system import require_own_file_system
+
+#: The ledger stores the arguments and the author.
+_MAX_ARGUMENTS_LENGTH = 300
+_MAX_AUTHOR_LENGTH = 50
+
+
+async def patch_cluster(
+    call: ClientCall, nodes: list[str], pkg_args: list[str], timeout_s: int, dry_run: bool, by: str
+) -> Answer:
+    daemon = call.daemon
+    earlier = daemon.node.ledger.patch
+    _validate(call, nodes, pkg_args, timeout_s)
+    _require_ready(call)
+    hosts = await _check_hosts(call, pkg_args)
+    _require_ready(call)  # the checks can take minutes
+    ledger = daemon.node.ledger
+    # A node at which an earlier run has stopped may lack only its verification.
+    due = [node for node, host in hosts.items() if host["has_updates"] or progress.is_drained_by_run(ledger, node)]
+    order = plan.order_nodes(ledger, [node for node in due if not nodes or node in nodes])
+    previous = dict(zip(earlier.nodes, earlier.boot_environments)) if earlier else {}
+    previous.update({node: hosts[node]["boot_environment"] for node in order if hosts[node]["has_updates"]})
+    now = int(runtime.current().time())
+    run = PatchRun(
+        revision=earlier.revision if earlier else 0,
+        by=truncate_reason(one_line(by) or call.caller.user, _MAX_AUTHOR_LENGTH),
+        since=now,
+        within_s=timeout_s,
+        pkg_args=tuple(pkg_args),
+        nodes=order,
+        boot_environments=tuple(previous.get(node, hosts[node]["boot_environment"]) for node in order),
+        updates_resources=len(order) == len(due),
+        node=order[0] if order else daemon.name,
+        step=_patch_run.CHECK if order else _patch_run.RESOURCES,
+        changed_at=now,
+    )
+    forecast = await _forecast(call, run)
+    has_failed = earlier is not None and earlier.state == _patch_run.FAILED
+    starts = not dry_run and bool(order or forecast["restarts"] or has_failed)
+    if starts:
+        call.log_request(by, msg("patch the operating system"))
+        await daemon._patching.record(run)
+    up_to_date = [node for node in hosts if node not in due]
+    return {"ok": True, "nodes": list(order), "up_to_date": up_to_date, **forecast, "started": starts}
+
+
+def _validate(call: ClientCall, nodes: Collection[str], pkg_args: Collection[str], timeout_s: int) -> None:
+    for node in nodes:
+        if node not in call.daemon.cluster.nodes:
+            raise BadRequest(msg("there is no node {node}", node=node), msg("see 'sundog node list'"))
+    if timeout_s < 1:
+        raise BadRequest(msg("timeout_s must be at least 1"))
+    arguments = " ".join(pkg_args)
+    if len(arguments) > _MAX_ARGUMENTS_LENGTH or not arguments.isprintable():
+        raise BadRequest(
+            msg("the arguments of pkg must be at most {limit} printable characters", limit=_MAX_ARGUMENTS_LENGTH)
+        )
+
+
+def _require_ready(call: ClientCall) -> None:
+    ledger = call.daemon.node.ledger
+    if running := find_running(ledger.patch):
+        raise NotPermitted(
+            msg("{user} is already patching the cluster: {step}", user=running.by, step=progress.summarise(running)),
+            msg("follow it with 'sundog status --watch', or stop it with 'sundog upgrade --os --cancel'"),
+            code="patch-running",
+        )
+    problems = list(progress.find_blockers(call.daemon.status()))
+    if not supports(ledger.format, Feature.PATCH_RUNS):
+        problems.append(msg("not every node is known to run a version of Sundog that can patch"))
+    if problems:
+        raise NotPermitted(
+            msg("nothing is upgraded: {problems}", problems=join("; ", problems)),
+            msg("see 'sundog status', and try again when the cluster is healthy"),
+        )
+
+
+async def _check_hosts(call: ClientCall, pkg_args: list[str]) -> dict[str, Answer]:
+    """Check all hosts at once. Raises the error of the first one that cannot be patched."""
+    daemon = call.daemon
+
+    async def check(node: str) -> Answer:
+        if node != daemon.name:
+            request = {"op": "patch-check", "pkg_args": pkg_args}
+            return await daemon.peers.ask(node, request, 2 * _system_update.PLAN_TIMEOUT_S)
+        try:
+            return await check_host(call, pkg_args)
+        except SundogError as error:
+            raise SundogError(f"{node}: " + error.what, error.remedy, error.said, code=error.code) from None
+
+    names = list(daemon.cluster.nodes)
+    return dict(zip(names, await asyncio.gather(*map(check, names))))
+
+
+async def _forecast(call: ClientCall, run: PatchRun) -> Answer:
+    """Return the switchovers and restarts of the run. Raises SundogError if a node cannot be spared."""
+    daemon = call.daemon
+    cluster = daemon.cluster
+    for node in run.nodes:
+        for hazard in find_lasting_hazards(daemon.status(), (await get_drain_status(call, node))["hazards"]):
+            raise NotPermitted(hazard["message"], hazard["remedy"], code=hazard["code"])
+    conditions = await query_conditions(daemon)
+    ledger = daemon.node.ledger
+    async with daemon.forecast_lock:
+        moves = await in_thread(daemon.loop, lambda: plan.forecast_switchovers(cluster, conditions, ledger, run))
+    times = await group_durations(daemon, cluster.groups)
+    return {
+        "switchovers": [{**move._asdict(), "away_s": times[move.group].away_s} for move in moves],
+        "restarts": [
+            {"resource": f"{name}.{one.name}", "away_s": times[name].away_s}
+            for name in sorted(cluster.groups)
+            if run.updates_resources and owner(ledger, name)
+            for one in progress.list_updatable(cluster.groups[name])
+        ],
+    }
+
+
+async def check_host(call: ClientCall, pkg_args: list[str]) -> Answer:
+    run = call.daemon._patching.get_host().run
+
+    def check() -> Answer:
+        require_own_file_system(run)
+        current = _system_update.read_boot_environments(run).current
+        return {"ok": True, "has_updates": _system_update.has_updates(run, pkg_args), "boot_environment": current}
+
+    reply: Answer = await in_thread(call.daemon.loop, check)
+    return reply
+
+
+async def cancel_run(call: ClientCall, by: str) -> Answer:
+    run = find_running(call.daemon.node.ledger.patch)
+    if run is not None:
+        problem = msg("{user} has cancelled it", user=one_line(by) or call.caller.user)
+        await call.daemon._patching.record(replace(run, state=_patch_run.FAILED, problem=problem))
+    return {"ok": True, "changed": run is not None}
+
+
+HANDLERS = {"patch": patch_cluster, "patch-check": check_host, "patch-cancel": cancel_run}

@@ -1,0 +1,64 @@
+"""Updates the operating system into a new boot environment, with pkg(1) and beadm(8). Calls block."""
+
+from typing import NamedTuple, Sequence
+
+from sundog.errors import SundogError
+from sundog.messages import msg
+from sundog.system.run import CommandFailed, Run
+from sundog.text import clean
+
+PKG = "/usr/bin/pkg"
+BEADM = "/usr/sbin/beadm"
+PLAN_TIMEOUT_S = 1800.0
+_UPDATE_TIMEOUT_S = 4 * 3600.0
+_BEADM_TIMEOUT_S = 120.0
+_NOTHING_TO_DO = 4  # an exit status of pkg(1)
+_MAX_OUTPUT_BYTES = 1 << 28
+
+
+class BootEnvironments(NamedTuple):
+    current: str
+    next: str  # the one that the host boots next
+
+
+def read_boot_environments(run: Run) -> BootEnvironments:
+    """Raises SundogError."""
+    result = run([BEADM, "list", "-H"], timeout_s=_BEADM_TIMEOUT_S)
+    # The third field has the flags: N is active now, R at every boot, and T at the next boot only.
+    rows = [line.split(";") for line in result.out.splitlines()]
+    names = {flag: row[0] for row in rows if len(row) > 2 for flag in row[2]}
+    if not result.ok:
+        raise CommandFailed(result)
+    if "N" not in names:
+        raise SundogError(msg("the host does not run from a boot environment"), msg("see 'beadm list'"))
+    return BootEnvironments(names["N"], names.get("T") or names.get("R") or names["N"])
+
+
+def has_updates(run: Run, pkg_args: Sequence[str]) -> bool:
+    """Return whether `update` would change anything. Raises SundogError."""
+    # -I leaves out the zones that are attached now. A node is drained before its update.
+    return _run_pkg(run, ["-n", "-I", *pkg_args], PLAN_TIMEOUT_S)
+
+
+def update(run: Run, pkg_args: Sequence[str]) -> None:
+    """Install all updates into a clone of the boot environment, and activate the clone. Raises SundogError."""
+    if not _run_pkg(run, ["--require-new-be", *pkg_args], _UPDATE_TIMEOUT_S):
+        return
+    found = read_boot_environments(run)
+    if found.next == found.current:  # pkg exits with 0 even if the activation fails
+        raise SundogError(msg("pkg has not activated a new boot environment"), msg("see 'beadm list'"))
+
+
+def _run_pkg(run: Run, arguments: Sequence[str], timeout_s: float) -> bool:
+    result = run([PKG, "update", *arguments], timeout_s=timeout_s, most=_MAX_OUTPUT_BYTES)
+    if result.timed_out:
+        raise CommandFailed(result)
+    if result.rc not in (0, _NOTHING_TO_DO):
+        # pkg's explanations have several lines, and the last one rarely has the reason.
+        raise SundogError(
+            msg(
+                "pkg update failed with status {status}: {text}", status=result.rc, text=clean(result.err or result.out)
+            ),
+            msg("see 'pkg update -nv' on that host; --pkg-args passes options such as --accept or -f"),
+        )
+    return result.rc == 0

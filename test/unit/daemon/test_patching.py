@@ -1,0 +1,334 @@
+"""`sundog upgrade --os` on whole coordinators in virtual time."""
+
+import asyncio
+
+import pytest
+
+from sundog import resource
+from sundog.core.ledger import formats
+from sundog.errors import SundogError
+from virtual.cluster import run_cluster
+from virtual.shapes import DISK, build_nodes
+from virtual.two_sites import run_on_sites
+
+pytestmark = pytest.mark.slow
+
+
+def build_source(size, quorum="", **groups):
+    """Each keyword is a group, with its nodes or all its settings."""
+    app = "resources: {app: {type: exec, start: /opt/app, stop: /opt/stop}}"
+    lines = [f"  {name}: {{nodes: {settings}, {app}}}" for name, settings in groups.items()]
+    return "\n".join([build_nodes(size, quorum), "groups:", *lines])
+
+
+PAIR = build_source(2, DISK, web="[n1, n2]")
+THREE = build_source(3, a="[n1, n2, n3]", b="[n2, n3, n1]", c="[n3, n2, n1], failback: automatic")
+
+
+async def settle(cluster):
+    await cluster.until(lambda: all(one.run.node.ledger.format == formats.NEWEST for one in cluster.machines), 60)
+    await asyncio.sleep(10)
+    for machine in cluster.machines:
+        machine.smf.packages.offered = 2
+
+
+def play(tmp_path, source, scene):
+    async def settled(cluster):
+        await asyncio.sleep(2)
+        await settle(cluster)
+        await scene(cluster)
+
+    run_cluster(tmp_path, source, settled)
+
+
+def read_run(cluster):
+    runs = [one.run.node.ledger.patch for one in cluster.machines if one.is_running and hasattr(one.run, "node")]
+    return max(filter(None, runs), key=lambda run: run.revision, default=None)
+
+
+async def start(cluster, *words, node="n1"):
+    ran = await cluster[node].sundog("upgrade", "--os", "--no-wait", "--json", *words)
+    assert ran.status == 0, ran
+    return ran.json()
+
+
+async def reach(cluster, node, step):
+    await cluster.until(lambda: (run := read_run(cluster)) and (run.node, run.step) == (node, step), 600)
+
+
+async def finish(cluster, state="done"):
+    """Wait for the end of the run, and return its status."""
+    await cluster.until(lambda: (run := read_run(cluster)) and run.state != "running", 900)
+    await asyncio.sleep(2)
+    status = await next(one for one in cluster.machines if one.is_running).status()
+    assert status["patch"]["state"] == state, status["patch"]
+    return status
+
+
+def versions(cluster):
+    return [one.smf.packages.version for one in cluster.machines]
+
+
+def count_moves(cluster, group):
+    return sum(method == "start" for one in cluster.machines for method, _ in one.resource(group, "app").runs) - 1
+
+
+def list_drained(status):
+    return [entry["scope"]["node"] for entry in status["maintenance"]]
+
+
+def assert_unharmed(cluster, status):
+    assert all(group["serving"] for group in status["groups"].values())
+    assert not any(one.punishments for one in cluster.machines)
+
+
+@pytest.mark.parametrize("quorum", [DISK, ""], ids=["disk", "no-device"])
+def test_pair_is_patched_with_one_move_although_the_first_node_reboots(tmp_path, quorum):
+    async def scene(cluster):
+        ran = await cluster["n2"].sundog("upgrade", "--os", "--pkg-args", "-f --accept")
+        assert ran.status is None, ran
+        status = await finish(cluster)
+        assert [one["node"] for one in status["patch"]["nodes"]] == ["n2", "n1"]
+        assert (versions(cluster), count_moves(cluster, "web"), list_drained(status)) == ([2, 2], 1, [])
+        assert cluster["n1"].smf.packages.updates == [["update", "--require-new-be", "-f", "--accept"]]
+        assert_unharmed(cluster, status)
+        again = await cluster["n1"].sundog("upgrade", "--os", "--json")
+        assert (again.status, again.json()["changed"], again.json()["started"]) == (0, False, False)
+
+    play(tmp_path, build_source(2, quorum, web="[n1, n2]"), scene)
+
+
+def test_groups_move_as_the_dry_run_says_and_at_most_twice(tmp_path):
+    async def scene(cluster):
+        plan = await start(cluster, "--dry-run")
+        assert read_run(cluster) is None
+        assert "a moves from n1 to n2; downtime: " in (await cluster["n1"].sundog("upgrade", "--os", "-n")).out
+        await start(cluster)
+        await finish(cluster)
+        await cluster.until(lambda: cluster.is_online("c", "n3"), 200)
+        assert versions(cluster) == [2, 2, 2]
+        assert cluster.owner("b") == "n1", "it has passed over n3, which was not yet patched"
+        for group in "abc":
+            moves = [one for one in plan["switchovers"] if one["group"] == group]
+            assert count_moves(cluster, group) == len(moves) <= 2
+            assert cluster.owner(group) == moves[-1]["target"]
+
+    play(tmp_path, THREE, scene)
+
+
+def test_failback_waits_for_the_end_of_the_run(tmp_path):
+    async def scene(cluster):
+        cluster["n3"].smf.packages.update_s = 100
+        await start(cluster, "n3", "n1")
+        await reach(cluster, "n3", "verify")
+        assert cluster.owner("a") == "n2"
+
+    play(tmp_path, build_source(3, a="[n1, n2, n3], failback: automatic", b="[n3, n2]"), scene)
+
+
+def test_node_without_updates_is_not_rebooted_and_an_operators_drain_stays(tmp_path):
+    async def scene(cluster):
+        cluster["n1"].smf.packages.offered = 1
+        assert (await cluster["n1"].sundog("node", "drain", "n3", "--reason", "new memory")).status == 0
+        boot = cluster["n1"].run.boot.boot_id
+        ran = await cluster["n1"].sundog("upgrade", "--os")
+        assert ran.status == 0 and "rebooting n3" in ran.out, ran
+        status = await finish(cluster)
+        assert (versions(cluster), cluster["n1"].run.boot.boot_id) == ([1, 2, 2], boot)
+        assert [(one["scope"]["node"], one["reason"]) for one in status["maintenance"]] == [("n3", "new memory")]
+
+    play(tmp_path, THREE, scene)
+
+
+def test_only_one_of_two_runs_starts_and_it_can_be_cancelled(tmp_path):
+    async def scene(cluster):
+        both = await asyncio.gather(*(one.sundog("upgrade", "--os", "--no-wait") for one in cluster.machines))
+        assert sorted(ran.status for ran in both) == [0, 1]
+        await reach(cluster, "n2", "update")
+        assert (await cluster["n1"].sundog("upgrade", "--os", "--json")).json()["code"] == "patch-running"
+        assert "is being patched" in (await cluster["n1"].sundog("upgrade", "--dry-run")).err
+        assert "patching, 0 of 2 nodes done: updating n2" in (await cluster["n1"].sundog("status")).out
+        assert "node resume n2" in (await cluster["n1"].sundog("upgrade", "--os", "--cancel")).out
+        await asyncio.sleep(40)
+        assert (versions(cluster), cluster["n2"].smf.packages.next) == ([1, 1], "omnios")
+
+    play(tmp_path, PAIR, scene)
+
+
+def test_nothing_begins_unless_every_node_can_be_spared(tmp_path):
+    async def refusal(cluster):
+        ran = await cluster["n1"].sundog("upgrade", "--os", "--json")
+        assert ran.status == 1 and read_run(cluster) is None, ran
+        return ran.json()
+
+    async def scene(cluster):
+        cluster["n2"].smf.packages.state_dataset = "rpool/ROOT/omnios"
+        assert (await refusal(cluster))["code"] == "state-in-boot-environment"
+        cluster["n2"].smf.packages.state_dataset = "rpool/sundog"
+        assert (await refusal(cluster))["code"] == "no-node"
+        await cluster["n1"].sundog("group", "offline", "lone")
+        cluster.device("disk1").error = "I/O error"
+        await asyncio.sleep(10)
+        assert (await refusal(cluster))["code"] == "vote-needed"
+        cluster.device("disk1").error = None
+        cluster["n2"].shut_down()
+        await asyncio.sleep(10)
+        assert "n2 is not up" in (await refusal(cluster))["error"]
+
+    play(tmp_path, build_source(2, DISK, web="[n1, n2]", lone="[n1]"), scene)
+
+
+@pytest.mark.parametrize(("fault", "value"), [("update_error", "No space\nleft"), ("activates", False)])
+def test_failed_update_resumes_its_node_and_a_repeat_continues(tmp_path, fault, value):
+    async def scene(cluster):
+        packages = cluster["n1"].smf.packages
+        good = getattr(packages, fault)
+        setattr(packages, fault, value)
+        ran = await cluster["n1"].sundog("upgrade", "--os")
+        assert ran.status == 1 and "'beadm activate omnios'" in ran.err, ran
+        assert ("No space left" if value else "not activated") in ran.err
+        status = await finish(cluster, "failed")
+        assert (versions(cluster), list_drained(status)) == ([1, 2], [])
+        assert "PATCH-FAILED" in cluster["n1"].codes()
+        assert_unharmed(cluster, status)
+        setattr(packages, fault, good)
+        assert (await start(cluster))["nodes"] == ["n1"]
+        await finish(cluster)
+        assert (versions(cluster), count_moves(cluster, "web")) == ([2, 2], 1)
+
+    play(tmp_path, PAIR, scene)
+
+
+def test_node_that_does_not_boot_stops_the_run_and_stays_drained(tmp_path):
+    async def scene(cluster):
+        packages = cluster["n2"].smf.packages
+        packages.unbootable.add(2)
+        await start(cluster, "--timeout", "1m")
+        status = await finish(cluster, "failed")
+        assert "boot n2 from omnios" in status["patch"]["remedy"]
+        assert (cluster["n1"].smf.packages.updates, list_drained(status)) == ([], ["n2"])
+        assert_unharmed(cluster, status)
+        packages.unbootable.clear()
+        cluster["n2"].boot()
+        await asyncio.sleep(20)
+        await start(cluster)
+        status = await finish(cluster)
+        assert (versions(cluster), list_drained(status), len(packages.updates)) == ([2, 2], [], 1)
+        assert [one["boot_environment"] for one in status["patch"]["nodes"]] == ["omnios"] * 2
+
+    play(tmp_path, PAIR, scene)
+
+
+@pytest.mark.parametrize("fault", ["old environment", "not ready"])
+def test_node_that_returns_unfit_stops_the_run(tmp_path, fault):
+    async def scene(cluster):
+        await start(cluster, "--timeout", "1m")
+        await cluster.until(lambda: not cluster["n2"].is_on, 120)
+        if fault == "not ready":
+            cluster["n2"].smf.problems["web"] = "no such pool"
+        else:
+            cluster["n2"].smf.packages.next = "omnios"
+        status = await finish(cluster, "failed")
+        assert (versions(cluster)[0], count_moves(cluster, "web"), list_drained(status)) == (1, 0, ["n2"])
+
+    play(tmp_path, PAIR, scene)
+
+
+def test_group_that_fails_on_the_patched_node_returns_to_the_old_one(tmp_path):
+    async def scene(cluster):
+        cluster["n2"].resource("web", "app").start_error = "libssl.so.3: open failed"
+        await start(cluster)
+        status = await finish(cluster, "failed")
+        await cluster.until(lambda: cluster.is_online("web", "n1"))
+        assert "n2: beadm activate omnios" in status["patch"]["remedy"]
+        assert (cluster["n1"].smf.packages.updates, list_drained(status)) == ([], [])
+
+    play(tmp_path, PAIR, scene)
+
+
+def test_drained_node_takes_over_if_the_owner_dies_during_its_update(tmp_path):
+    async def scene(cluster):
+        cluster["n2"].smf.packages.update_s = 600
+        await start(cluster)
+        await reach(cluster, "n2", "update")
+        cluster["n1"].power_off()
+        await cluster.until(lambda: cluster.is_online("web", "n2"), 90)
+        await finish(cluster, "failed")
+        assert cluster["n2"].smf.packages.next == "omnios"
+
+    play(tmp_path, PAIR, scene)
+
+
+def test_node_does_not_reboot_while_quorum_needs_it(tmp_path):
+    async def scene(cluster):
+        await start(cluster)
+        await reach(cluster, "n2", "update")
+        cluster.device("disk1").error = "I/O error"
+        await asyncio.sleep(70)
+        assert versions(cluster) == [1, 1]
+        assert "quorum needs n2" in (await cluster["n1"].status())["patch"]["problem"]
+        cluster.device("disk1").error = None
+        assert_unharmed(cluster, await finish(cluster))
+
+    play(tmp_path, PAIR, scene)
+
+
+@pytest.mark.parametrize(
+    ("step", "interruption"),
+    [
+        ("drain", "power cut"),
+        ("update", "power cut"),
+        ("update", "crash"),
+        ("reboot", "crash"),
+        ("verify", "power cut"),
+    ],
+)
+def test_run_continues_after_an_interruption(tmp_path, step, interruption):
+    async def scene(cluster):
+        await start(cluster)
+        await reach(cluster, "n1", step)
+        if interruption == "crash":
+            cluster["n1"].kill()
+        for machine in cluster.machines if interruption == "power cut" else ():
+            machine.reset()
+        status = await finish(cluster)
+        assert (versions(cluster), list_drained(status)) == ([2, 2], [])
+        assert_unharmed(cluster, status)
+
+    play(tmp_path, PAIR, scene)
+
+
+def test_replicated_groups_stay_at_their_site(tmp_path):
+    async def scene(cluster):
+        for machine in cluster.machines:
+            machine.boot = lambda machine=machine, boot=machine.boot: (boot(), machine.start_monitord())
+            machine.start_monitord()
+        await settle(cluster)
+        assert (await start(cluster, node="n3"))["nodes"] == ["n2", "n3", "n1"]
+        status = await finish(cluster)
+        assert (versions(cluster), cluster.owners()) == ([2, 2, 2], ["n2", "n2"])
+        assert count_moves(cluster, "db") == 1
+        assert_unharmed(cluster, status)
+
+    run_on_sites(tmp_path, scene)
+
+
+@pytest.mark.parametrize("outcome", ["updated", "old packages", "no download"])
+def test_resources_are_updated_after_the_last_node(tmp_path, monkeypatch, outcome):
+    async def scene(cluster):
+        def prepare_update(host, params):
+            assert versions(cluster) == [2, 2]
+            if outcome == "no download":
+                raise SundogError("the publisher does not answer")
+            return outcome == "old packages" or count_moves(cluster, "web") < 2
+
+        monkeypatch.setattr(resource.module("exec"), "prepare_update", prepare_update, raising=False)
+        assert (await start(cluster, "n2"))["restarts"] == []
+        await finish(cluster)
+        assert [one["resource"] for one in (await start(cluster))["restarts"]] == ["web.app"]
+        status = await finish(cluster, "done" if outcome == "updated" else "failed")
+        assert status["patch"]["updated_resources"] == (outcome == "updated")
+        assert count_moves(cluster, "web") == (1 if outcome == "no download" else 2)
+        assert_unharmed(cluster, status)
+
+    play(tmp_path, PAIR, scene)

@@ -1,0 +1,61 @@
+"""The packages and boot environments of a virtual host: what pkg, beadm and zfs answer during a patch run."""
+
+from sundog.system.run import CommandResult
+from virtual import threads
+
+
+class VirtualPackages:
+    """`versions` has the version of the packages in each boot environment, and `offered` that of the publisher."""
+
+    def __init__(self, machine):
+        self._machine = machine
+        self.versions = {"omnios": 1}
+        self.offered = 1
+        self.current = "omnios"
+        self.next = "omnios"
+        self.update_s = 8.0
+        self.update_error = ""
+        self.activates = True
+        self.unbootable = set()  # versions
+        self.state_dataset = "rpool/sundog"
+        self.updates = []  # the arguments of each update that has begun
+
+    @property
+    def version(self):
+        return self.versions[self.current]
+
+    def boot(self):
+        """Return whether the host comes up."""
+        self.current = self.next
+        return self.version not in self.unbootable
+
+    def run(self, argv, *, timeout_s, over=bool, **options):
+        program = argv[0].rpartition("/")[2]
+        status, out, err = {"pkg": self._pkg, "beadm": self._beadm, "zfs": self._zfs}[program](argv[1:], over)
+        return CommandResult(tuple(argv), status, out, err, status < 0, 0.0)
+
+    def _zfs(self, arguments, over):
+        return 0, f"rpool/ROOT/{self.current}\n" if arguments[-1] == "/" else f"{self.state_dataset}\n", ""
+
+    def _beadm(self, arguments, over):
+        flags = {name: "N" * (name == self.current) + "R" * (name == self.next) for name in self.versions}
+        return 0, "".join(f"{name};uuid;{flags[name]};;4096;static;1700000000\n" for name in flags), ""
+
+    def _pkg(self, arguments, over):
+        threads.sleep(1.0)
+        if self.version == self.offered:
+            return 4, "No updates available for this image.\n", ""
+        if "-n" in arguments:
+            return 0, "", ""
+        self.updates.append(arguments)
+        clone = f"omnios-{len(self.versions)}"
+        self.versions[clone] = self.version
+        for _ in range(int(self.update_s)):
+            threads.sleep(1.0)
+            if over():
+                return -9, "", ""
+        if self.update_error:
+            return 1, "", self.update_error
+        self.versions[clone] = self.offered
+        self.next = clone if self.activates else self.next
+        return 0, "", ""
