@@ -102,6 +102,7 @@ COMMANDS.update(
 )
 COMMANDS["usr/sbin/zonename"] = "zonename"
 COMMANDS["usr/bin/pargs"] = "_pargs"
+COMMANDS["usr/sbin/beadm"] = "_beadm"
 COMMANDS["usr/bin/who"] = "_who"
 COMMANDS.update(
     {

@@ -14,7 +14,7 @@ import tty
 from pathlib import Path
 from typing import Callable, Mapping
 
-from sunlab import linux
+from sunlab import _boot_environments, linux
 from sunlab.linux import MS_BIND, MS_PRIVATE, MS_REC
 
 #: The devices of the host that a node sees.
@@ -50,6 +50,9 @@ def prepare(
     linux.mount("tmpfs", f"{root}/run", "tmpfs", options="mode=755")
     linux.mount("tmpfs", f"{root}/tmp", "tmpfs")
     linux.mount(str(contracts), f"{root}/system/contract", flags=MS_BIND)
+    inside = Path(f"{root}{_boot_environments.INSIDE}")
+    inside.mkdir(parents=True)
+    linux.mount(str(directory), str(inside), flags=MS_BIND)
     add_disks(root, disks)
     add_serial_lines(f"{root}/dev", lines)
     driver(root)
@@ -108,6 +111,8 @@ def add_serial_lines(dev: str, lines: Mapping[str, str]) -> None:
 def main() -> None:
     """Boot the node: do the work that the Solaris kernel does before it starts svc.startd."""
     gc.set_threshold(50_000)  # A boot creates many objects and little garbage.
+    while os.path.exists(_boot_environments.NO_BOOT):
+        time.sleep(3600)
     for directory in ("/run/zfs", "/run/lock/zfs", "/var/lib/zfs", "/etc/zfs", "/run/svc/volatile", "/etc/svc"):
         os.makedirs(directory, exist_ok=True)
     for directory in ("v4_state", "v4_oldstate"):  # The NFS package delivers these (system-file-system-nfs.mf).

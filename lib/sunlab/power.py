@@ -13,6 +13,7 @@ import traceback
 from pathlib import Path
 
 from sunlab import cgroups, init, linux, network, serial
+from sunlab._boot_environments import BootEnvironments
 from sunlab.disks import driver_control
 from sunlab.linux_node import boot as linux_boot
 from sunlab.paths import LabPaths
@@ -96,6 +97,7 @@ def _run_one_boot(spec: Spec, places: LabPaths, node: NodeSpec, ready_fd: int) -
     group = places.cgroup(node.name)
     cgroups.kill(group)
     cgroups.remove(group)
+    BootEnvironments(directory).load()
     network.pause(spec, places, node.name, False)  # The node may have been frozen when its previous boot ended.
     contracts = cgroups.create(group / "contracts")
     cgroups.create(group / "kernel")

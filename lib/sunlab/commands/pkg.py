@@ -8,6 +8,7 @@ from functools import partial
 from typing import Callable, Iterator, Sequence
 
 from sunlab.ips import plan
+from sunlab.ips._new_boot_environment import install_into_clone
 from sunlab.ips.actuators import Actuators
 from sunlab.ips.command import USAGE, Options, dispatch, parse
 from sunlab.ips.installation import Installation
@@ -17,8 +18,8 @@ from sunlab.ips.repository import Repository
 PARTIAL = 3
 NOTHING_TO_DO = 4
 LOCKED = 7
-#: These options are accepted and ignored. The lab has no boot environments, licences to accept, catalogue to refresh or
-#: search index.
+#: These options are accepted and ignored. No package needs a reboot, and the lab has no licences to accept, catalogue
+#: to refresh or search index.
 IGNORED_OPTIONS = ("deny-new-be", "no-backup-be", "no-index")
 
 
@@ -39,7 +40,7 @@ def _lock_image() -> Iterator[Installation]:
 
 
 def install_or_update(is_update: bool, argv: list[str]) -> int:
-    options, patterns = parse(argv, "Ig:nqv", (*IGNORED_OPTIONS, "accept", "no-refresh"))
+    options, patterns = parse(argv, "Ifg:nqv", (*IGNORED_OPTIONS, "accept", "no-refresh", "require-new-be", "be-name="))
     if not patterns and not is_update:
         raise PkgError("at least one package name required", USAGE)
     with _lock_image() as installation:
@@ -80,6 +81,10 @@ def _execute(
         if count:
             _print_unless_quiet(options, f"{f'Packages to {verb}':>30}: {count}")
     if "-n" in options:
+        return 0
+    if "--require-new-be" in options or "--be-name" in options:
+        name = options.get("--be-name", [""])[-1]
+        _print_unless_quiet(options, install_into_clone(installation, name, install, payload))
         return 0
     actuators = Actuators(installation.difference(install, remove))
     actuators.run_before()

@@ -320,9 +320,14 @@ def test_resources_are_updated_after_the_last_node(tmp_path, monkeypatch, outcom
             assert versions(cluster) == [2, 2]
             if outcome == "no download":
                 raise SundogError("the publisher does not answer")
-            return outcome == "old packages" or count_moves(cluster, "web") < 2
+            return True
+
+        def finish_update(host, params):
+            if outcome == "old packages":
+                raise SundogError("the update has failed")
 
         monkeypatch.setattr(resource.module("exec"), "prepare_update", prepare_update, raising=False)
+        monkeypatch.setattr(resource.module("exec"), "finish_update", finish_update, raising=False)
         assert (await start(cluster, "n2"))["restarts"] == []
         await finish(cluster)
         assert [one["resource"] for one in (await start(cluster))["restarts"]] == ["web.app"]

@@ -6,7 +6,9 @@ an interruption, a new turn begins at the recorded step.
 """
 
 import math
+from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import Any, Callable, Iterable, Iterator, Protocol
 
 from sundog import resource, runtime
@@ -168,9 +170,19 @@ class Turn:
 
     def _update_resource(self, group: Group, one: Resource) -> bool:
         """Download the update while the resource serves, and restart it. Return whether there was an update."""
-        prepare_update = resource.hook(one.type, "prepare_update")
-        if not prepare_update(self._host, one.params):
+        if not resource.hook(one.type, "prepare_update")(self._host, one.params):
             return False
+        finish_update = partial(resource.hook(one.type, "finish_update"), self._plain_host, one.params)
+        try:
+            self._restart(group, one)
+        except SundogError:
+            with suppress(SundogError):
+                finish_update()
+            raise
+        finish_update()
+        return True
+
+    def _restart(self, group: Group, one: Resource) -> None:
         label = f"{group.name}.{one.name}"
         wait_s = min(math.ceil(self._run.within_s + restart_s(group)), MAX_RESTART_WAIT_S)
         reply = Control(self._control.path, wait_s + APPLY_TIMEOUT_S, message_ids=True).ask(
@@ -180,10 +192,6 @@ class Turn:
         if reply["result"] != "done":
             text = msg("the restart of {resource} failed on {node}: {reason}")
             raise SundogError(text.format(resource=label, node=self._node, reason=reply["reason"]), remedy)
-        self._wait(self._find_blockers)
-        if prepare_update(self._host, one.params):
-            raise SundogError(msg("{resource} has restarted with its old packages", resource=label), remedy)
-        return True
 
     # ---- conditions
 

@@ -12,6 +12,7 @@ import { stateName } from "../base/states.js";
 import { renderReply, banner, card, commandLine } from "../base/widgets.js";
 import { firstGroupCard } from "../wizards/wizards.js";
 import { incidentTable } from "./incidents.js";
+import { patchCard } from "./patching.js";
 import { picture } from "./picture.js";
 import { consequenceList, noticeCard } from "./problems.js";
 import { remoteCopyCard } from "./replicas.js";
@@ -42,6 +43,7 @@ export function overview(cluster) {
   const asks = hasRight(cluster, "read") && cluster.reachable && isSupported(cluster, "incidents");
   return [
     h("div.stack", maintenanceBanners(cluster)),
+    patchCard(cluster),
     firstGroupCard(cluster),
     card(t("Nodes and groups"), [commandLine("health"), commandLine("status")], picture(cluster)),
     noticeCard(cluster),
