@@ -26,6 +26,7 @@ HEADINGS = {
     "status": "Status",
     "groups": "Groups and resources",
     "nodes": "Drains and silent nodes",
+    "_patching": "Patching",
     "replicas": "Replicated datasets",
     "drills": "Drills",
     "sites": "Sites",

@@ -93,9 +93,10 @@ def describe_remedy(ledger: Ledger, run: PatchRun) -> str:
         text = msg("to go back, boot {node} from {name} in its boot loader, and run '{command}' there")
         steps.append(text.format(node=run.node, name=previous[run.node], command=commands[run.node]))
     if patched := [f"{node}: {command}" for node, command in commands.items() if node not in run.unpatched]:
-        steps.append(
-            msg("a patched node goes back after a drain and a reboot ({commands})", commands=", ".join(patched))
+        text = msg(
+            "to take a patched node back, drain it, activate its previous boot environment and reboot it ({commands})"
         )
+        steps.append(text.format(commands=", ".join(patched)))
     if is_drained_by_run(ledger, run.node):
         steps.append(msg("'sundog node resume {node}' ends its drain", node=run.node))
     return join("; ", filter(None, [*steps, msg("to continue, repeat 'sundog upgrade --os'")]))
