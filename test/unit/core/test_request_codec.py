@@ -6,6 +6,7 @@ import pytest
 
 from sundog.core.cause import codes
 from sundog.core.ledger._power_offs import PowerOff
+from sundog.core.ledger._patch_run import PatchRun
 from sundog.core.ledger.fence_records import FenceRecord
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
@@ -98,6 +99,11 @@ WIRE = [
     (requests.AttachNode("n2", "b1", 4097), b'j["Ask",["n1:1","attach","","n2","b1",["4097"],"old"]]'),
     (requests.FenceNode("n2", "b1"), b'j["Ask",["n1:1","fence","","n2","b1",[],"old"]]'),
     (requests.FenceNode("n2", "b1", force=True), b'j["Ask",["n1:1","fence-forced","","n2","b1",[],"old"]]'),
+    (
+        requests.RecordPatchRun(PatchRun(1, "ann", 7, 60, ("-f",), ("n2",), ("be",), True, "n2", "check", 8)),
+        b'j["Ask",["n1:1","patch","","","",[],"old",{},'
+        b'[1,"ann",7,60,["-f"],["n2"],["be"],true,"n2","check",8,"running","","",0,"",""]]]',
+    ),
     (
         requests.RecordFenceFindings("n2", FenceRecord("u"), FenceRecord("u", ("a",), ("b", "c"), ("t",), ("s",))),
         b'j["Ask",["n1:1","fence-findings","","n2","",["u","","","","","u","a","b,c","t","s"],"old"]]',

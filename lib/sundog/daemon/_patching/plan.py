@@ -13,9 +13,9 @@ from sundog.core.ledger.maintenance import find_drain
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.forecast import run_forecast
 from sundog.core.placement.state_transitions import begin_stop
-from sundog.daemon._patching.progress import is_drained_by_run
 from sundog.daemon.config_changes.group_request_preview import simulate_drain
 from sundog.daemon.config_changes.impact import owner
+from sundog.daemon.status._patch_progress import is_drained_by_run
 from sundog.errors import SundogError
 from sundog.messages import join, msg
 

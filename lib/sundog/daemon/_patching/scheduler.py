@@ -12,8 +12,8 @@ from sundog.core.ledger import _patch_run
 from sundog.core.ledger._patch_run import PatchRun, find_running
 from sundog.core.member.join import is_member
 from sundog.core.messages.requests import RecordPatchRun
-from sundog.daemon._patching.progress import describe_remedy, summarise
 from sundog.daemon._patching.turn import Interrupted, Turn, TurnContext
+from sundog.daemon.status._patch_progress import describe_remedy, summarise
 from sundog.daemon.tasks import in_thread
 from sundog.durations import format_downtime
 from sundog.errors import SundogError

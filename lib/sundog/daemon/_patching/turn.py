@@ -24,9 +24,9 @@ from sundog.core.ledger import _patch_run
 from sundog.core.ledger._patch_run import PatchRun
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.core.ledger.maintenance import find_drain
-from sundog.daemon._patching.progress import find_blockers, is_drained_by_run, list_updatable
 from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.status._patch_progress import find_blockers, is_drained_by_run, list_updatable
 from sundog.errors import SundogError
 from sundog.messages import join, msg
 from sundog.solaris import _system_update

@@ -3,9 +3,9 @@
 from typing import Protocol
 
 from sundog.control.replies.status import ClusterStatus
-from sundog.daemon._patching.progress import describe_run
 from sundog.daemon.health_reports.aggregator import HealthAggregator
 from sundog.daemon.health_reports.exception_guard import HEALTH, InternalErrors
+from sundog.daemon.status._patch_progress import describe_run
 from sundog.daemon.status.cluster_status import StatusContext, build_status
 from sundog.daemon.strays.local_scan import StrayScanner
 

@@ -10,12 +10,13 @@ from sundog.core.cause.truncation import truncate_reason
 from sundog.core.ledger import _patch_run
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._patch_run import PatchRun, find_running
-from sundog.daemon._patching import plan, progress
+from sundog.daemon._patching import plan
 from sundog.daemon._patching.turn import find_lasting_hazards
 from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.config_changes.past_versions_and_durations import group_durations
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.operations.placement_forecasts import get_drain_status
+from sundog.daemon.status import _patch_progress as progress
 from sundog.daemon.status.forecast_inputs import query_conditions
 from sundog.daemon.tasks import in_thread
 from sundog.errors import NotPermitted, SundogError
