@@ -40,13 +40,17 @@ def has_updates(run: Run, pkg_args: Sequence[str]) -> bool:
     return _run_pkg(run, ["-n", "-I", *pkg_args], PLAN_TIMEOUT_S)
 
 
-def update(run: Run, pkg_args: Sequence[str]) -> None:
-    """Install all updates into a clone of the boot environment, and activate the clone. Raises SundogError."""
+def update(run: Run, pkg_args: Sequence[str]) -> bool:
+    """Install all updates into a clone of the boot environment, and activate the clone. Return whether there were any.
+
+    Raises SundogError.
+    """
+    before = read_boot_environments(run)
     if not _run_pkg(run, ["--require-new-be", *pkg_args], _UPDATE_TIMEOUT_S):
-        return
-    found = read_boot_environments(run)
-    if found.next == found.current:  # pkg exits with 0 even if the activation fails
+        return False
+    if read_boot_environments(run).next in before:  # pkg exits with 0 even if the activation fails
         raise SundogError(msg("pkg has not activated a new boot environment"), msg("see 'beadm list'"))
+    return True
 
 
 def _run_pkg(run: Run, arguments: Sequence[str], timeout_s: float) -> bool:

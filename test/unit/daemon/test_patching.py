@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from sundog import resource
+from sundog.cli import main as cli
 from sundog.core.ledger import formats
 from sundog.errors import SundogError
 from virtual.cluster import run_cluster
@@ -217,6 +218,40 @@ def test_node_that_does_not_boot_stops_the_run_and_stays_drained(tmp_path):
         assert [one["boot_environment"] for one in status["patch"]["nodes"]] == ["omnios"] * 2
 
     play(tmp_path, PAIR, scene)
+
+
+def test_node_does_not_reboot_into_an_update_that_was_withdrawn(tmp_path):
+    async def scene(cluster):
+        packages = cluster["n2"].smf.packages
+        await start(cluster, "n2")
+        await reach(cluster, "n2", "drain")
+        packages.offered = 1
+        packages.versions["broken"] = 2
+        packages.next = "broken"
+        await finish(cluster)
+        assert packages.current == "omnios"
+
+    play(tmp_path, PAIR, scene)
+
+
+def test_drain_that_a_process_blocks_stops_the_run(tmp_path):
+    async def scene(cluster):
+        await start(cluster, "n1")
+        await reach(cluster, "n1", "drain")
+        cluster["n1"].smf.holders = lambda group, name: ["process 4711 (vi)"]
+        status = await finish(cluster, "failed")
+        assert "4711" in status["patch"]["problem"]
+        assert (cluster.owner(), list_drained(status)) == ("n1", [])
+
+    play(tmp_path, PAIR, scene)
+
+
+@pytest.mark.parametrize(
+    "words",
+    ["--cancel", "--pkg-args -f", "--os --run true", "--os --stretch 2", "--os --cancel n1", '--os --pkg-args "'],
+)
+def test_options_that_do_not_fit_together_are_refused(tmp_path, words):
+    assert cli.run(["--control", str(tmp_path / "control"), "upgrade", *words.split()]) == 2
 
 
 @pytest.mark.parametrize("fault", ["old environment", "not ready"])

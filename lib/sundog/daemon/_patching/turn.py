@@ -125,9 +125,7 @@ class Turn:
         self._record(step=_patch_run.UPDATE)
 
     def _update(self) -> None:
-        _system_update.update(self._host.run, self._run.pkg_args)
-        found = _system_update.read_boot_environments(self._host.run)
-        if found.next == found.current:  # nothing was left to update
+        if not _system_update.update(self._host.run, self._run.pkg_args):
             self._record(step=_patch_run.VERIFY)
             return
         self._wait(self._find_reboot_obstacles)

@@ -52,7 +52,7 @@ async def patch_cluster(
         within_s=timeout_s,
         pkg_args=tuple(pkg_args),
         nodes=order,
-        boot_environments=tuple(previous.get(node, hosts[node]["boot_environment"]) for node in order),
+        boot_environments=tuple(previous.get(node) or hosts[node]["boot_environment"] for node in order),
         updates_resources=len(order) == len(due),
         node=order[0] if order else daemon.name,
         step=_patch_run.CHECK if order else _patch_run.RESOURCES,

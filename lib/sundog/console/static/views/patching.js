@@ -21,7 +21,7 @@ export function patchCard({ status }) {
   const run = status.patch;
   if (!run || Date.now() / 1000 > run.changed_at + (SHOWN_S[run.state] ?? Infinity)) return null;
   const heads = [t("Node"), t("Progress"), t("Previous boot environment")];
-  return card(t("Patching"), commandLine("upgrade", "--os", run.state === "running" && "--cancel"),
+  return card(t("Patching"), commandLine("upgrade", "--os"),
     h("p.muted", translate(run.by), " · ", formatTime(run.since)),
     banner(TONES[run.state], h("div", h("strong", translate(run.text)),
       [run.problem, run.remedy].filter(Boolean).map((text) => h("p", translate(text))))),
