@@ -3,6 +3,7 @@
 from typing import Any, Literal, Protocol, overload
 
 from sundog.control.replies import (
+    _patching,
     access,
     alerts,
     availability,
@@ -50,6 +51,10 @@ class RequestFunction(Protocol):
     def __call__(self, *args: Any, op: Literal["resources"], **fields: Any) -> groups.ResourcesReply: ...
     @overload
     def __call__(self, *args: Any, op: Literal["resource-restart"], **fields: Any) -> groups.ResourceRestartReply: ...
+    @overload
+    def __call__(self, *args: Any, op: Literal["patch"], **fields: Any) -> _patching.PatchPlanReply: ...
+    @overload
+    def __call__(self, *args: Any, op: Literal["node-usage"], **fields: Any) -> nodes.NodeUsageReply: ...
     @overload
     def __call__(self, *args: Any, op: Literal["quorum"], **fields: Any) -> quorum.QuorumReply: ...
     @overload
@@ -104,7 +109,10 @@ class RequestFunction(Protocol):
     ) -> replicas.ReplicaTaskReply: ...
     @overload
     def __call__(
-        self, *args: Any, op: Literal["replica-pause", "replica-resume", "drill-abort", "drill-clear"], **fields: Any
+        self,
+        *args: Any,
+        op: Literal["replica-pause", "replica-resume", "drill-abort", "drill-clear", "patch-cancel"],
+        **fields: Any,
     ) -> common.ChangedReply: ...
     @overload
     def __call__(
