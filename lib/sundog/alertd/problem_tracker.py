@@ -186,10 +186,11 @@ class ProblemTracker:
             problem = present.get(key, {})
             if "count" not in problem:
                 continue
-            if key in self._gone_since:  # It was cleared, and its count has begun anew.
+            if problem["code"] == "replica-kept-data":  # Neither a discard nor a reboot of its node is news.
+                count = min(problem["count"], opened.problem.get("count", problem["count"]))
+                opened = self._opened[key] = opened._replace(problem={**opened.problem, "count": count})
+            elif key in self._gone_since:  # It was cleared, and its count has begun anew.
                 opened = self._opened[key] = opened._replace(problem={**opened.problem, "count": 0})
-            if problem["code"] == "replica-kept-data" and problem["count"] < opened.problem.get("count", 0):
-                opened = self._opened[key] = opened._replace(problem={**opened.problem, "count": problem["count"]})
             if problem["count"] == opened.problem.get("count", problem["count"]) or key in self._repeat_at:
                 continue
             self._repeat_at[key] = now + min(REPEAT_S * 2 ** min(opened.follow_ups, 10), LONGEST_REPEAT_S)

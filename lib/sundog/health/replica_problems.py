@@ -119,7 +119,9 @@ def _own_problems(replica: Replica, node: str) -> Iterator[Problem]:
 
 
 def _kept_data_problem(group: str, node: str, kept: Sequence[Mapping[str, Any]]) -> Problem:
-    """Only the operator knows which data is wanted: the newest may be that of a mistaken takeover."""
+    """The remedy names no dataset. The newest may be that of a mistaken takeover, and the only one that of an earlier
+    outage, while a node that has just returned is still setting its writes aside.
+    """
     shown = [describe_kept(one, format_iso_time) for one in sort_newest_first(kept)[:_MAX_KEPT]]
     if len(kept) > _MAX_KEPT:
         shown.append(msg("{count} older ones", count=len(kept) - _MAX_KEPT))
@@ -138,7 +140,7 @@ def _kept_data_problem(group: str, node: str, kept: Sequence[Mapping[str, Any]])
             "serve it instead of the present data with 'sundog replica restore {group} {dataset} --node {node}', "
             "or destroy it with 'sundog replica discard {group} {dataset} --node {node}'",
             group=group,
-            dataset=kept[0]["name"].rpartition("/")[2] if len(kept) == 1 else "DATASET",
+            dataset="DATASET",
             node=node,
         ),
         group,

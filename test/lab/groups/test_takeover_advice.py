@@ -40,7 +40,7 @@ class Operator:
 
     def read_mails(self):
         mails = (mail for key, mail in self.inbox.items() if key not in self.old_mails)
-        return "\n".join(mail.get_payload(decode=True).decode() for mail in mails)
+        return "\n@\n".join(mail.get_payload(decode=True).decode() for mail in mails)
 
     def read_status(self):
         return self.site.sundog("n2", "status").stdout
@@ -67,7 +67,7 @@ class Operator:
         await_standby(self.site, "n1")
 
     def await_kept_data_of_split_brain(self, node):
-        since = self.await_text(self.read_mails, f"shop ran on n1, n2 at once, from ({TIME})")[1]
+        since = self.await_text(self.read_mails, rf"at once, from ({TIME}) [^@]*?To do: the writes of shop")[1]
 
         def choose():
             lines = [line for line in self.read_mails().splitlines() if line.startswith(f"{node} keeps data")]

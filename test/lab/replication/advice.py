@@ -83,7 +83,8 @@ def run_sundog(replica, words):
         return replica.try_sync().fault
     (node,) = (each for each in replica.nodes if each.name == params["node"])
     if verb == "discard":
-        return replica.begin_task(TaskKind.DISCARD, node, name=params["dataset"])()[0].fault
+        (kept,) = replica.kept(node)  # the advice leaves the choice to the operator
+        return replica.begin_task(TaskKind.DISCARD, node, name=kept)()[0].fault
     assert verb == "rebuild"
     kept = tuple(replica.kept(node)) if params["discard_kept"] else ()
     fault = replica.begin_task(TaskKind.REBUILD, nodes=(node.name,), kept=kept)()[0].fault

@@ -68,7 +68,7 @@ def test_problems_give_the_cause_and_the_next_step():
     assert FULL_POOL.detail in failing.message and failing.remedy == FULL_POOL.remedy
     (kept,) = problems(copy=WITH_KEPT_DATA)
     for choice in ("drill web --kept", "replica restore web", "replica discard web"):
-        assert f"'sundog {choice} kept-1 --node n2'" in kept.remedy
+        assert f"'sundog {choice} DATASET --node n2'" in kept.remedy
 
 
 def test_a_standby_that_is_down_is_only_behind():

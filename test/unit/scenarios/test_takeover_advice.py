@@ -154,6 +154,10 @@ def test_new_kept_data_is_mailed_and_no_advice_chooses_between_two(tmp_path):
             cluster.kept = {"n1": kept}
             await asyncio.sleep(130)
             assert len(cluster.mailbox) == mails
+            cluster.kept = {}  # as after a reboot, until the pool has been read
+            await asyncio.sleep(3)
+        cluster.kept = {"n1": kept}
+        await asyncio.sleep(3)
         problem = await cluster.find_problem("n3", "replica-kept-data")
         assert problem["message"] in cluster.mailbox[-1].message.text
         assert "kept-10, with writes from 2023-11-15 23:13:20 UTC to 2023-11-15 23:23:20 UTC; " in problem["message"]
