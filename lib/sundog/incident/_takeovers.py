@@ -67,6 +67,7 @@ def _merge(incidents: list[Incident], record: Entry, takeover: Takeover, reports
     merged = main._replace(
         id=name,
         asked=False,
+        late=False,  # its author saw it, whatever a returning node has missed
         cause=record["text"],
         nodes=tuple({node.node: node for one in reversed(parts) for node in one.nodes}.values()),
         entries=tuple(sorted(entries.values(), key=record_position)),

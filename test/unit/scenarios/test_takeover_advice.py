@@ -6,6 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from sundog.incident.correlate import build_incidents
+from sundog.incident.history_files import read_history
 from sundog.replication.duties import KeptDataset
 from unit.incident.test_checkpoint_cuts import find_differences
 from unit.scenarios.test_site_abandon import WITH_PAIR, WITH_WESTERN_VOTE, take_over_by_mistake
@@ -79,6 +81,9 @@ def test_both_sites_advise_to_abandon_before_the_reconnection_and_one_incident_t
             assert (incident["severity"], incident["double_run"]["nodes"]) == ("error", ["n1", "n3"])
             assert len([risk for risk in incident["data_risks"] if "at once" in risk]) == 2
         assert incident["id"] == cluster.list_mails("n3")[0].key
+        # A returning node may record an admission as late, and alertd drops the news of a late incident.
+        history = [{**one, "late": one["code"] == "JOINED"} for one in read_history(cluster["n3"].run.paths.var)]
+        assert not build_incidents(history, 0.0)[-1].late
         told = [mail.message for mail in cluster.mailbox if mail.message.facts["double_run"]]
         assert {message.key for message in told} == {incident["id"]} and "sundog replica restore db" in told[-1].text
 
