@@ -118,12 +118,16 @@ def record(name, folder):
     return run_cluster(folder, SOURCE, partial(_play, name), kind=TroubledCluster, seed=1)
 
 
+def record_apart(name, folder):
+    """Record in another process. Virtual time needs one in which no other event loop runs, and Playwright has one."""
+    with ProcessPoolExecutor(1, get_context("spawn")) as pool:
+        return {op: restore(reply) for op, reply in pool.submit(record, name, folder).result().items()}
+
+
 @contextmanager
 def open_console(browser, name, folder, more_replies=()):
     """Yield a window at the overview of a cluster in this trouble."""
-    # Virtual time needs a process in which no other event loop runs, and Playwright has one.
-    with ProcessPoolExecutor(1, get_context("spawn")) as pool:
-        replies = {op: restore(reply) for op, reply in pool.submit(record, name, folder).result().items()}
+    replies = record_apart(name, folder)
     with fake_coordinator_at(folder / "control", replies["status"]["status"]) as coordinator:
         coordinator.answers = {**replies, **dict(more_replies)}
         with serve({"shop": [coordinator.server_address]}, folder) as console, open_window(browser, console) as window:
