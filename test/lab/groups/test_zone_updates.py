@@ -12,7 +12,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 WIKI = SiteZone("wiki", "sparse", "tank", 101)
 ROOT = "/tank/zones/wiki/root"
 REPOSITORY = "/var/tmp/repository"
-UPDATE = "sundog resource restart tank.wiki --update --json"
+UPDATE = "sundog resource restart tank.zone --update --json"
 #: pkg writes the files in this order.
 MANIFEST = """set name=pkg.fmri value=pkg://omnios/SUNWcs@0.5.11-151054.{number}
 file number path=etc/core owner=root group=root mode=0644
