@@ -62,7 +62,7 @@ The other optional hooks take part in starting, stopping and cleaning up:
   runs the resource. The start must not rely on it.
 * `prepare_update(host, params) -> bool`: on the owner, downloads the software that a restart will install if it follows
   at once. It may take minutes, and returns False if there is nothing to install.
-* `finish_update(host, params)`: after that restart or its refusal, cleans up. It raises if the update has failed.
+* `finish_update(host, params)`: after that restart or its refusal, cleans up, and raises an error if the update failed.
 * `end(host, params, fmri)`: stops an instance that SMF has given up. Without this hook, its processes are killed and
   then `stop` is called.
 * `kill_processes(host, params)`: after a failed stop, kills the processes that are not in the resource's own unit.
