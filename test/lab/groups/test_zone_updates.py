@@ -36,7 +36,6 @@ def list_findings(site, host):
 
 def update(site, host):
     result = site.lab.exec(host, ["/bin/sh", "-c", UPDATE], check=False, timeout=WITHIN_S)
-    print(result.stdout, result.stderr)
     return json.loads(result.stdout)
 
 
