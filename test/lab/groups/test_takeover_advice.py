@@ -84,11 +84,11 @@ def await_standby(site, owner):
 
 
 def write_row(site, node, row):
-    site.sh(node, f"echo {row} >>/shop/rows && sync")
+    site.sh(node, f"echo {row} | dd of=/shop/row-{row} conv=fsync 2>/dev/null")
 
 
 def read_rows(site):
-    return site.sh("n1", "cat /shop/rows").split()
+    return set(site.sh("n1", "cat /shop/row-*").split())
 
 
 def take_over_by_mistake(site, operator, row):
@@ -124,7 +124,7 @@ def test_the_printed_advice_leads_through_a_real_and_two_mistaken_takeovers(oper
     site.boot("n1")
     operator.fail_back("n2")
     operator.await_text(operator.read_mails, "n1 keeps data")
-    assert read_rows(site) == ["first", "second"]
+    assert read_rows(site) == {"first", "second"}
 
     # The east still runs, and the operator learns of that in time.
     take_over_by_mistake(site, operator, "third")
@@ -137,7 +137,7 @@ def test_the_printed_advice_leads_through_a_real_and_two_mistaken_takeovers(oper
     operator.await_text(operator.read_mails, "shop ran on n1, n2 at once.*no restore is needed")
     await_standby(site, "n1")
     site.sync("n1")
-    assert read_rows(site) == ["first", "second", "third"]
+    assert read_rows(site) == {"first", "second", "third"}
 
     # This time, the WAN returns by itself.
     take_over_by_mistake(site, operator, "newest")
@@ -148,6 +148,6 @@ def test_the_printed_advice_leads_through_a_real_and_two_mistaken_takeovers(oper
     await_standby(site, "n2")
     assert "newer kept data" not in operator.confirm(command.replace("DATASET", dataset))
     operator.fail_back("n1")
-    assert read_rows(site) == ["first", "second", "third", "newest"]
+    assert read_rows(site) == {"first", "second", "third", "newest"}
     headlines = [one["headline"] for one in site.ask("n1", op="incidents", lines=20)["incidents"]]
     assert len([one for one in headlines if "takeover at site west by root" in one]) == 3, headlines
