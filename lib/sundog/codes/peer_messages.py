@@ -20,8 +20,11 @@ MESSAGES: dict[str, JournalCode] = {
         814, NOTICE, "owner", "a group has started, but a health check still fails; only in the cluster history"
     ),
     "SERVICE-UP": JournalCode(812, NOTICE, "owner", "a group serves again; only in the cluster history"),
+    "SERVICE-RECORD": JournalCode(
+        819, NOTICE, "owner", "an owner has stopped a group, or is about to be reset; only in the cluster history"
+    ),
     "LAST-HEARD": JournalCode(
-        813, NOTICE, "the node", "a node without a leader records when each owner last ran; only in the cluster history"
+        813, NOTICE, "the node", "when each owner last ran; only in the cluster history of 0.4.0 or earlier"
     ),
     "QUORUM-LOST": JournalCode(
         815,

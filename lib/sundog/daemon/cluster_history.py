@@ -4,8 +4,6 @@ The journal of a leader holds only its decisions, and that of an owner only its 
 so each node writes the ledger changes that it sees to its own history file, /var/sundog/chronicle. It adds the few
 entries of its journal that no other node can know. The nodes merge these records into one history
 (daemon/history_sync.py), and incident/history_merge.py describes their fields.
-
-A health check that fails during a suspension is recorded when the suspension ends.
 """
 
 import os
@@ -96,7 +94,6 @@ class HistoryRecorder:
         self._resumed: dict[
             str, tuple[ledger_maintenance.MaintenanceRecord, float]
         ] = {}  # maintenance that has ended, with its end time
-        self._withheld: dict[tuple[str, str], Entry] = {}  # (group, resource) -> failure during a suspension
 
     # ---- events that only this node knows
 
@@ -111,16 +108,12 @@ class HistoryRecorder:
             return  # the loss of this node already has its incident
         if code == "DOUBLE-OWNER":  # Only a cluster of two nodes has a tie-breaker.
             entry = {**entry, "fields": {"nodes": sorted(self._ledger().members)}}
-        key = entry["group"], entry_fields.entry_check_result(entry).resource
-        if code in ("RESOURCE-ILL", "RESOURCE-WELL"):
-            self._withheld.pop(key, None)
         if code in ("RESOURCE-ILL", "STARTED-AGAIN") and _is_suspended(entry, self._ledger().maintenance):
-            if code == "RESOURCE-ILL":
-                self._withheld[key] = entry
-        elif code == "RESOURCE-ILL":
-            self._write_local({**entry, "silent_s": round(self.unsuspended_failure_s(*key), 3)})
-        else:
-            self._write_local(entry)
+            return  # SERVICE-DOWN follows if the failure outlasts the suspension
+        if code == "RESOURCE-ILL":
+            resource = entry_fields.entry_check_result(entry).resource
+            entry = {**entry, "silent_s": round(self.unsuspended_failure_s(entry["group"], resource), 3)}
+        self._write_local(entry)
 
     def unsuspended_failure_s(self, group: str, resource: str) -> float:
         """Return the seconds since the last good result, but count from no earlier than the end of a suspension."""
@@ -144,18 +137,10 @@ class HistoryRecorder:
             self._write_local({**entry, **age})
 
     def record_last_heard(self, heard: Mapping[str, float], wait_s: float) -> None:
-        """Record the seconds since each owner was last known to run. This holds until the next LEADER-BACK."""
-        text = msg("{node} has no leader, and records when it last heard each owner", node=self._node)
-        self._must_record_leader = True
-        self.record_evidence(
-            {**make_entry("LAST-HEARD", "notice", text, "", self._node), "heard": heard, "wait_s": wait_s}
-        )
+        """Does nothing. `record_ledger_change` dates the loss of an owner."""
 
     def record_reboot(self, waited_s: float) -> None:
-        """Record how long this node has waited for a leader, while the ledger had groups on its previous boot."""
-        text = msg("{node} has no leader, and records when it last heard each owner", node=self._node)
-        entry = make_entry("LAST-HEARD", "notice", text, "", self._node)
-        self.record_evidence({**entry, "heard": {}, "rebooted_s": round(waited_s, 3)})
+        """Does nothing, like `record_last_heard`."""
 
     def record_quorum_loss(self, entry: Entry, is_certain: bool) -> None:
         """Record a loss of quorum. It is not certain while an election may only be slow."""
@@ -201,25 +186,6 @@ class HistoryRecorder:
             )
             self._write_local(make_entry("NODE-LEAVES", "notice", text, "", self._node, {"stopped": sorted(groups)}))
 
-    def _release_withheld(self, ledger: Ledger) -> None:
-        """Record the failures that outlast their suspension. Drop those of groups that no longer run on this node."""
-        for (group, resource), failure in list(self._withheld.items()):
-            entry = ledger.groups.get(group, NEW_ENTRY)
-            if entry.owner != self._node or entry.state not in (ONLINE, STOPPING):
-                del self._withheld[group, resource]
-            elif entry.state == ONLINE and not _is_suspended(failure, ledger.maintenance):
-                del self._withheld[group, resource]
-                self._write_local(
-                    make_entry(
-                        failure["code"],
-                        failure["severity"],
-                        failure["text"],
-                        group,
-                        failure["node"],
-                        failure.get("fields", {}),
-                    )
-                )
-
     def _write_local(self, entry: Entry) -> None:
         order = round(max(self._orders.get(self._node, 0.0) + 0.001, self.clock.reading().seconds), 3)
         epoch = {"epoch": self._ledger().groups.get(entry["group"], NEW_ENTRY).epoch} if entry["group"] else {}
@@ -237,6 +203,8 @@ class HistoryRecorder:
         entry.pop("seq", None)  # its number in this node's journal
         if self._generation:
             entry["generation"] = self._generation
+        if entry["group"] and supports(self._ledger().format, Feature.SERVICE_RECORDS):
+            entry["metered"] = 1
         if not self._attempts.offer(self.clock.monotonic(), entry):
             self.track_order(entry)
 
@@ -321,7 +289,6 @@ class HistoryRecorder:
                 self._record_last_round(name)
         for name in sorted(before.maintenance.keys() - after.maintenance.keys()):
             self._resumed[name] = before.maintenance[name], self.clock.reading().seconds
-        self._release_withheld(after)
         if not supports(after.format, Feature.OUTAGE_EVIDENCE):
             self.outages.log_ended(leads, 0.0)
 
@@ -350,7 +317,7 @@ class HistoryRecorder:
         elif now >= self._leader_seen_at + NO_LEADER_DELAY_S:
             self._report_no_leader(now - self._leader_seen_at, waits, speaks)
         settle_s = SETTLE_S if supports(self._ledger().format, Feature.OUTAGE_EVIDENCE) else 0.0
-        self.outages.log_ended(leader == self._node, settle_s, owners)
+        self.outages.log_ended(leader == self._node, settle_s)
         if not leader and now >= self._leader_seen_at + _ISOLATION_S:
             self._was_isolated = True
         self._leader_seen_at = now if leader or self._leader_seen_at == float("inf") else self._leader_seen_at

@@ -199,7 +199,7 @@ class Daemon(LocalNode):
         self.history_recorder.failing_for_s = self.health_tracker.failing_for_s
         self.history_recorder.bad_monitors = lambda: self.health_tracker.failed_host_monitors
         self.service_evidence = ServiceVerdicts(
-            self, execution, self.health_tracker, self.history_recorder, self.defects
+            self, execution, self.health_tracker, self.history_recorder, self.defects, lambda: self.deadline.enforced_at
         )
         rollout.link_states = lambda peer: self.node.link_states(self.loop.time(), peer)
         self._unknown_groups = UnknownGroups(self.node, execution)
@@ -214,8 +214,8 @@ class Daemon(LocalNode):
             self.defects,
             lambda: explain_no_leader(self) or explain_election(self),
             lambda: self.deadline.at,
-            lambda group, node: self.board.is_verifying(group, node),
         )
+        history_feed._describe_proof = lambda *loss: self.board._describe_proof(*loss)
         history_feed.check_quorum = QuorumLossReporter(self, self.history_recorder, history_feed.contacts).check_quorum
         self.history_recorder.last_round_at = lambda group: self.replication.bridge.last_round_at(group)
         self.journal.follow(history_feed.record_journal_entry)
@@ -265,7 +265,6 @@ class Daemon(LocalNode):
         self.failfast_settings.close()
         await self.rollout.close()
         await self.control.close()
-        self._history_feed.record_silent_owners()
         self.fencer.close()
         self.health_tracker.close()
         self.execution.close()

@@ -1,10 +1,11 @@
 """Evaluates core/group/service_verdict.py for the groups of this node, whenever their evidence may have changed.
 
-The core and the history (daemon/service_evidence.py) are told of each change, and the health report asks for the
+The core and the history (daemon/_service_meter.py) are told of each change, and the health report asks for the
 verdict. Times are on the loop's clock.
 """
 
-from typing import Optional
+from dataclasses import replace
+from typing import Callable, Optional
 
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
@@ -13,6 +14,8 @@ from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, GroupEntry
 from sundog.core.messages.events import ServiceAssessed
 from sundog.core.messages.service_assessment import ServiceAssessment
+from sundog.daemon._outage_findings import OwnerContext
+from sundog.daemon._service_meter import ServiceMeter
 from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups import stoppages
@@ -22,17 +25,17 @@ from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.health_reports.exception_guard import HEALTH, HISTORY, InternalErrors
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
-from sundog.daemon.service_evidence import VerdictRecorder
-from sundog.messages import join, msg
+from sundog.incident._service_records import SERVES
+from sundog.messages import msg
 
 
 class _Assignment:
     """One epoch of a group on this node."""
 
-    def __init__(self, entry: GroupEntry, recorder: VerdictRecorder, assessment: ServiceAssessment) -> None:
+    def __init__(self, entry: GroupEntry, meter: ServiceMeter, assessment: ServiceAssessment) -> None:
         self.epoch = entry.epoch
         self.units = stoppages.StoppageFinder(has_run=entry.state == ONLINE)
-        self.recorder = recorder
+        self.meter = meter
         self.assessment = assessment
         self.verdict: Optional[Verdict] = None
         self.quiet_inputs: object = None  # the inputs of the assessment, if time alone cannot change it
@@ -46,11 +49,12 @@ class ServiceVerdicts:
         checks: HealthTracker,
         recorder: HistoryRecorder,
         defects: InternalErrors,
+        reset_at: Callable[[], Optional[float]] = lambda: None,
     ) -> None:
         self._daemon = daemon
         self._execution = execution
         self._checks = checks
-        self._history = recorder
+        self._owner = OwnerContext(daemon, execution, checks, recorder, reset_at, reset_at())
         self._defects = defects
         self._assignments: dict[str, _Assignment] = {}
         self._groups = execution.snapshots.latest
@@ -62,7 +66,8 @@ class ServiceVerdicts:
     def find_verdict(self, group: str) -> Optional[Verdict]:
         """Return the present verdict, or None if the group is not assigned to this boot."""
         self.examine(group)
-        return self._assignments[group].verdict if group in self._assignments else None
+        assignment = self._assignments.get(group)
+        return assignment.verdict._replace(proof=assignment.meter.proof) if assignment and assignment.verdict else None
 
     def describe_failure(self, group: str) -> str:
         """Return the cause of the verdict FAILED as a sentence, or "" for any other verdict."""
@@ -84,6 +89,8 @@ class ServiceVerdicts:
     def record_permit(self, group: str, resource: str) -> None:
         """Record that a start method begins. In an active group, its resource is down until that has succeeded."""
         assignment = self._find_assignment(group)
+        if assignment is not None:
+            assignment.meter.started.discard(resource)
         if assignment is not None and self._is_expected_to_run(group, resource):
             self.record_restart(group, resource)
             assignment.units.stopped_at.setdefault(resource, self._daemon.loop.time())
@@ -103,15 +110,15 @@ class ServiceVerdicts:
     ) -> None:
         """Record the end of a method. Only what follows a stop without an order shows whether it was planned."""
         assignment = self._find_assignment(group)
-        if assignment is None:
+        if assignment is None or not resource:
             return
-        snapshot = self._groups[group]
-        if not resource:
-            if method == "stop":
-                assignment.recorder.record_stop_begun()
-        elif method == "start" and ok:
+        is_down = assignment.meter.findings.written
+        assignment.meter.started.discard(resource)
+        if method == "start" and ok:
             assignment.units.record_start(self._daemon.loop.time(), resource)
-        elif method == "start" and assignment.recorder.is_open and not (refused and snapshot.phase == DEACTIVATING):
+            assignment.meter.started.add(resource)
+            self.examine(group)
+        elif method == "start" and is_down and not (refused and self._groups[group].phase == DEACTIVATING):
             known = assignment.assessment.stoppage
             if known is not None and known.resource == resource and not refused:
                 assignment.assessment = assignment.assessment._replace(stoppage=None)  # the newer error replaces it
@@ -151,22 +158,20 @@ class ServiceVerdicts:
             units = assignment.units
             now = self._daemon.loop.time()
             stopped = self._list_stoppages(snapshot, assignment, failure)
-            before = self._recall_failures(snapshot, assignment)
             inputs = self._checks.identify_evidence(group), self._daemon.node.ledger.version
-            if inputs == assignment.quiet_inputs and not stopped and before is assignment.assessment:
+            if inputs == assignment.quiet_inputs and not stopped and assignment.meter.extend_proof(now):
                 return  # an idle node comes here twice a second for each group
             checks = self._checks.list_evidence(group)
-            assessment = assess_service(before, stopped, checks, units.has_just_started(now))
+            assessment = assess_service(assignment.assessment, stopped, checks, units.has_just_started(now))
             assignment.quiet_inputs = inputs if assessment.state == SERVING and not assessment.unsettled else None
             self._publish(group, assignment, assessment)
-            if units.has_run:
-                stopped_s = max([stopping_s, *(now - at for at in units.stopped_at.values())])
-                # Only its stop method tells when a resource has ended.
-                has_crashed = failure is not None and snapshot.find_phase(failure.resource) == ACTIVE
-                has_crashed_unseen = has_crashed and not units.stopped_at
-                is_unseen = has_crashed_unseen or units.is_adopted_in_part(snapshot)
-                with self._defects.suppress(HISTORY):
-                    assignment.recorder.record(assessment, checks, stopped_s, is_unseen, units.unchecked_s)
+            stopped_at = min([now - stopping_s, *units.stopped_at.values()]) if units.has_run else None
+            with self._defects.suppress(HISTORY):
+                assignment.meter.sample(now, assessment, checks, stopped_at)
+            # Every check runs at once after a start, because its first pass proves the end of the outage.
+            is_unproven = assignment.meter.state != SERVES and assessment.stoppage is None
+            unproven = [one.name for one in checks if is_unproven and not one.passes]
+            self._checks.await_checks(group, assessment.awaited_checks.union(unproven))
 
     def _find_assignment(self, group: str) -> Optional[_Assignment]:
         daemon = self._daemon
@@ -176,42 +181,21 @@ class ServiceVerdicts:
             self._assignments.pop(group, None)
             return None
         if group not in self._assignments or self._assignments[group].epoch != entry.epoch:
-            recorder = VerdictRecorder(daemon, group, self._execution, self._checks, self._history, self.examine)
-            self._assignments[group] = _Assignment(entry, recorder, self._begin_assessment(group, entry))
+            meter = ServiceMeter(self._owner, group)
+            self._assignments[group] = _Assignment(entry, meter, self._begin_assessment(group, entry))
         return self._assignments[group]
 
     def _begin_assessment(self, group: str, entry: GroupEntry) -> ServiceAssessment:
-        """Take over the failure that the ledger has from a former owner or coordinator. Its history arrives later."""
+        """Take over the failures that the ledger has from a former owner or coordinator."""
         cause = entry.cause
         is_failover = entry.state == STARTING and cause.code == codes.FAILOVER and self._checks.liveness.is_connected
-        failures = {cause.monitor or cause.resource: cause.with_code(codes.RESOURCE_FAILED)}
+        unproven = msg("it has not passed its health check since the outage began")
+        causes = [replace(one, detail=unproven) for one in entry.open_failures]
+        causes += [cause] if is_failover or entry.awaits_recovery else []
         return ServiceAssessment(
-            failures=failures if is_failover or entry.awaits_recovery else {},
+            failures={one.monitor or one.resource: one.with_code(codes.RESOURCE_FAILED) for one in causes},
             excused=frozenset(one.name for one in self._checks.list_evidence(group) if one.is_ignored),
         )
-
-    def _recall_failures(self, snapshot: GroupSnapshot, assignment: _Assignment) -> ServiceAssessment:
-        """Return the last assessment, with the checks for which an outage in the history still waits."""
-        before = assignment.assessment
-        outage = None
-        with self._defects.suppress(HISTORY):
-            outage = assignment.recorder.find_unanswered_outage()
-        if outage is None:
-            return before
-        if outage.is_planned:
-            return before._replace(warming_up=before.warming_up | outage.failed_checks)
-        resources = {one.name: one.resource for one in snapshot.group.monitors}
-        unproven = msg("it has not passed its health check since the outage began")
-        recalled = {
-            name: Cause(
-                codes.RESOURCE_FAILED,
-                resource=resources.get(name, name),
-                monitor=name if name in resources else "",
-                detail=join(": ", filter(None, (unproven, assignment.recorder.first_results.get(name)))),
-            )
-            for name in outage.failed_checks
-        }
-        return before._replace(failures={**recalled, **before.failures})
 
     def _list_stoppages(
         self, snapshot: GroupSnapshot, assignment: _Assignment, failure: Optional[Cause]
@@ -219,8 +203,7 @@ class ServiceVerdicts:
         group = snapshot.group.name
         suspended = self._list_suspended(snapshot)
         has_begun = snapshot.is_stopping and (
-            self._execution.requests.is_stop_accepted(group)
-            or bool(assignment.assessment.awaited_checks or assignment.recorder.unconfirmed_failure_s())
+            self._execution.requests.is_stop_accepted(group) or bool(assignment.assessment.awaited_checks)
         )
         reason = self._execution.variables.return_cause(group) if snapshot.is_stopping else ""
         found = assignment.units.list_stoppages(self._daemon.loop.time(), snapshot, suspended, reason, has_begun)
@@ -234,6 +217,5 @@ class ServiceVerdicts:
             return
         assignment.assessment = assessment
         assignment.verdict = Verdict(assessment.state, assessment.cause, assignment.epoch, assessment.resource_states)
-        self._checks.await_checks(group, assessment.awaited_checks)
         if assignment.units.has_run:
             self._daemon.loop.call_soon(self._daemon.submit, ServiceAssessed(group, assignment.epoch, assessment))

@@ -23,7 +23,7 @@ def write_report(report: NodeReport) -> dict[str, Any]:
     plain["problems"] = [problem[:_REPORTED_FIELDS] for problem in report.problems]
     if report.verdicts is not None:
         plain["verdicts"] = {
-            group: [one.state, one.cause.as_json(), one.epoch, one.resource_states]
+            group: [one.state, one.cause.as_json(), one.epoch, one.resource_states, one.proof]
             for group, one in report.verdicts.items()
         }
     return plain
@@ -63,8 +63,9 @@ def _read_verdicts(plain: Optional[Mapping[str, Any]]) -> Optional[dict[str, Ver
     if plain is None:
         return None
     return {
-        str(group): Verdict(str(row[0]), codes.from_json(row[1]), int(row[2]), *map(_texts, row[3:4]))
+        str(group): Verdict(str(state), codes.from_json(cause), int(epoch), _texts(more[0]), int(more[1]))
         for group, row in plain.items()
+        for state, cause, epoch, *more in [[*row, *[{}, 0][len(row) - 3 :]]]
     }
 
 

@@ -175,8 +175,8 @@ def _read_transition(group: str, entry: GroupEntry, evidence: Evidence) -> Servi
     if entry.state != OFFLINE and entry.owner in evidence.rebooted:
         return read_verdict(Verdict(FAILED, codes.Cause(codes.NODE_REBOOTED, entry.owner or ""), entry.epoch))
     reported = _read_owners_report(group, entry, evidence)
-    if reported.state != FAILED and group in evidence.failures:
-        reported = _recall_failure(evidence.failures[group], entry)
+    if reported.state != FAILED and entry.open_failures:
+        reported = _recall_failure(entry.open_failures[0], entry)
     return reported._replace(label=service.label) if reported.state == FAILED else service
 
 
@@ -212,8 +212,8 @@ def _read_owners_report(group: str, entry: GroupEntry, evidence: Evidence) -> Se
     # The ledger has the start before the owner's next report arrives.
     if entry.cause.code in _STARTS_AFTER_FAILURE:
         return ServiceState(FAILED, _LABELS[FAILED], entry.cause.code, entry.reason)
-    if group in evidence.failures:
-        return _recall_failure(evidence.failures[group], entry)
+    if entry.open_failures:
+        return _recall_failure(entry.open_failures[0], entry)
     reason = msg("{node} has not reported its health checks yet", node=owner)
     return ServiceState(UNVERIFIED, VERIFYING, codes.CHECK_PENDING, reason, is_planned=True)
 

@@ -15,8 +15,9 @@ from sundog.incident.model import Incident
 from sundog.incident.outage_record import Outage, OutageIndex
 
 _LEDGER = "ledger"
+_METER = "meter"
 #: The last record of each of these kinds gives the state of a group or node.
-_GROUP_STATE = (_LEDGER, "GROUP-ONLINE", SERVICE_UP)
+_GROUP_STATE = (_LEDGER, "GROUP-ONLINE", SERVICE_UP, _METER)
 _NODE_STATE = (_LEDGER, "NODE-LEAVES", "ADOPTED", "LEADER-BACK")
 #: These date the loss of an owner, which the ledger records within a few versions.
 _LOSS_EVIDENCE = (LAST_HEARD, QUORUM_LOST, "NO-LEADER", "LAST-WORDS", "NODE-LEAVES", "NODE-DOWN", "LEADER-BACK")
@@ -66,7 +67,7 @@ class _Selection:
             kinds = (self._of_groups if entry["group"] else self._of_nodes).setdefault(
                 entry["group"] or entry["node"], {}
             )
-            for kind in ("", entry["code"]) if entry.get("own") else ("", entry["code"], _LEDGER):
+            for kind in {"", entry["code"], _METER if "meter" in entry else "" if entry.get("own") else _LEDGER}:
                 kinds.setdefault(kind, []).append(place)
             if entry["code"] in _LOSS_EVIDENCE:
                 self._evidence.append(place)

@@ -1,10 +1,16 @@
 """The changing state of an incident and its groups, while correlate.py reads the history."""
 
+from typing import Optional, Sequence
+
 from sundog.incident.failure_origins import NODE, FailureOrigin, has_same_origin
 from sundog.incident.model import OFF, SERVES, UNKNOWN, Entry, GroupOutcome, Incident, LostNode
 from sundog.incident.node_incidents import end_time
 from sundog.incident.outage_record import REPORTED_AFTER_S, Outage
 from sundog.incident.timestamps import format_timestamp, parse_timestamp
+
+
+def _add_bounds(bounds: Sequence[Optional[float]]) -> Optional[float]:
+    return None if None in bounds or not bounds else round(sum(filter(None, bounds), 0.0), 3)
 
 
 class OutcomeDraft:
@@ -34,6 +40,8 @@ class OutcomeDraft:
             self.code,
             at_least=at_least,
             outages=len(self.outages),
+            min_s=_add_bounds([outage.min_s for outage in self.outages]),
+            max_s=_add_bounds([outage.max_s for outage in self.outages]),
         )
 
     @property

@@ -20,15 +20,18 @@ Records are ordered by the ledger's version, never by a clock.
 | `own`, `order` | the entry is not about the ledger; a number that grows with each such entry of a node |
 | `seen` | the newest `order` that the writer knew of the node that the entry is about |
 | `heard_s` | the seconds since the boot from which the group is taken was last known to run |
-| `heard`, `wait_s` | the same for each owner, from a node without a leader; how long a leader waits for a lease |
-| `rebooted_s` | the seconds for which an owner that has rebooted then waited for a leader |
+| `served` | of that boot's last proof of service: its record's serial number, its age, and whether it still held |
+| `metered`, `meter` | the entry is of format 6; the owner's record (_service_records.py) |
+| `wait_s` | how long a leader waits for a lease |
 | `elected` | the writer is the first leader that it has had since its start, or since it lost quorum |
 | `unseen` | `heard_s` or `silent_s` is only a lower bound |
 | `witness` | a follower has heard the lost owner; its entry outranks that of a leader which has not |
-| `down_s` | the seconds since a group that serves again was last known to be down |
+| `down_s` | the seconds for which the lost boot has certainly not served |
 | `ledger_s` | the seconds since the writer last recorded a change of the ledger |
 | `deferred` | the entry was written after later ones (repeated_attempts.py) |
 | `planned` | the cluster was stopped, or all its nodes were shutting down |
+
+Only _earlier_outages.py reads `heard`, `rebooted_s`, and the `down_s` of SERVICE-UP.
 """
 
 from typing import Any, Iterable, Iterator, Mapping, Sequence
@@ -87,7 +90,15 @@ def is_valid(entry: Entry) -> bool:
         and isinstance(heard, dict)
         and all(map(_is_seconds, heard.values()))
         and "seen_as" not in entry
+        and ("meter" not in entry or _has_shape(entry["meter"], [0, "", [0] * 4, [0] * 4, 0, 0, 0]))
+        and _has_shape(entry.get("served", [0] * 3), [0] * 3)
     )
+
+
+def _has_shape(value: Any, model: Any) -> bool:
+    if isinstance(model, list):
+        return isinstance(value, list) and len(value) == len(model) and all(map(_has_shape, value, model))
+    return isinstance(value, str) if isinstance(model, str) else _is_seconds(value)
 
 
 def _is_seconds(value: Any) -> bool:

@@ -39,6 +39,8 @@ class GroupOutcome(NamedTuple):
     lost_writes: Sequence[Mapping[str, Any]] = ()
     double_runs: Sequence[Mapping[str, Any]] = ()
     outages: int = 1  # `away_s` is the sum of this many
+    min_s: Optional[float] = None  # the bounds of `away_s`, if the history gives them
+    max_s: Optional[float] = None
 
 
 class LostNode(NamedTuple):

@@ -18,7 +18,7 @@ from sundog.incident.failover_timeline import OWNER_CODES, find_moves, with_firs
 from sundog.incident.group_view import restrict_to_groups
 from sundog.incident.journal_entries import Entry, EntryFilter
 from sundog.incident.model import Incident
-from sundog.incident.outage_record import find_outages
+from sundog.incident.outage_record import _list_unproven_times, find_outages
 from sundog.incident.recent_history import read_sealed_ids
 from sundog.json_types import Answer
 from sundog.messages import join, msg, strerror
@@ -165,6 +165,7 @@ def timeline(folder: str, group: str, count: int, files: Sequence[str] = (), for
     return {
         "moves": [move.plain() for move in found],
         "outages": [outage.to_plain() for outage in outages[-count:]],
+        "unproven": list(_list_unproven_times(known, group))[-count:],
         "skipped": skipped,
         "gaps": any(one.get("late") and one.get("group") == group for one in known),
     }

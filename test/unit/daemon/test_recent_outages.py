@@ -26,11 +26,11 @@ def make_record(number, code, group, node="n1"):
 def test_a_long_stored_history_is_cut_to_the_latest_outages():
     stored = [make_record(1, "SERVICE-DOWN", "db")]
     stored += [make_record(number, ("SERVICE-DOWN", "SERVICE-UP")[number % 2], "web") for number in range(4, 1001)]
-    selected = recent_outages.select_recent(stored)
-    assert len(selected) < 10
     recent = recent_outages.RecentOutages(ClusterClock(), print)
-    for record in selected:
+    for record in recent_outages.select_recent(stored):
         recent.add(record)
+    recent.log_ended(False, 2.0)
+    assert sum(map(len, recent._of_groups.values())) < 10
     assert recent.failed_checks() == {"db": {"page"}, "web": {"page"}}
     for outage in (one for one in find_outages(stored, 0) if not one.ended):
         assert recent.find_open(outage.group).began == outage.began

@@ -4,9 +4,11 @@ import asyncio
 
 import pytest
 
-from sundog.daemon.service_evidence import VerdictRecorder
+from sundog.daemon._outage_findings import OutageFindings
+from sundog.daemon._service_meter import ServiceMeter
 from sundog.health import service_state
-from sundog.incident import availability, outage_record
+from sundog.incident import availability
+from sundog.incident._metered_outages import MeteredOutages
 from virtual.judge.applications import FAILS, NEVER_ANSWERS
 from virtual.judge.sequence import JudgedSequence
 
@@ -226,7 +228,7 @@ def test_old_report_of_a_lost_owner_does_not_count_after_a_brief_loss_of_quorum(
     JudgedSequence(FOUR_NODES, script).run(tmp_path)
 
 
-def test_journal_is_corrected_when_the_only_witness_returns(tmp_path):
+def test_journal_stays_true_when_the_only_witness_returns(tmp_path):
     async def script(sequence):
         sequence.cluster["n1"].reboot_s = 14
         for name in ("n2", "n3"):
@@ -247,12 +249,20 @@ def test_client_notices_health_that_trusts_a_restart(tmp_path, monkeypatch):
 
 
 def test_client_notices_a_restart_that_is_not_recorded(tmp_path, monkeypatch):
-    monkeypatch.setattr(VerdictRecorder, "_open_outage", lambda *arguments: None)
+    monkeypatch.setattr(OutageFindings, "list_new", lambda *arguments: ())
     expect_violation(tmp_path, lambda sequence: run_command(sequence, "resource restart web.app"), "missing")
 
 
 def test_client_notices_a_refused_stop_that_is_recorded(tmp_path, monkeypatch):
-    monkeypatch.setattr(outage_record._GroupState, "_on_aborted_stop", lambda state, step: state._end(step, "n1"))
+    follow_ledger = MeteredOutages._follow_ledger
+
+    def count_every_order(group, step):
+        follow_ledger(group, step)
+        if step.entry["code"] == "STAYS":
+            group._begin(step, "n1")
+            group._close(step, "n1", step.at, False)
+
+    monkeypatch.setattr(MeteredOutages, "_follow_ledger", count_every_order)
     expect_violation(tmp_path, lambda sequence: sequence.faults.refuse_stop(sequence.cluster["n1"]), "invented")
 
 
@@ -268,21 +278,42 @@ def test_client_notices_an_output_with_its_own_figure(tmp_path, monkeypatch):
 
 
 def test_client_notices_an_outage_that_ends_before_the_first_answer(tmp_path, monkeypatch):
-    monkeypatch.setattr(VerdictRecorder, "_record_warm_up", lambda *arguments: None)
-    expect_violation(tmp_path, answer_long_after_the_start, "too short")
+    sample = ServiceMeter.sample
+
+    def ignore_first_results(meter, now, assessment, checks, stopped_at):
+        sample(meter, now, assessment._replace(warming_up=frozenset()), [], stopped_at)
+
+    monkeypatch.setattr(ServiceMeter, "sample", ignore_first_results)
+    expect_violation(tmp_path, answer_long_after_the_start, "upper bound too low")
+
+
+async def fail_only_without_monitord(sequence):
+    sequence.cluster["n1"].monitord.kill()
+    await sequence.faults.break_for([sequence.client.applications["web"]["n1"]], 5)
+    sequence.cluster["n1"].start_monitord()
+
+
+def test_outage_that_no_check_has_seen_is_listed_as_unproven(tmp_path, monkeypatch):
+    (tmp_path / "sound").mkdir()
+    JudgedSequence(TWO_NODES, fail_only_without_monitord).run(tmp_path / "sound")
+    monkeypatch.setattr(ServiceMeter, "_follow_return", lambda meter, now, *_: meter._prove(now))
+    expect_violation(tmp_path, fail_only_without_monitord, "unnoticed")
 
 
 @pytest.mark.parametrize(
     ("script", "change", "kind"),
     [
         (move, {"downtime_s": 4.0}, "too long"),
-        (move, {"is_lower_bound": True}, "needless 'at least'"),
-        (fail_without_monitord, {"is_lower_bound": False}, "too short"),
-        (fail_without_monitord, {"downtime_s": 1.0}, "too short"),
+        (move, {"min_s": 2.0}, "lower bound too high"),
+        (move, {"max_s": 0.3}, "upper bound too low"),
+        (move, {"max_s": 9.0}, "too wide"),
+        (move, {"is_lower_bound": True, "min_s": 0.5, "downtime_s": 0.5}, "needless 'at least'"),
+        (break_through_a_restart, {"downtime_s": 4.0}, "too short"),
+        (fail_without_monitord, {"max_s": 4.0}, "upper bound too low"),
         (cut_all_power, {"downtime_s": 12.0}, "too long"),
     ],
 )
 def test_client_notices_a_wrong_figure_on_which_all_outputs_agree(tmp_path, monkeypatch, script, change, kind):
-    describe = outage_record._GroupState._describe
-    monkeypatch.setattr(outage_record._GroupState, "_describe", lambda *given: describe(*given)._replace(**change))
+    describe = MeteredOutages._describe
+    monkeypatch.setattr(MeteredOutages, "_describe", lambda *given: describe(*given)._replace(**change))
     expect_violation(tmp_path, script, kind)

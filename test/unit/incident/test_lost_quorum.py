@@ -42,7 +42,7 @@ def test_loss_of_the_peer_and_then_of_the_device(tmp_path, quorum, device, fault
         await cluster.until(lambda: owner.resets, 60)
         reset_at = now()
         await sleep(25)
-        assert await read_downtime_s(owner, "web") == pytest.approx(now() - reset_at, abs=1.5)
+        assert await read_downtime_s(owner, "web") == pytest.approx(now() - reset_at - owner.reboot_s, abs=1.5)
         _, ongoing = await list_incidents(owner)
         assert states_of(ongoing) == {"db": "down", "web": "down"} and not ongoing["ended"]
         cluster.device(device).repair()

@@ -158,7 +158,10 @@ def test_lost_quorum_is_one_measured_outage(tmp_path, lost):
         for name in lost:
             cluster[name].boot()
         await cluster.until(lambda: any(one.runs() for one in cluster.machines))
-        await expect_outage(cluster, now() - began, 4)
+        seen_s = now() - began
+        (outage,) = await agreed_outages(cluster)
+        assert outage["min_s"] <= seen_s <= outage["max_s"]
+        assert outage["away_s"] == pytest.approx(seen_s, abs=8 if outage["at_least"] else 4)
 
     run(tmp_path, scene)
 

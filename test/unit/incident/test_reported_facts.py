@@ -1,5 +1,6 @@
 """Incidents, timelines and the journal name what really happened, on whole coordinators."""
 
+import math
 from asyncio import sleep
 
 import pytest
@@ -18,9 +19,13 @@ pytestmark = pytest.mark.slow
 
 
 async def expect_one_move(machine, group, source, target):
-    _, move = (await machine.ask(op="timeline", group=group))["moves"]
+    timeline = await machine.ask(op="timeline", group=group)
+    _, move = timeline["moves"]
     assert (move["from"], move["to"]) == (source, target)
-    assert sum(phase["took_s"] for phase in move["phases"]) == pytest.approx(move["away_s"], abs=0.5)
+    moved_s = sum(phase["took_s"] for phase in move["phases"])
+    (outage,) = timeline["outages"]
+    assert outage["min_s"] - 0.5 < moved_s < (outage["max_s"] or math.inf)
+    assert move["at_least"] or moved_s == pytest.approx(move["away_s"], abs=0.5)
     return [phase["kind"] for phase in move["phases"]]
 
 

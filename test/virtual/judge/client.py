@@ -8,6 +8,7 @@ from typing import NamedTuple, Optional
 from sundog.errors import SundogError
 from sundog.monitord.health_state import BAD, CONFIRM, GOOD, SECONDARY
 from virtual.judge.applications import BLOCKED, NEEDS, REQUESTING_CHECKS, Application
+from virtual.judge.shapes import CHECK_INTERVAL_S
 from virtual.machine import NO_LINK
 
 POLL_S = 0.02
@@ -40,6 +41,7 @@ class TrueOutage:
     revealed_at: float = math.inf  # when a check confirmed it, or the group was no longer started
     starts: list = field(default_factory=list)  # a Sighting for each time that the application began to start
     failed_starts: int = 0
+    is_owner_lost: bool = False  # a node that ran or started the group was off or paused meanwhile
     #: A check failed for the second time, a start failed for good, or the owner had been off for the timeout.
     confirmation: Optional[Sighting] = None
     failed_check: Optional[Sighting] = None  # the first confirmation by a check
@@ -55,18 +57,6 @@ class TrueOutage:
     def find_last_node(self, at):
         """Return the node that had last started or run the application at that time."""
         return next((one.node for one in reversed(self.starts) if one.at <= at), self.node)
-
-    @property
-    def shared_from(self):
-        """The beginning, unless the owner has taken its evidence of an earlier part with it."""
-        return self.lost_at if self.lost_at < self.ended_at else self.began_at
-
-    @property
-    def has_owner_resumed(self):
-        """The owner was only paused: its own check confirmed the failure afterwards, before any start."""
-        check = self.failed_check
-        is_before_start = check and (self.first_start is None or check.at < self.first_start.at)
-        return bool(is_before_start and check.node == self.node and check.at > self.lost_at)
 
     def __str__(self):
         return f"{self.seconds:.2f} s from {self.began_at:.2f}"
@@ -93,7 +83,7 @@ class Periods:
 
     def extend_back(self, at, gap_s):
         """Return the beginning of the periods that lead up to `at` with gaps of less than `gap_s`."""
-        for first, last in reversed(self.spans):
+        for first, last in sorted(self.spans, key=lambda span: -span[1]):
             if first < at < last + gap_s:
                 at = first
         return at
@@ -134,6 +124,8 @@ class Client:
         self.private_faults = Periods()  # when a node's private cable carried nothing
         self.stopped = {group: Periods() for group in NEEDS}  # when no node had started all its resources
         self.silent = {group: Periods() for group in NEEDS}  # when its requests timed out
+        self.unwatched = {group: Periods() for group in NEEDS}  # when it had started, and its check was overdue
+        self._checked_at = dict.fromkeys(NEEDS, math.inf)
         self.departures = Periods()  # when any node was being shut down
         self.shutdowns = Periods()  # when all nodes that were still running were being shut down
         for machine in cluster.machines:
@@ -160,6 +152,8 @@ class Client:
 
     def _run_check(self, machine, order):
         application = self.applications[order.group][machine.name]
+        if order.resource == REQUESTING_CHECKS[order.group]:
+            self._checked_at[order.group] = self.cluster.scheduler.now
         result = application.run_check(order)
         if order.kind == SECONDARY and not application.is_started:
             return result  # a stop has overtaken it, so it confirms nothing
@@ -251,6 +245,9 @@ class Client:
         self._started[group] = [name for name, one in applications.items() if one.is_started]
         if not self._started[group]:
             self.stopped[group].mark(now)
+            self._checked_at[group] = now
+        elif now > self._checked_at[group] + CHECK_INTERVAL_S + POLL_S:
+            self.unwatched[group].mark(now)
         if host:
             self.hosts[group] = host
         lacks_path = bool(host and self.cabling and not self.cabling.reaches_clients(host))
@@ -272,6 +269,8 @@ class Client:
     def _follow(self, outage, now):
         owner = self.cluster[outage.node]
         started = self._started[outage.group]
+        hosts = (self.cluster[name] for name in (outage.node, outage.find_last_node(now)))
+        outage.is_owner_lost = outage.is_owner_lost or any(one.is_paused or not one.is_on for one in hosts)
         if owner.is_paused or not owner.is_on:
             # A coordinator that hangs until its host is reset has been unable to report since the hang began.
             absent_at = max(self.absent[outage.node].extend_back(now - POLL_S, 0.0), outage.began_at)

@@ -25,9 +25,19 @@ class Figure(NamedTuple):
     began_at: float = 0.0
     ended_at: float = 0.0
     rounding_s: float = 0.002
+    min_s: float = 0.0
+    max_s: float = 0.0
+
+    def with_bounds(self, fields):
+        max_s = math.inf if fields["max_s"] is None else fields["max_s"]
+        return self._replace(min_s=fields["min_s"] or 0.0, max_s=max_s)
+
+    def is_repeated_by(self, other):
+        return abs(self.ended_at - other.ended_at) < min(self.seconds, other.seconds) / 2 + 0.01
 
     def __str__(self):
-        return f"{'at least ' * self.is_lower_bound}{self.seconds} s until {self.ended_at:.2f}"
+        bounds = f"{self.min_s} to {self.max_s}"
+        return f"{'at least ' * self.is_lower_bound}{self.seconds} s ({bounds}) until {self.ended_at:.2f}"
 
 
 class NodeOutputs(NamedTuple):
@@ -43,6 +53,7 @@ async def read_outputs(machine):
     timelines = [await machine.ask(op="timeline", group=group, moves=100) for group in NEEDS]
     figures = {
         "record": [_read_outage(one["group"], outage) for one in timelines for outage in one["outages"]],
+        "unproven": [_read_unproven(one["group"], period) for one in timelines for period in one["unproven"]],
         "incidents": [_read_outcome(one, outcome) for one in incidents for outcome in one["groups"]],
         "alerts": machine.coordinator.call(lambda: list(_read_alerts(machine))),
         "journal": await _read_journal(machine),
@@ -74,7 +85,13 @@ def _parse_downtime(group, sentence):
 def _read_outcome(incident, outcome):
     ended_at = _to_true_time(outcome["since"])
     began_at = min(_to_true_time(incident["began"]), ended_at - (outcome["away_s"] or 0.0))
-    return Figure(outcome["group"], outcome["away_s"], outcome["at_least"], began_at, ended_at, _TENTHS_S)
+    figure = Figure(outcome["group"], outcome["away_s"], outcome["at_least"], began_at, ended_at, _TENTHS_S)
+    return figure.with_bounds(outcome) if outcome["outages"] else figure
+
+
+def _read_unproven(group, period):
+    ended_at = _to_true_time(period["ended"])
+    return Figure(group, 0.0, False, ended_at - period["max_s"], ended_at, max_s=period["max_s"])
 
 
 def _read_alerts(machine):
@@ -93,14 +110,16 @@ async def _read_journal(machine):
     figures = []
     for entry in (await machine.ask(op="journal", lines=1000, codes="GROUP-BACK"))["entries"]:
         figure = _parse_downtime(entry["group"], entry["text"])
-        ended_at = _to_true_time(entry["fields"]["ended"])
-        figures.append(figure._replace(began_at=ended_at - figure.seconds, ended_at=ended_at, rounding_s=0.1))
+        began_at, ended_at = (_to_true_time(entry["fields"][key]) for key in ("began", "ended"))
+        figures.append(
+            figure._replace(began_at=began_at, ended_at=ended_at, rounding_s=0.1).with_bounds(entry["fields"])
+        )
     return figures
 
 
 def _read_outage(group, outage):
     span = _to_true_time(outage["began"]), _to_true_time(outage["ended"]) if outage["ended"] else math.inf
-    return Figure(group, outage["away_s"], outage["at_least"], *span)
+    return Figure(group, outage["away_s"], outage["at_least"], *span).with_bounds(outage)
 
 
 def _read_moves(timeline):

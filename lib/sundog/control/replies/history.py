@@ -96,6 +96,8 @@ class IncidentGroup(TypedDict):
     since: Annotated[str, "The time at which this state began, in UTC."]
     away_s: Annotated[Optional[float], "The downtime so far; null if no node saw any of it."]
     at_least: NotRequired[Annotated[bool, "True if the downtime is a lower bound."]]
+    min_s: NotRequired[Annotated[Optional[float], "The proven downtime; null in the history of 0.4.0 or earlier."]]
+    max_s: NotRequired[Annotated[Optional[float], "The upper bound of the downtime; null if none is known."]]
     outages: NotRequired[Annotated[int, "The number of outages whose sum is the downtime."]]
     why: Annotated[str, "The reason for the state."]
     code: Annotated[str, "The journal code that reported the state."]
@@ -209,12 +211,22 @@ class GroupOutage(TypedDict):
     away_s: Annotated[float, "The downtime so far, in seconds."]
     at_least: Annotated[bool, "True if the downtime is a lower bound."]
     planned: Annotated[bool, "True for planned work in which nothing failed."]
+    min_s: NotRequired[Annotated[Optional[float], "The proven downtime; null in the history of 0.4.0 or earlier."]]
+    max_s: NotRequired[Annotated[Optional[float], "The upper bound of the downtime; null if none is known."]]
+
+
+class UnprovenTime(TypedDict):
+    """A period without an outage, in which no health check showed that the group served."""
+
+    ended: Annotated[str, "Its end, in UTC."]
+    max_s: Annotated[float, "Its length, which is the longest downtime that clients can have had."]
 
 
 class TimelineReply(Reply):
     """The last moves of a group."""
 
     outages: NotRequired[Annotated[list[GroupOutage], "The last outages, also those without a move."]]
+    unproven: NotRequired[Annotated[list[UnprovenTime], "The last periods without proof of service."]]
     group: Annotated[str, "The group."]
     moves: Annotated[list[GroupMove], "The moves, the oldest first."]
     missing: Annotated[dict[str, str], "The error for each node that did not reply."]

@@ -61,6 +61,8 @@ PARTIAL: Final = "partial"
 #: A graceful stop was aborted, as in GroupReport. The state lasts until the ledger shows the group online again.
 STOP_ABORTED: Final = "kept"
 LocalState = Union[ReportedState, Literal["partial"]]
+#: The next owner waits for the others only as for any check that has yet to pass.
+_MAX_FAILED_CHECKS = 2
 _RUNNING_STATES = ("starting", "online", PARTIAL, STOP_ABORTED)
 _ADOPTED_STATES = ("online", PARTIAL, "stop-failed")
 _FOUND_AT_STARTUP = Cause(codes.ADOPTED, detail=msg("found in this state when the coordinator started"))
@@ -205,6 +207,20 @@ class GroupAgent:
         finding = entry.cause.with_code(codes.RESOURCE_FAILED)
         return replace(report, stored_finding=finding, action=WAIT).with_sentence()
 
+    def _add_failed_checks(self, report: GroupReport, entry: GroupEntry) -> GroupReport:
+        """Add the checks that must pass again, so that the next owner or coordinator waits for them too."""
+        found = self._find_assessment(report.group)
+        failures = [] if found is None else [one for _, one in sorted(found.failures.items())]
+        if found and found.stoppage and found.stoppage.code == codes.RESOURCE_FAILED and report.state != "online":
+            failures = failures or [found.stoppage]
+        if found is None or (report.state != "online" and not failures):
+            return report
+        causes = tuple(
+            Cause(codes.RESOURCE_FAILED, resource=one.resource, monitor=one.monitor)
+            for one in failures[:_MAX_FAILED_CHECKS]
+        )
+        return report if causes == entry.open_failures else replace(report, open_failures=causes)
+
     def set_interrupted(self, group: str, is_interrupted: bool) -> None:
         (self._interrupted.add if is_interrupted else self._interrupted.discard)(group)
         if group in self.local:
@@ -223,6 +239,7 @@ class GroupAgent:
     def _shorten_reports(self, ledger: Ledger) -> tuple[GroupReport, ...]:
         reports = tuple(pool_device_records.without_recorded(report, ledger) for report in self.reports)
         reports = tuple(self._add_verdict(report, ledger.groups.get(report.group, NEW_ENTRY)) for report in reports)
+        reports = tuple(self._add_failed_checks(one, ledger.groups.get(one.group, NEW_ENTRY)) for one in reports)
         if not is_newest(ledger.format):
             reports = tuple(report.reduced(ledger.format) for report in reports)
         return tuple(

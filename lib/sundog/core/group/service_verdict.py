@@ -40,6 +40,7 @@ class Verdict(NamedTuple):
     cause: Cause
     epoch: int
     resource_states: Mapping[str, str] = {}  # as in ServiceAssessment; empty in the verdict of 0.4.0
+    proof: int = 0  # while the service is proven: the serial number of the owner's last record of it
 
     @property
     def is_planned(self) -> bool:

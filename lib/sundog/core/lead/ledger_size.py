@@ -108,4 +108,4 @@ def _without_failures(entry: GroupEntry) -> GroupEntry:
 
 
 def _without_host_loss(entry: GroupEntry) -> GroupEntry:
-    return entry if entry.host_loss is None else replace(entry, host_loss=None)
+    return replace(entry, host_loss=None, open_failures=()) if entry.host_loss or entry.open_failures else entry

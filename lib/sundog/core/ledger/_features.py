@@ -70,7 +70,6 @@ class Feature:
     LOST_NETWORKS = 5  # nodes compare which networks they reach, and report those that they have lost
     MOVABLE_VOTES = 5  # an operator gives one site a quorum of its own
     QUORUM_LOSS_REPORTS = 5  # the history records a lost quorum
-    REBOOT_EVIDENCE = 5  # the history has the least downtime of the groups of a node's previous boot
     SILENT_SITES = 5  # after a break in quorum, a group waits for a site that might have taken it over
     START_WITHOUT_LOG = 5  # an operator consents to the import of a pool without its log device
     TARGET_CHECKS = 5  # a node runs its preflight checks on request, without a test of its fence devices
@@ -84,6 +83,7 @@ class Feature:
     NETWORK_GAPS = 6  # nodes compare the gaps in their answers, and report a network that is impaired for all
     PATCH_RUNS = 6  # the coordinators patch their hosts in turn
     POWER_ON_RETRIES = 6  # the ledger records who has switched a node off, so that any node can power it on again
+    SERVICE_RECORDS = 6  # an owner keeps a cumulative record of downtime, and the ledger has its failed checks
     ZONE_FILE_MEANING = 6  # a zone keeps running if its file is only written differently, or changes at the next boot
 
 

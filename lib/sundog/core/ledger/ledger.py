@@ -48,6 +48,10 @@ LEGAL_TRANSITIONS: Mapping[GroupState, frozenset[GroupState]] = {
     STOPPING: frozenset({OFFLINE, STOP_FAILED, ONLINE}),  # ONLINE in the same epoch: a graceful stop was aborted
     STOP_FAILED: frozenset({OFFLINE, STOPPING}),
 }
+_FAILURES = (
+    *(codes.FAILED, codes.FAILOVER, codes.FINAL_RESET, codes.STOP_FAILED, codes.STOP_FAILED_RESET),
+    *(codes.NODE_SILENT, codes.NODE_OFF, codes.NODE_BARRED, codes.NODE_RESET, codes.NODE_REBOOTED),
+)
 
 
 @dataclass(frozen=True)
@@ -179,6 +183,9 @@ class GroupEntry:
     # The silent sites that may have taken the group over, so that it must not start (core/lead/silent_sites.py).
     awaited_sites: tuple[str, ...] = field(default=(), metadata=formats.IN_FIFTH)
     host_loss: Optional[HostLoss] = field(default=None, metadata=formats.IN_SIXTH)  # the group has cost a host
+    # The failures since which the group has not served: its checks that must pass again, as its owners report them,
+    # or a cause that an operator's request has replaced.
+    open_failures: tuple[Cause, ...] = field(default=(), metadata=formats.IN_SIXTH)
 
     @property
     def causes(self) -> Causes:
@@ -227,6 +234,19 @@ class GroupEntry:
 
 #: The entry of a group that the ledger does not have yet.
 NEW_ENTRY = GroupEntry()
+
+
+def _carry_failures(old: GroupEntry, entry: GroupEntry) -> GroupEntry:
+    """Keep a failure whose cause planned work replaces, until the group is online or is not wanted."""
+    failures = entry.open_failures
+    if entry.state == OFFLINE and entry.wanted != ONLINE and not entry.restarter:
+        failures = ()
+    elif entry.state == ONLINE:
+        failures = tuple(one for one in failures if one.code == codes.RESOURCE_FAILED)
+    elif not failures and entry.cause.code in codes.PLANNED:
+        has_failed = old.is_unhealthy or (old.state != ONLINE and old.cause.code in _FAILURES)
+        failures = (old.cause,) if has_failed else ()
+    return entry if failures == entry.open_failures else replace(entry, open_failures=failures)
 
 
 @dataclass(frozen=True)
@@ -376,7 +396,7 @@ class Ledger:
                 entry = replace(entry, replica=entry.replica.without_consent())
             if entry.requested_node and entry.requested_node != entry.target:
                 entry = replace(entry, requested_node="")
-            groups[name] = entry
+            groups[name] = _carry_failures(groups.get(name, NEW_ENTRY), entry)
         return replace(self, groups=groups)
 
     def reduced_to_format(self) -> "Ledger":

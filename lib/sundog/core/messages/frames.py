@@ -85,6 +85,8 @@ class GroupReport:
     has_served: bool = field(default=False, metadata=formats.IN_FIFTH)  # the failed resource has worked in this epoch
     # The state of core/group/service_verdict.py. To keep heartbeats short, only sent if it is FAILED or awaited.
     verdict: str = field(default="", metadata=formats.IN_FIFTH)
+    # As in GroupEntry; None if the ledger has them.
+    open_failures: Optional[tuple[Cause, ...]] = field(default=None, metadata=formats.IN_SIXTH)
 
     @property
     def finding(self) -> Cause:

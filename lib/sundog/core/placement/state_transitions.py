@@ -107,6 +107,8 @@ def apply_report(entry: GroupEntry, report: GroupReport, current: bool, resets: 
     `current` means that the owner knew this ledger when it made the report; a report from before a retried stop does
     not count. `resets` means that an owner resets its host if a stop fails.
     """
+    if report.epoch == entry.epoch and report.open_failures not in (None, entry.open_failures):
+        entry = replace(entry, open_failures=report.open_failures or ())
     if is_stop_confirmed(entry, report):
         return _record_stop(entry, report)
     if report.epoch != entry.epoch:

@@ -17,7 +17,7 @@ from sundog.daemon.groups.state_poller import POLL_INTERVAL_S
 from sundog.messages import msg
 from sundog.scripts.variables import GROUP_RESTART, RESOURCE_RESTART, SMF_RESTART
 from sundog.system import host_speed
-from sundog.units import FAILED, RUNNING, STOPPED, WAITING, Unit, UnitStatus
+from sundog.units import FAILED, STOPPED, WAITING, Unit, UnitStatus
 
 #: For this long after a method has run, the polled state of its unit may be from before it.
 _STALE_S = 2 * POLL_INTERVAL_S
@@ -45,9 +45,6 @@ class StoppageFinder:
         self.stopped_at: dict[str, float] = {}
         self._started_at: dict[str, float] = {}
         self._incomplete_at = float("-inf")
-        self._complete_since: Optional[float] = None
-        #: If the group has just become active: how long its resources had run by then, as while it awaited a lease.
-        self.unchecked_s = 0.0
 
     def record_start(self, now: float, resource: str) -> None:
         """Record that a start method has succeeded. A poll that was in progress may not show that yet."""
@@ -63,7 +60,6 @@ class StoppageFinder:
         """Return the stoppages. `has_begun` is false while an ordered stop may not have reached any resource."""
         track = track if isinstance(track, GroupSnapshot) else track.take_snapshot()
         self.has_run = self.has_run or track.phase == ACTIVE
-        self._follow_completion(now, track)
         stopped = self._find_stopped(now, track)
         if track.phase == ACTIVE and not stopped:
             return []
@@ -81,13 +77,6 @@ class StoppageFinder:
                 if cause is not None or name in stopped:
                     found.append(Stoppage(cause or self._explain_stop(now, track, unit), name in suspended))
         return found if track.phase == ACTIVE else [*found, Stoppage(Cause(codes.RESOURCES_CHANGING))]
-
-    def _follow_completion(self, now: float, track: GroupSnapshot) -> None:
-        since = now if self._complete_since is None else self._complete_since
-        self.unchecked_s = now - since
-        is_waiting = track.phase in (HELD, ACTIVATING, RETURNING)
-        is_complete = is_waiting and all(track.states.get(unit) == UnitStatus(RUNNING) for unit in track.names)
-        self._complete_since = since if is_complete else None
 
     def _find_stopped(self, now: float, track: GroupSnapshot) -> set[str]:
         polled = {

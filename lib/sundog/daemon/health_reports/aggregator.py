@@ -11,12 +11,13 @@ from sundog import runtime
 from sundog.config.fence_offers import offer_devices
 from sundog.config.hypervisors import VirtualMachine
 from sundog.control.replies.status import ClusterHealth, HealthProblem, NodeReportAge
-from sundog.core.cause.codes import CHECK_INCONCLUSIVE, CHECK_PENDING, PART_SUSPENDED, Cause
+from sundog.core.cause.codes import CHECK_INCONCLUSIVE, CHECK_PENDING, NODE_REBOOTED, PART_SUSPENDED
 from sundog.core.ledger.incarnation import first_start_of_boot
-from sundog.core.ledger.ledger import ONLINE
+from sundog.core.ledger.ledger import GroupEntry
+from sundog.daemon._service_meter import find_proof_lag_s
 from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.config.unit_setup_failures import LayoutReports
-from sundog.daemon.health_reports.exception_guard import HEALTH, HISTORY, InternalErrors
+from sundog.daemon.health_reports.exception_guard import HEALTH, InternalErrors
 from sundog.daemon.health_reports.groups_without_standby_cache import StandbySearch
 from sundog.daemon.health_reports.local_report import LocalReportBuilder
 from sundog.daemon.status.quorum import QuorumContext, explain_no_leader, list_missing_votes
@@ -84,6 +85,7 @@ class HealthAggregator:
         self._defects = defects
         self.older: set[str] = set()
         self._reports: dict[str, ReceivedReport] = {}
+        self._proofs: dict[str, tuple[int, int, float, bool]] = {}  # by group: epoch, serial, time, and if it holds
         self._view: Optional[ReceivedView] = None
         self._view_inputs: tuple[object, ...] = ()
         self._newest: dict[str, tuple[int, float]] = {}  # node -> incarnation and clock of its last message
@@ -111,6 +113,26 @@ class HealthAggregator:
         """Return whether the node's checks of the group run, and have neither passed nor failed."""
         verdicts = self.current_reports().get(node, NodeReport()).verdicts or {}
         return group in verdicts and verdicts[group].cause.code in (CHECK_PENDING, CHECK_INCONCLUSIVE, PART_SUSPENDED)
+
+    def _keep_reports(self, reports: Mapping[str, ReceivedReport]) -> None:
+        """Store reports, and remember their proofs of service beyond the loss of their nodes."""
+        self._reports.update(reports)
+        for name, entry in self._daemon.node.ledger.groups.items():
+            received = reports.get(entry.owner or "")
+            verdict = (received.report.verdicts or {}).get(name) if received else None
+            if received and verdict and verdict.proof:
+                self._proofs[name] = verdict.epoch, verdict.proof, received.at, True
+            elif received and name in self._proofs and not (verdict and verdict.cause.code == NODE_REBOOTED):
+                self._proofs[name] = *self._proofs[name][:3], False
+
+    def _describe_proof(self, group: str, entry: GroupEntry, heard_at: float) -> dict[str, Any]:
+        """Return the history's field `served` for a group whose owner is lost."""
+        epoch, serial, at, holds = self._proofs.get(group, (None, 0, 0.0, False))
+        if epoch != entry.epoch or group not in self._daemon.cluster.groups:
+            return {}
+        lag_s = find_proof_lag_s(self._daemon.cluster.groups[group])
+        age_s = round(self._clock() - min(at, heard_at) + lag_s, 3)
+        return {"served": [serial, age_s, int(holds and heard_at < at + REFRESH_S + lag_s)]}
 
     def node_uuids(self) -> dict[str, str]:
         """Return the UUID in the last report of each node, even if that report has expired."""
@@ -159,8 +181,6 @@ class HealthAggregator:
                 missing_votes=tuple(list_missing_votes(daemon)),
                 layout_failures=daemon.layouts.failures(),
             )
-        with self._defects.suppress(HISTORY):
-            evidence = evidence._replace(failures=self._recall_failures(reports))
         problems: list[Problem] = []
         services: dict[str, service_state.ServiceState] = {}
         with self._defects.suppress(HEALTH):
@@ -177,18 +197,6 @@ class HealthAggregator:
         self.services.update(services, node.ledger, moment, {name: self._reports[name].at for name in reports})
         self._latest = Assessment(evidence, problems)
         return self._latest
-
-    def _recall_failures(self, reports: Mapping[str, NodeReport]) -> dict[str, Cause]:
-        """Return the failures that last through a stop and a start, during which no owner gives a verdict."""
-        failures = {}
-        for name, entry in self._daemon.node.ledger.groups.items():
-            report = reports.get(entry.owner or "")
-            verdict = report.verdicts.get(name) if report and report.verdicts else None
-            if entry.state != ONLINE or (report and (verdict is None or verdict.epoch != entry.epoch)):
-                outage = self._daemon.history_recorder.outages.find_open(name)
-                if outage is not None and outage.failure is not None:
-                    failures[name] = outage.failure
-        return failures
 
     def _follow_unheard_nodes(self, now: float, has_quorum: bool) -> set[str]:
         """Return the nodes that have not reported since the quorum returned. Their old reports prove nothing.
@@ -316,7 +324,7 @@ class HealthAggregator:
         if "collected" in message and sender == self.collector():
             self._receive_collected(message["collected"], now)
         self._newest[sender] = stamp
-        self._reports[sender] = own
+        self._keep_reports({sender: own})
         self._unheard.discard(sender)
         self.older.discard(sender)
 
@@ -329,7 +337,7 @@ class HealthAggregator:
         view = ReceivedView(evidence_codec.read_view(collected["view"]), bool(collected["is_of_leader"]), now)
         older = set(map(str, collected["older"]))
         onsets = evidence_codec.read_onsets(collected["onsets"], now)
-        self._reports.update(reports)
+        self._keep_reports(reports)
         if view.is_of_leader:
             self._unheard.difference_update(reports)
         self._view, self.older = view, older - {self._name}

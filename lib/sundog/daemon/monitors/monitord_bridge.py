@@ -10,7 +10,7 @@ from typing import AbstractSet, Any, Callable, Iterable, Iterator, Mapping, Name
 
 from sundog.config import start_stop_timeouts
 from sundog.config.model import Cluster, Group, Monitor
-from sundog.core.cause.codes import CLIENTS_BLOCKED, RESOURCE_FAILED, Cause
+from sundog.core.cause.codes import RESOURCE_FAILED, Cause
 from sundog.core.group.service_verdict import CheckEvidence
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import GroupEntry, Ledger
@@ -441,9 +441,9 @@ class HealthTracker:
         elif online is not None and online.epoch == epoch and check in decisive_checks(online.group):
             if self._pause_if_disturbed(online, check):
                 return
-            is_first = self.bad_results.add(group, check, now, now - failing_s, has_passed, message)
-            if is_first and not has_passed:
-                self.on_result(group)
+            self.bad_results.add(group, check, now, now - failing_s, has_passed, message)
+        self._results.revision += 1
+        self.on_result(group)
 
     def set_network_faults(self, faults: Mapping[tuple[str, str], NetworkFault]) -> None:
         """Replace the faults that daemon/reachability has found, by group and resource."""
@@ -610,10 +610,7 @@ class HealthTracker:
 
     def has_failed_unwatched(self, group: str, resource: str) -> bool:
         """Return whether a resource's check has failed ever since monitord began, and so perhaps for longer."""
-        return self._has_begun_with_monitord(self.failing_for_s(group, resource))
-
-    def _has_begun_with_monitord(self, ago_s: float) -> bool:
-        began_s = self._loop.time() - ago_s - self._connection.changed_at
+        began_s = self._loop.time() - self.failing_for_s(group, resource) - self._connection.changed_at
         return 0 <= round(began_s, 2) < _FIRST_LIST_S  # monitord rounds its durations
 
     def failing_for_s(self, group: str, resource: str) -> float:
@@ -626,17 +623,14 @@ class HealthTracker:
             return 0.0
         return self._results.failing_for_s(online, failure.by)
 
+    def _find_failing_s(self, group: str) -> float:
+        """Return the seconds since the oldest confirmed failure of the group's checks began, or 0."""
+        failed = (one.name for one in self.list_evidence(group) if one.failure and not one.is_ignored)
+        return max((self._results.failing_for_s(self._online[group], name) for name in failed), default=0.0)
+
     def date_failure(self, group: str, failure: Cause) -> tuple[float, bool]:
         """Return how many seconds ago a check's failure began, and whether it may have begun unseen before that."""
-        check = failure.monitor or failure.resource
-        failing_s = self._results.failing_for_s(self._online[group], check)
-        if failure.code != CLIENTS_BLOCKED:
-            failing_s = self.failing_for_s(group, failure.resource) or failing_s
-        is_unseen = self._has_begun_with_monitord(failing_s)
-        run = self.bad_results.find(group, check)
-        if not is_unseen or run is None or failure.code == CLIENTS_BLOCKED:
-            return failing_s, is_unseen
-        return (failing_s, False) if run.has_passed else (min(failing_s, self._loop.time() - run.first_at), True)
+        return self._find_failing_s(group), self.has_failed_unwatched(group, failure.resource)
 
     def _is_deferred(self, online: OnlineRun, resource: str, check: str) -> bool:
         """Return whether SMF is stopping or starting the resource or one of its dependencies, as after `svcadm

@@ -157,6 +157,7 @@ async def build_timeline(call: ClientCall, group: str, moves: int, here: bool) -
         "group": group,
         "moves": all_moves[-moves:],
         "outages": result["outages"],
+        "unproven": result["unproven"],
         "missing": merged["missing"],
         "skipped": result["skipped"],
     }

@@ -1,0 +1,252 @@
+"""Adds up a group's outages from its owners' records (_service_records.py), and the time without an owner. Pure.
+
+Each second counts once, with the evidence that there is for it. A second without evidence counts only for the upper
+bound, so a missing record widens the bounds, and never moves them. The ledger labels an outage, but does not date it.
+"""
+
+import copy
+import math
+from collections import deque
+from typing import Iterable, Optional, Sequence
+
+from sundog.core.cause import codes
+from sundog.incident import entry_fields
+from sundog.incident._group_outages import REPORTED_AFTER_S, STARTS, GroupOutages, OpenOutage, Outage, Step
+from sundog.incident._service_records import DOWN, RUNS, SERVES, STOPPED, Evidence, ServiceRecord, add_seconds
+from sundog.incident.entry_fields import SERVICE_DOWN, SERVICE_STOPS, SERVICE_UP, SERVICE_WAITS
+from sundog.incident.quorum_losses import FOUND_WITHIN_S, QuorumLoss
+
+#: The ledger registers a start, and a health report follows a record, within this time.
+_PROMPT_S = 1.0
+_UNKNOWN_TIME = [0.0, 0.0, 0.0, math.inf]
+
+
+class _Tally(OpenOutage):
+    seconds = [0.0] * len(Evidence)
+    began_at = math.inf
+
+
+class MeteredOutages(GroupOutages):
+    """Continues where the `earlier` reader of the group has no open outage. `records` are the steps with a meter."""
+
+    open: Optional[_Tally]
+
+    def __init__(self, earlier: GroupOutages, records: Iterable[Step], quorum_losses: Sequence[QuorumLoss]) -> None:
+        super().__init__(earlier.name, earlier.losses, earlier.groups)
+        self.closed, self.node, self.is_shut_down = earlier.closed, earlier.node, earlier.is_shut_down
+        self._upcoming = deque(records)
+        self._quorum_losses = quorum_losses
+        self._epoch: Optional[int] = None
+        self._last: Optional[ServiceRecord] = None  # of the present owner
+        self._last_at = self._counted_at = self._ended_at = -math.inf
+        self._has_owner = True
+        self._is_starting = False  # the present owner has not been seen to run the group
+        self._silence: Optional[Step] = None  # the loss of an owner that may yet return
+        self._unproven: Optional[_Tally] = None  # the last outage, until a record proves its end
+        self._clock = ""
+        self._doubt_s = 0.0  # how far the clock may have jumped since `_counted_at`
+
+    def outages(self, now_at: float, end: int) -> list[Outage]:
+        if self.open is None:
+            return self.closed
+        present = copy.copy(self)
+        present.open = copy.copy(self.open)
+        if self._silence is not None:
+            present._count_loss(self._silence)
+        is_proven = self._silence is not None or self.code in ("OFFLINE", "SUSPENDED-DOWN", "GROUP-ILL")
+        present._count(Evidence.PROVEN if is_proven else Evidence.PRESUMED, now_at)
+        return [*self.closed, present._describe(present.open, end)]
+
+    def advance(self, step: Step, doubt_s: float) -> None:
+        entry = step.entry
+        if entry["code"] == "NODE-LEAVES":
+            self._on_shutdown(step)
+        elif self._upcoming and self._upcoming[0] is step:
+            self._read_record(step)
+        elif not entry.get("own"):
+            self._doubt_s += doubt_s * (self._clock != entry_fields.clock_id(entry))
+            self._clock = entry_fields.clock_id(entry)
+            self._follow_ledger(step)
+
+    def _read_record(self, closing: Step) -> None:
+        """Count the next record. If it ends the outage, that is at the position of `closing`."""
+        step = self._upcoming.popleft()
+        entry = step.entry
+        record = ServiceRecord(*entry["meter"])
+        self._follow_epoch(step)
+        added_s = record.added_s
+        if self._last is not None and record.serial > self._last.serial:
+            added_s = add_seconds(record.total_s, self._last.total_s, -1)
+        elif self._last is not None or self._is_starting:  # a new coordinator, or a new owner
+            evidence = Evidence.PRESUMED if record.state == DOWN else Evidence.UNSEEN
+            self._count(evidence if self._last else Evidence.PROVEN, step.at - record.age_s)
+            added_s = record.total_s
+        elif record.state == DOWN and not added_s[Evidence.MARGIN]:  # its beginning has left the history
+            added_s = add_seconds(added_s, _UNKNOWN_TIME)
+        self._bound_last_outage(added_s)
+        has_downtime = record.state in (DOWN, STOPPED) or added_s[Evidence.PROVEN] + added_s[Evidence.PRESUMED] > 0
+        if self._last is None or self._is_starting:
+            has_downtime = entry["code"] == SERVICE_DOWN or (entry["code"] == SERVICE_STOPS and not self._is_starting)
+        if self.open is None and has_downtime:
+            is_planned = entry["code"] != SERVICE_WAITS or all(one.is_planned for one in self.closed[-1:])
+            self._begin(step, entry["node"]).is_planned &= is_planned
+        if self.open is not None:
+            self.open.seconds = add_seconds(self.open.seconds, added_s)
+            self.open.is_only_silent = False
+            self.open.began_at = min(self.open.began_at, step.began_at)
+            awaited = self.groups.get(entry.get("fields", {}).get("waits_for"))
+            is_waiting = awaited is not None and (awaited.open is None or awaited.open.is_planned)
+            self.open.is_planned &= entry["code"] != SERVICE_DOWN or is_waiting
+            if record.state == DOWN:
+                self.open.failed_checks.update(dict.fromkeys(entry_fields.names_in(entry, "checks"), 0.0))
+        self._last, self._last_at, self._counted_at, self._doubt_s = record, step.at, step.at - record.uncounted_s, 0.0
+        if record.state in (RUNS, SERVES):
+            self._close(step._replace(position=closing.position), entry["node"], step.began_at, record.state == RUNS)
+
+    def _bound_last_outage(self, added_s: Iterable[float]) -> None:
+        """Give an outage whose end was unproven its upper bound."""
+        if self._unproven is not None and self._last is not None:
+            self._unproven.seconds = add_seconds(self._unproven.seconds, [0.0, 0.0, *list(added_s)[2:]])
+            last = self.closed.pop()
+            self.closed.append(self._describe(self._unproven, last.last)._replace(ended=last.ended, target=last.target))
+        self._unproven = None
+
+    def _follow_ledger(self, step: Step) -> None:
+        entry = step.entry
+        code = entry["code"]
+        cause = entry_fields.entry_cause(entry)
+        if self._epoch is None and entry.get("was") and not self.is_shut_down:
+            self.node = entry["was"]
+        if code in (*STARTS, "OFFLINE", "SUSPENDED-DOWN"):
+            self._release(step)
+        self._follow_epoch(step)
+        if code == "WAITS-FOR-FENCE":
+            self._silence = self._silence or step
+            if self.open is None and self.node:
+                self._begin(step, self.node).is_only_silent = True
+        elif code == "GROUP-ONLINE" or (code == "GROUP-WELL" and self.open and self.open.first.position < self.changed):
+            self._on_online(step)
+        elif self.open is None and cause.code in codes.UNPLACED and not entry.get("planned"):
+            self._counted_at = step.at
+            self._begin(step, "")
+        if code == "OFFLINE" and (entry.get("planned") or cause.code in codes.WANTED_OFFLINE):
+            self._end(step, "")
+        elif self.open is not None and code not in ("STAYS", "GROUP-ONLINE", "GROUP-ILL", "GROUP-WELL"):
+            self.open.is_planned &= self._is_planned(cause)
+        self.code = code
+        self.changed = step.position
+
+    def _follow_epoch(self, step: Step) -> None:
+        epoch = step.entry.get("epoch")
+        is_start = step.entry["code"] in STARTS
+        if is_start or self._epoch not in (None, epoch):
+            self._release(step)
+            # The history leaves out the repeated attempts at a recovery.
+            evidence = Evidence.PROVEN if self._epoch in (epoch, (epoch or 0) - 1) else Evidence.PRESUMED
+            self._count(evidence if is_start and not step.entry.get("late") else Evidence.UNSEEN, step.at)
+            self._has_owner = self._is_starting = True
+            self.is_shut_down = False
+        self._epoch = epoch
+
+    def _release(self, step: Step) -> None:
+        """Count the time from the owner's last record until the group has left it."""
+        if self._has_owner and self.open is None and self.node:
+            self._begin(step, self.node)
+        if self._has_owner and self.open and not (self._last and self._last.state == STOPPED):
+            if "heard_s" in step.entry:
+                self._count_loss(step)
+                is_ordered_off = entry_fields.entry_cause(step.entry).code == codes.OFFLINE_REQUESTED
+                self.open.is_planned &= not (is_ordered_off and self.losses.has_failed(self.open.node))
+            elif self._last or not self._is_starting:  # otherwise its start has failed
+                self._count(Evidence.UNSEEN, step.at)
+            self.open.is_only_silent = False
+        self.node = ""
+        self._has_owner = False
+        self._last = self._silence = None
+
+    def _count_loss(self, step: Step) -> None:
+        """Count from the last proof of service that a survivor has received, and so from the last heartbeat."""
+        entry, last, owner = step.entry, self._last, self.open and self.open.node
+        serial, served_s, is_current = entry.get("served", (0, 0.0, False))
+        heard_at = None if entry.get("unseen") else step.at - entry["heard_s"]
+        reset_at = self._last_at + last.reset_in_s if last and last.reset_in_s else None
+        heard_at = heard_at or reset_at
+        is_seen = heard_at is not None and (serial <= last.serial if last else not (serial and self._is_starting))
+        if last.state != DOWN if last else not self._is_starting:
+            if serial and (last is None or serial == last.serial):
+                self._counted_at = max(self._counted_at, step.at - served_s)
+            is_recent = last and last.state == SERVES and (reset_at or self._last_at) + _PROMPT_S > (heard_at or 0)
+            is_seen = is_seen and bool(is_current or is_recent)
+            if heard_at and is_seen:
+                self._counted_at = max(min(self._counted_at, heard_at), self._ended_at)
+                self._count(Evidence.MARGIN, heard_at)
+        down_at = [step.at - entry.get("down_s", 0.0)]
+        down_at += [  # Without a quorum, every lease has ended.
+            report.began_at + report.entry.get("wait_s", math.inf) * (report.entry["node"] != owner)
+            for loss in self._quorum_losses
+            for report in loss.reports
+            if self._counted_at < report.at and 0 <= step.at - loss.ended_at < FOUND_WITHIN_S and not self._doubt_s
+            if report.entry["node"] != owner or self.name in report.entry.get("fields", {}).get("owners", ())
+        ]
+        self._count(Evidence.PRESUMED if is_seen else Evidence.UNSEEN, min(down_at))
+        self._count(Evidence.PROVEN, step.at)
+
+    def _on_online(self, step: Step) -> None:
+        """The ledger ends an outage only if the owner's record of that is missing."""
+        node = step.entry["node"]
+        self._silence = None
+        if self.open is not None and self.open.is_only_silent:
+            self.open = None
+        following = next((one for one in self._upcoming), None)
+        following = following if following and following.entry.get("epoch") == self._epoch else None
+        is_prompt = following and following.began_at < step.at + _PROMPT_S
+        has_failed = self._last is not None or (self.open is not None and self.open.failed_checks)
+        if following is None and (step.entry["code"] == "GROUP-WELL" or not has_failed):
+            self._count(Evidence.PRESUMED, step.at)
+            self._close(step, node, step.at, is_unproven=True)
+        elif following and self._is_starting and following.entry["code"] == SERVICE_UP and is_prompt:
+            self._read_record(step)
+        if self.open is not None:
+            self._arrive(self.open, node)
+
+    def _begin(self, step: Step, source: str) -> _Tally:
+        self.open = _Tally(step, source)
+        if self._last and self._last.state in (DOWN, STOPPED) and not self._is_starting:  # it began before the history
+            self.open.seconds = _UNKNOWN_TIME
+        return self.open
+
+    def _count(self, evidence: Evidence, until: float) -> None:
+        seconds = max(until - self._counted_at, 0.0)
+        if self.open is not None:
+            added_s = [0.0] * len(Evidence)
+            added_s[evidence] = max(seconds - self._doubt_s, 0.0)
+            added_s[Evidence.UNSEEN] += self._doubt_s + min(seconds, self._doubt_s)
+            self.open.seconds = add_seconds(self.open.seconds, added_s)
+            if evidence <= Evidence.PRESUMED and added_s[evidence]:
+                self.open.began_at = min(self.open.began_at, until - added_s[evidence])
+        self._counted_at = max(self._counted_at, until)
+        self._doubt_s = 0.0
+
+    def _end(self, step: Step, node: str) -> None:
+        is_down = not self._has_owner or (self._last is not None and self._last.state == STOPPED)
+        self._count(Evidence.PROVEN if is_down and not step.entry.get("late") else Evidence.UNSEEN, step.at)
+        self._close(step, node, step.at, is_unproven=False)
+
+    def _close(self, step: Step, node: str, at: float, is_unproven: bool) -> None:
+        tally, self.open = self.open, None
+        self.node = node
+        self._is_starting = False
+        self._ended_at = at if tally else self._ended_at
+        if tally is not None and (tally.source or at - tally.first.at >= REPORTED_AFTER_S):
+            self._arrive(tally, node)
+            self._unproven = tally if is_unproven else None
+            found = self._describe(tally, step.position, is_unproven)
+            self.closed.append(found._replace(ended=step.timestamp(at), target=node))
+
+    def _describe(self, tally: _Tally, last: int, is_unproven: bool = False) -> Outage:
+        proven_s, presumed_s, _, unseen_s = tally.seconds
+        is_lower_bound = is_unproven or unseen_s > 0
+        downtime_s = proven_s if is_lower_bound else proven_s + presumed_s
+        found = tally.describe(self.name, min(tally.began_at, self._counted_at), downtime_s, is_lower_bound, last)
+        max_s = None if is_unproven or unseen_s == math.inf else round(sum(tally.seconds), 3)
+        return found._replace(awaits_owner=is_unproven, min_s=proven_s, max_s=max_s)
