@@ -45,6 +45,7 @@ class ServiceMeter:
         self._group = group
         self.findings = OutageFindings(owner, group)
         self.started: set[str] = set()  # the resources whose last method was a start; a polled state may be older
+        self.stop_began_at = -math.inf  # the group's own unit stops first, also after a crash
         daemon = owner.daemon
         ledger = daemon.node.ledger
         snapshot = owner.execution.snapshots.latest[group]
@@ -128,12 +129,14 @@ class ServiceMeter:
     def _prove(self, now: float) -> None:
         self._doubted_at = None
         self._proven_at = self._sampled_at = now
-        self._counted_at = max(self._counted_at, now - self._lag_s)
+        self._counted_at = max(self._ended_at, now - self._lag_s)
 
     def _open(self, now: float, stopped_at: float, runs: Sequence[BadRun], is_confirmed: bool) -> None:
         """Count from the last proof. A check that failed ahead of the stop dates the outage, even if unconfirmed."""
         runs = [one for one in runs if one.first_at <= stopped_at]
-        failing_s = now - min([stopped_at, *((one.onset or [one.since])[0] for one in runs)])
+        onsets = (one.onset or (one.since, one.first_at) for one in runs)
+        dates = (self.stop_began_at if good < self.stop_began_at < bad else good for good, bad in onsets)
+        failing_s = now - min([stopped_at, *dates])
         failing_s = max(failing_s, self._owner.checks._find_failing_s(self._group))
         began_at = max(now - self._owner.history.exclude_suspension(self._group, failing_s), self._ended_at)
         is_seen = began_at - self._proven_at <= max(host_speed.scale(_FIRST_RESULT_S), self._lag_s / 2)
@@ -169,14 +172,16 @@ class ServiceMeter:
         is_overdue = now >= (self._runs_since or now) + host_speed.scale(_FIRST_RESULT_S)
         if self.state != SERVES and (is_proven or is_overdue):
             self._close(now, is_proven, checks)
-        if is_proven:
+        elif is_proven:
             self._prove(now)
 
     def _close(self, now: float, is_proven: bool, checks: Sequence[CheckEvidence]) -> None:
         self._ended_at = self._proven_at = max(self._counted_at, self._began_at)
         self.state = SERVES if is_proven else RUNS
         self._runs_since = None
-        self._count(Evidence.MARGIN, now if is_proven else self._counted_at, self._lag_s)
+        if is_proven:
+            self._count(Evidence.MARGIN, now, self._lag_s)
+            self._prove(now)
         self._write(now, self.findings.close(checks), self._ended_at)
 
     def _write_before_reset(self, now: float) -> None:
@@ -194,7 +199,15 @@ class ServiceMeter:
         ages = round(now - self._began_at, 3), round(now - self._counted_at, 3)
         entry = {**entry, "silent_s": round(now - since, 3)}
         if supports(self._owner.daemon.node.ledger.format, Feature.SERVICE_RECORDS):
-            record = ServiceRecord(self._serial, self.state, self._written_s, added_s, *ages, reset_in_s)
+            record = ServiceRecord(
+                self._owner.daemon.boot.incarnation,
+                self._serial,
+                self.state,
+                self._written_s,
+                added_s,
+                *ages,
+                reset_in_s,
+            )
             self._owner.history.record_evidence({**entry, "meter": list(record)})
         elif "fields" in entry:  # earlier releases read these
             is_unseen = bool(added_s[Evidence.UNSEEN]) if self.state == DOWN else self.state == RUNS

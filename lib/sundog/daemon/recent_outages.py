@@ -16,6 +16,8 @@ SETTLE_S = 2.0
 _RECENT_S = 60.0
 #: The leader waits at most this long for the first checks after a start, which give the upper bound.
 _FIRST_CHECKS_S = 50.0
+#: The ledger and the owner give the end of one outage this close together.
+_SAME_S = 0.1
 _MAX_RECORDS = 200
 _RECORDS_BEFORE_OUTAGE = 3
 _GROUPS_PER_CALL = 10
@@ -84,7 +86,7 @@ class RecentOutages:
             history, outages = self._fold(group)
             limit_s = _RECENT_S if settle_s else min(_RECENT_S, now - self._started_at)
             recent = [one for one in outages if one.target and self._age_s(history[one.last]) <= limit_s]
-            for outage in (one for one in recent if one.ended not in self._logged[group]):
+            for outage in (one for one in recent if not self._is_logged(one)):
                 if is_waiting or abs(self._age_s(history[outage.last])) < max(
                     settle_s, _FIRST_CHECKS_S * outage.awaits_owner
                 ):
@@ -96,6 +98,10 @@ class RecentOutages:
             kept += [one for one in history[first:] if one["group"]]
             del kept[_MAX_RECORDS // 2 : -_MAX_RECORDS // 2]  # the middle of a very long outage
             self._of_groups[group] = kept
+
+    def _is_logged(self, outage: Outage) -> bool:
+        ended_at = parse_timestamp(outage.ended)
+        return any(abs(parse_timestamp(one) - ended_at) < _SAME_S for one in self._logged[outage.group])
 
     def _log_outage(self, outage: Outage, leads: bool) -> None:
         template = msg("group {group} is online again on {node}; downtime {downtime_s:.1f} s")

@@ -30,7 +30,7 @@ class VerdictRecorder:
         self._meter.sample(now, assessment, checks, now - stopped_s)
 
     def record_stop_begun(self) -> None:
-        """The meter dates a stop by `stopped_s`."""
+        self._meter.stop_began_at = self._owner.daemon.loop.time()
 
     def unconfirmed_failure_s(self) -> float:
         return self._owner.checks._find_failing_s(self._group)

@@ -110,6 +110,8 @@ class ServiceVerdicts:
     ) -> None:
         """Record the end of a method. Only what follows a stop without an order shows whether it was planned."""
         assignment = self._find_assignment(group)
+        if assignment is not None and (resource, method) == ("", "stop"):
+            assignment.meter.stop_began_at = self._daemon.loop.time()
         if assignment is None or not resource:
             return
         is_down = assignment.meter.findings.written

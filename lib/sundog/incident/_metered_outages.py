@@ -24,6 +24,7 @@ _UNKNOWN_TIME = [0.0, 0.0, 0.0, math.inf]
 class _Tally(OpenOutage):
     seconds = [0.0] * len(Evidence)
     began_at = math.inf
+    waits_for = ""  # a required group, whose planned work explains the outage
 
 
 class MeteredOutages(GroupOutages):
@@ -41,6 +42,7 @@ class MeteredOutages(GroupOutages):
         self._last_at = self._counted_at = self._ended_at = -math.inf
         self._has_owner = True
         self._is_starting = False  # the present owner has not been seen to run the group
+        self._has_seen_start = False  # so the present owner's totals are all new
         self._silence: Optional[Step] = None  # the loss of an owner that may yet return
         self._unproven: Optional[_Tally] = None  # the last outage, until a record proves its end
         self._clock = ""
@@ -74,17 +76,21 @@ class MeteredOutages(GroupOutages):
         entry = step.entry
         record = ServiceRecord(*entry["meter"])
         self._follow_epoch(step)
+        last = self._last if self._last and self._last.incarnation == record.incarnation else None
         added_s = record.added_s
-        if self._last is not None and record.serial > self._last.serial:
-            added_s = add_seconds(record.total_s, self._last.total_s, -1)
-        elif self._last is not None or self._is_starting:  # a new coordinator, or a new owner
-            evidence = Evidence.PRESUMED if record.state == DOWN else Evidence.UNSEEN
-            self._count(evidence if self._last else Evidence.PROVEN, step.at - record.age_s)
-            added_s = record.total_s
+        if self._last or self._has_seen_start:
+            added_s = add_seconds(record.total_s, last.total_s, -1) if last else record.total_s
         elif record.state == DOWN and not added_s[Evidence.MARGIN]:  # its beginning has left the history
             added_s = add_seconds(added_s, _UNKNOWN_TIME)
+        if not last and (self._last or self._has_seen_start):  # a new coordinator, or a new owner
+            evidence = Evidence.PRESUMED if record.state == DOWN and record.serial == 1 else Evidence.UNSEEN
+            self._count(evidence if self._last else Evidence.PROVEN, step.at - record.age_s)
         self._bound_last_outage(added_s)
         has_downtime = record.state in (DOWN, STOPPED) or added_s[Evidence.PROVEN] + added_s[Evidence.PRESUMED] > 0
+        if self.open is None and has_downtime and add_seconds(added_s, record.added_s, -1) != _Tally.seconds:
+            self._begin(step, entry["node"]).began_at = self._counted_at  # records are missing
+            self._count(Evidence.UNSEEN, step.at)
+            added_s = record.added_s
         if self._last is None or self._is_starting:
             has_downtime = entry["code"] == SERVICE_DOWN or (entry["code"] == SERVICE_STOPS and not self._is_starting)
         if self.open is None and has_downtime:
@@ -94,9 +100,9 @@ class MeteredOutages(GroupOutages):
             self.open.seconds = add_seconds(self.open.seconds, added_s)
             self.open.is_only_silent = False
             self.open.began_at = min(self.open.began_at, step.began_at)
-            awaited = self.groups.get(entry.get("fields", {}).get("waits_for"))
-            is_waiting = awaited is not None and (awaited.open is None or awaited.open.is_planned)
-            self.open.is_planned &= entry["code"] != SERVICE_DOWN or is_waiting
+            if entry["code"] == SERVICE_DOWN:
+                self.open.waits_for = entry.get("fields", {}).get("waits_for", "")
+                self.open.is_planned &= bool(self.open.waits_for)
             if record.state == DOWN:
                 self.open.failed_checks.update(dict.fromkeys(entry_fields.names_in(entry, "checks"), 0.0))
         self._last, self._last_at, self._counted_at, self._doubt_s = record, step.at, step.at - record.uncounted_s, 0.0
@@ -115,8 +121,9 @@ class MeteredOutages(GroupOutages):
         entry = step.entry
         code = entry["code"]
         cause = entry_fields.entry_cause(entry)
-        if self._epoch is None and entry.get("was") and not self.is_shut_down:
-            self.node = entry["was"]
+        if entry.get("was") and not self.is_shut_down and self._last is None:  # the owner's records are missing
+            self.node = entry["was"] if self._epoch is None else self.node
+            self._is_starting = False
         if code in (*STARTS, "OFFLINE", "SUSPENDED-DOWN"):
             self._release(step)
         self._follow_epoch(step)
@@ -144,7 +151,7 @@ class MeteredOutages(GroupOutages):
             # The history leaves out the repeated attempts at a recovery.
             evidence = Evidence.PROVEN if self._epoch in (epoch, (epoch or 0) - 1) else Evidence.PRESUMED
             self._count(evidence if is_start and not step.entry.get("late") else Evidence.UNSEEN, step.at)
-            self._has_owner = self._is_starting = True
+            self._has_owner = self._is_starting = self._has_seen_start = True
             self.is_shut_down = False
         self._epoch = epoch
 
@@ -244,6 +251,9 @@ class MeteredOutages(GroupOutages):
             self.closed.append(found._replace(ended=step.timestamp(at), target=node))
 
     def _describe(self, tally: _Tally, last: int, is_unproven: bool = False) -> Outage:
+        if other := self.groups.get(tally.waits_for):
+            overlapping = [other.open, *(one for one in other.closed[-1:] if one.last > tally.first.position)]
+            tally.is_planned &= all(one.is_planned for one in overlapping if one)
         proven_s, presumed_s, _, unseen_s = tally.seconds
         is_lower_bound = is_unproven or unseen_s > 0
         downtime_s = proven_s if is_lower_bound else proven_s + presumed_s

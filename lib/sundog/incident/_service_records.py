@@ -22,6 +22,7 @@ class Evidence(IntEnum):
 class ServiceRecord(NamedTuple):
     """Any two records of one meter give the downtime between them, whichever others are missing."""
 
+    incarnation: int  # of the coordinator. Each has its own meter
     serial: int
     state: str
     total_s: Sequence[float]  # by `Evidence`, since the meter began

@@ -90,7 +90,7 @@ def is_valid(entry: Entry) -> bool:
         and isinstance(heard, dict)
         and all(map(_is_seconds, heard.values()))
         and "seen_as" not in entry
-        and ("meter" not in entry or _has_shape(entry["meter"], [0, "", [0] * 4, [0] * 4, 0, 0, 0]))
+        and ("meter" not in entry or _has_shape(entry["meter"], [0, 0, "", [0] * 4, [0] * 4, 0, 0, 0]))
         and _has_shape(entry.get("served", [0] * 3), [0] * 3)
     )
 

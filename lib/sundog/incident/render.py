@@ -444,6 +444,9 @@ def _describe_downtime(outcome: GroupOutcome) -> str:
             if outcome.at_least
             else msg("downtime {age} so far", age=age)
         )
+    if outcome.at_least and outcome.max_s is not None:
+        most = format_duration(outcome.max_s)
+        return msg("running since {since}, downtime at least {age} and at most {most}", since=since, age=age, most=most)
     if outcome.at_least:  # clients may have had no answer yet at that time
         return msg("running since {since}, downtime at least {age}", since=since, age=age)
     return msg("available since {since}, downtime {age}", since=since, age=age)

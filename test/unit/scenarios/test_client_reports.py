@@ -172,7 +172,6 @@ async def time_out_after_a_move(sequence):
 async def fail_over_ahead_of_the_history(sequence):
     """Only the ledger tells the new owner which check has failed."""
     applications = sequence.client.applications["web"]
-    sequence.cluster["n2"].run.daemon.history_recorder.outages.find_open = lambda group: None
     applications["n1"].breakages = 1
     applications["n2"].warm_up_s = 3.5
     await sequence.cluster.until(lambda: applications["n2"].is_answering, 90)
@@ -580,6 +579,8 @@ def test_history_whose_disk_hangs_stalls_no_coordinator_and_loses_nothing(tmp_pa
         until = runtime.current().time() + 60
         for name in ("add", "merge", "merge_totals", "renew_checkpoint", "digests", "page"):
             monkeypatch.setattr(HistoryStore, name, hanging(getattr(HistoryStore, name), until))
+        began_at = sequence.cluster.scheduler.now
+        sequence.client.cut_off["n2"].spans.append([began_at, began_at + 60])  # the leader gets none of its records
         for node in ("n2", "n1"):
             assert (await run_command(sequence, f"group move web --node {node}")).status == 0
             assert sequence.client.hosts["web"] == node

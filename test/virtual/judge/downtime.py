@@ -91,11 +91,11 @@ class GroupComparison:
         self._faults = faults
         self._group = group
         self._outages = [one for one in client.outages if one.group == group]
-        self._unproven_s = 0.0
+        self._unproven = []
 
     def compare(self, figures):
         record = figures["record"]
-        self._unproven_s = sum(one.max_s for one in figures["unproven"])
+        self._unproven = figures["unproven"]
         for outages, recorded in self._match(record):
             if recorded:
                 kind = self._judge(outages, recorded) or self._judge_width(outages, recorded)
@@ -115,6 +115,12 @@ class GroupComparison:
             moves = [one for one in found if one in figures["timeline"]]
             if not moves and any(one.node != one.next_node and not self._find_offline_s(one)[1] for one in outages):
                 yield f"missing: {self._group}: the timeline has no downtime for the move in {_describe(outages)}"
+
+    def list_false_figures(self, figures):
+        """Judge only whether the figures are true, although some may be missing or wide."""
+        for outages, recorded in self._match(figures):
+            if recorded and (kind := self._judge(outages, recorded)):
+                yield f"{kind}: {self._group}: record {_describe(recorded)}, client {_describe(outages)}"
 
     def _compare_journal(self, journal, record):
         """Every entry must be true when it is written. It may be wider than the record if its writer lacked news."""
@@ -157,7 +163,10 @@ class GroupComparison:
         if kind := self._judge_lower_bound(outages, figures):
             return kind
         counted = [self._count_s(one) for one in outages if self._must_be_noticed(one)]
-        upper_s = sum(one.max_s for one in figures) + self._faults.has_set_clock * self._unproven_s
+        unconfirmed = (one for one in outages if one.revealed_at == math.inf)
+        upper_s = sum(one.max_s for one in figures) + sum(
+            self._find_covered_s(one, self._unproven) for one in unconfirmed
+        )
         if upper_s < sum(counted) - _PRECISION_S:
             return "upper bound too low"
         if any(one.is_lower_bound and one.seconds > one.min_s + one.rounding_s for one in figures):
@@ -209,13 +218,16 @@ class GroupComparison:
         for outage in filter(self._must_be_noticed, outages):
             if outage.revealed_at < math.inf and self._count_s(outage) > _PRECISION_S:
                 return "missing"
-            spans = ((one.ended_at - one.max_s, one.began_at + one.max_s) for one in others)
-            covered_s = sum(max(min(end, outage.ended_at) - max(begin, outage.began_at), 0.0) for begin, end in spans)
-            if self._faults.has_set_clock:
-                covered_s = sum(one.max_s for one in others)
-            if covered_s < self._count_s(outage) - _PRECISION_S:
+            if self._find_covered_s(outage, others) < self._count_s(outage) - _PRECISION_S:
                 return "unnoticed"
         return ""
+
+    def _find_covered_s(self, outage, figures):
+        """Return how much of the outage lies within the upper bounds of these figures."""
+        if self._faults.has_set_clock:
+            return min(sum(one.max_s for one in figures), outage.seconds)
+        spans = ((one.ended_at - one.max_s, one.began_at + one.max_s) for one in figures)
+        return sum(max(min(end, outage.ended_at) - max(begin, outage.began_at), 0.0) for begin, end in spans)
 
     @staticmethod
     def _find_flapping_s(outages):

@@ -52,7 +52,7 @@ async def read_outputs(machine):
     incidents = (await machine.ask(op="incidents", lines=1000, planned=True))["incidents"]
     timelines = [await machine.ask(op="timeline", group=group, moves=100) for group in NEEDS]
     figures = {
-        "record": [_read_outage(one["group"], outage) for one in timelines for outage in one["outages"]],
+        "record": [read_outage(one["group"], outage) for one in timelines for outage in one["outages"]],
         "unproven": [_read_unproven(one["group"], period) for one in timelines for period in one["unproven"]],
         "incidents": [_read_outcome(one, outcome) for one in incidents for outcome in one["groups"]],
         "alerts": machine.coordinator.call(lambda: list(_read_alerts(machine))),
@@ -117,7 +117,7 @@ async def _read_journal(machine):
     return figures
 
 
-def _read_outage(group, outage):
+def read_outage(group, outage):
     span = _to_true_time(outage["began"]), _to_true_time(outage["ended"]) if outage["ended"] else math.inf
     return Figure(group, outage["away_s"], outage["at_least"], *span).with_bounds(outage)
 
