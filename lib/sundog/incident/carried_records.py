@@ -67,7 +67,8 @@ class _Selection:
             kinds = (self._of_groups if entry["group"] else self._of_nodes).setdefault(
                 entry["group"] or entry["node"], {}
             )
-            for kind in {"", entry["code"], _METER if "meter" in entry else "" if entry.get("own") else _LEDGER}:
+            source = _METER * ("meter" in entry) if entry.get("own") else _LEDGER
+            for kind in {"", entry["code"], source}:
                 kinds.setdefault(kind, []).append(place)
             if entry["code"] in _LOSS_EVIDENCE:
                 self._evidence.append(place)
