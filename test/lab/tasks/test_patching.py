@@ -3,6 +3,7 @@
 import itertools
 import json
 import os
+import time
 from contextlib import ExitStack
 
 import pytest
@@ -36,7 +37,7 @@ GROUP = """\
     resources:
       data: {{type: zpool, pool: {zone.pool}}}
       zone: {{type: zone, zone: {zone.name}, config: {zone.name}.cfg, needs: [data]}}
-      server: {{type: exec, zone: zone, start: /usr/bin/python3 -IS /server.py, background: true}}
+      server: {{type: exec, zone: {zone.name}, start: /usr/bin/python3 -IS /server.py, background: true}}
 """
 #: Acknowledges a number when it is on the disk.
 SERVER = """\
@@ -104,14 +105,20 @@ def site():
         for node in NODES:
             write_file(site, node, "/etc/sundog/cluster.yaml", CLUSTER + groups)
             write_file(site, node, "/etc/sundog/key", "c3VuZG9nLWxhYi1rZXktZm9yLXBhdGNoaW5nLTAxMjM=")
-            site.run(node, "chmod 600 /etc/sundog/key && sundog check && svcadm enable -r sundog")
-        site.until("the cluster is healthy", lambda: site.status("n1").get("health") == "ok", WITHIN_S)
+            site.run(node, "chmod 600 /etc/sundog/key && svcadm enable -r sundog")
         yield site
 
 
 def patch(site, *options):
     ran = site.lab.exec("n1", ["sundog", "upgrade", "--os", "--json", *options], check=False, timeout=2 * WITHIN_S)
     return json.loads(ran.stdout)
+
+
+def until_ready(site):
+    deadline = time.monotonic() + WITHIN_S / 2
+    while not (plan := patch(site, "--dry-run"))["ok"]:
+        assert time.monotonic() < deadline, plan
+        time.sleep(2)
 
 
 def read_versions(site):
@@ -127,6 +134,7 @@ def read_owners(site):
 
 def fail_an_update(site):
     publish(site, 2, [NO_BOOT.lstrip("/")])
+    until_ready(site)
     site.run("n3", "rm -r /opt/core && touch /opt/core")
     result = patch(site)
     assert "opt/core" in result["error"] and f"beadm activate {FIRST_NAME}" in result["remedy"], result
@@ -142,12 +150,12 @@ def fail_a_boot(site):
     site.lab.boot("n3")
     site.lab.wait_booted("n3", WITHIN_S)
     site.run("n3", f"beadm activate {FIRST_NAME}")
-    site.run("n1", "sundog node wait n3")
     assert read_versions(site) == ["1"] * 3
 
 
 def patch_with_a_power_cut(site):
     publish(site, 3)
+    until_ready(site)
     site.run("n1", "mkfifo /opt/core/.pkg-last")  # pkg waits here, after it has written the first file
     assert patch(site, "--no-wait")["nodes"] == ["n3", "n1", "n2"]
     written = site.lab.places.node("n1") / f"environments/{FIRST_NAME}-1/etc/core"
@@ -186,7 +194,7 @@ def test_hosts_and_zones_are_patched_without_a_lost_write(site, tmp_path):
         hosts = [host for host, _ in itertools.groupby(one["host"] for one in entries if one["group"] == zone.name)]
         assert 2 <= len(hosts) <= 3, hosts
         assert site.run(owner, f"cat {root_of(zone)}/etc/core").strip() == "3"
-        stored = site.run(owner, f"cat {root_of(zone)}/numbers").split()
-        assert set((tmp_path / zone.name).read_text().split()) <= set(stored)
+        acknowledged = set((tmp_path / zone.name).read_text().split())
+        assert acknowledged <= set(site.run(owner, f"cat {root_of(zone)}/numbers").split())
     assert "VOTE-COPIED" not in site.run("n1", "sundog log -n 1000")
     assert patch(site)["changed"] is False
