@@ -159,15 +159,19 @@ def patch_with_a_power_cut(site):
     site.run("n1", "mkfifo /opt/core/.pkg-last")  # pkg waits here, after it has written the first file
     assert patch(site, "--no-wait")["nodes"] == ["n3", "n1", "n2"]
     written = site.lab.places.node("n1") / f"environments/{FIRST_NAME}-1/etc/core"
-    site.until("n1 is half updated", lambda: written.exists() and written.read_text() == "3\n", 2 * WITHIN_S)
+
+    def read_result():
+        run = site.status("n3").get("patch")
+        return run and run["state"] != "running" and run
+
+    def is_half_updated():
+        assert not read_result()
+        return written.exists() and written.read_text() == "3\n"
+
+    site.until("n1 is half updated", is_half_updated, 2 * WITHIN_S)
     site.run("n1", "rm /opt/core/.pkg-last")
     site.lab.kill("n1")
     site.lab.boot("n1")
-
-    def read_result():
-        run = site.status("n3")["patch"]
-        return run["state"] != "running" and run
-
     result = site.until("the run ends", read_result, 4 * WITHIN_S)
     assert (result["state"], result["updated_resources"]) == ("done", 2), result
 
