@@ -26,6 +26,16 @@ class _Tally(OpenOutage):
     began_at = math.inf
     waits_for = ""  # a required group, whose planned work explains the outage
 
+    def add_record(self, step: Step, added_s: Sequence[float]) -> None:
+        self.seconds = add_seconds(self.seconds, added_s)
+        self.began_at = min(self.began_at, step.began_at)
+        self.is_only_silent = False
+        if step.entry["code"] in (SERVICE_DOWN, SERVICE_WAITS):
+            self.failed_checks.update(dict.fromkeys(entry_fields.names_in(step.entry, "checks"), 0.0))
+        if step.entry["code"] == SERVICE_DOWN:
+            self.waits_for = step.entry.get("fields", {}).get("waits_for", "")
+            self.is_planned &= bool(self.waits_for)
+
 
 class MeteredOutages(GroupOutages):
     """Continues where the `earlier` reader of the group has no open outage. `records` are the steps with a meter."""
@@ -76,38 +86,40 @@ class MeteredOutages(GroupOutages):
         entry = step.entry
         record = ServiceRecord(*entry["meter"])
         self._follow_epoch(step)
-        last = self._last if self._last and self._last.incarnation == record.incarnation else None
-        added_s = record.added_s
-        if self._last or self._has_seen_start:
-            added_s = add_seconds(record.total_s, last.total_s, -1) if last else record.total_s
-        elif record.state == DOWN and not added_s[Evidence.MARGIN]:  # its beginning has left the history
-            added_s = add_seconds(added_s, _UNKNOWN_TIME)
-        if not last and (self._last or self._has_seen_start):  # a new coordinator, or a new owner
-            evidence = Evidence.PRESUMED if record.state == DOWN and record.serial == 1 else Evidence.UNSEEN
-            self._count(evidence if self._last else Evidence.PROVEN, step.at - record.age_s)
+        added_s = self._find_added_time(step, record)
         self._bound_last_outage(added_s)
         has_downtime = record.state in (DOWN, STOPPED) or added_s[Evidence.PROVEN] + added_s[Evidence.PRESUMED] > 0
-        if self.open is None and has_downtime and add_seconds(added_s, record.added_s, -1) != _Tally.seconds:
-            self._begin(step, entry["node"]).began_at = self._counted_at  # records are missing
-            self._count(Evidence.UNSEEN, step.at)
+        is_incomplete = sum(record.added_s) + 0.001 < sum(added_s) < math.inf
+        is_of_new_coordinator = self._last is not None and self._last.incarnation != record.incarnation
+        if self.open is None and has_downtime and (is_incomplete or is_of_new_coordinator):
+            self._begin(step, entry["node"]).began_at = self._counted_at if is_incomplete else math.inf
+            self._count(Evidence.UNSEEN, step.at)  # it may have begun in a record that is missing
             added_s = record.added_s
-        if self._last is None or self._is_starting:
+        elif self.open is not None and is_incomplete:
+            self.open.began_at = min(self.open.began_at, max(step.at - record.age_s, self._last_at))
+        if self._last is None or self._is_starting:  # a start is no outage, unless the group was to serve before it
             has_downtime = entry["code"] == SERVICE_DOWN or (entry["code"] == SERVICE_STOPS and not self._is_starting)
         if self.open is None and has_downtime:
             is_planned = entry["code"] != SERVICE_WAITS or all(one.is_planned for one in self.closed[-1:])
-            self._begin(step, entry["node"]).is_planned &= is_planned
+            self._begin(step, entry["node"]).is_planned = is_planned
         if self.open is not None:
-            self.open.seconds = add_seconds(self.open.seconds, added_s)
-            self.open.is_only_silent = False
-            self.open.began_at = min(self.open.began_at, step.began_at)
-            if entry["code"] == SERVICE_DOWN:
-                self.open.waits_for = entry.get("fields", {}).get("waits_for", "")
-                self.open.is_planned &= bool(self.open.waits_for)
-            if record.state == DOWN:
-                self.open.failed_checks.update(dict.fromkeys(entry_fields.names_in(entry, "checks"), 0.0))
+            self.open.add_record(step, added_s)
         self._last, self._last_at, self._counted_at, self._doubt_s = record, step.at, step.at - record.uncounted_s, 0.0
         if record.state in (RUNS, SERVES):
             self._close(step._replace(position=closing.position), entry["node"], step.began_at, record.state == RUNS)
+
+    def _find_added_time(self, step: Step, record: ServiceRecord) -> Sequence[float]:
+        """Return the time that the meter has counted since its last known record. Count any time before the meter."""
+        last = self._last
+        if last is not None and last.incarnation == record.incarnation:
+            return add_seconds(record.total_s, last.total_s, -1)
+        if last is None and not self._has_seen_start:  # the earlier records have left the history
+            is_continued = record.state == DOWN and not record.added_s[Evidence.MARGIN]
+            return add_seconds(record.added_s, _UNKNOWN_TIME) if is_continued else record.added_s
+        if self.open is not None:
+            evidence = Evidence.PRESUMED if record.state == DOWN and record.serial == 1 else Evidence.UNSEEN
+            self._count(evidence if last else Evidence.PROVEN, step.at - record.age_s)
+        return record.total_s
 
     def _bound_last_outage(self, added_s: Iterable[float]) -> None:
         """Give an outage whose end was unproven its upper bound."""
@@ -157,14 +169,20 @@ class MeteredOutages(GroupOutages):
 
     def _release(self, step: Step) -> None:
         """Count the time from the owner's last record until the group has left it."""
+        cause = entry_fields.entry_cause(step.entry).code
+        is_unexplained = {self.code, step.entry["code"]} <= {*STARTS} and cause not in (
+            codes.FAILED,
+            codes.CANNOT_START,
+        )
         if self._has_owner and self.open is None and self.node:
             self._begin(step, self.node)
         if self._has_owner and self.open and not (self._last and self._last.state == STOPPED):
             if "heard_s" in step.entry:
                 self._count_loss(step)
-                is_ordered_off = entry_fields.entry_cause(step.entry).code == codes.OFFLINE_REQUESTED
-                self.open.is_planned &= not (is_ordered_off and self.losses.has_failed(self.open.node))
-            elif self._last or not self._is_starting:  # otherwise its start has failed
+                self.open.is_planned &= not (
+                    cause == codes.OFFLINE_REQUESTED and self.losses.has_failed(self.open.node)
+                )
+            elif self._last or not self._is_starting or is_unexplained:  # otherwise its start has failed
                 self._count(Evidence.UNSEEN, step.at)
             self.open.is_only_silent = False
         self.node = ""

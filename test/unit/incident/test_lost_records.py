@@ -17,7 +17,7 @@ from virtual.judge.outputs import read_outage
 from virtual.judge.sequence import JudgedSequence
 
 pytestmark = pytest.mark.slow
-ROUNDS = 150
+ROUNDS = 500
 
 
 async def restart(sequence):
