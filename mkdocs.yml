@@ -75,6 +75,7 @@ nav:
       - examples/replicated-zone.md
       - examples/replicated-database.md
       - examples/two-sites.md
+      - examples/ansible.md
       - larger-cluster.md
       - virtual-machines.md
       - single.md

@@ -12,10 +12,8 @@ from sunlab.lab import Lab
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]
 
 NODES = ("n1", "n2", "n3")
-#: The next boot does not mount it, so that /var/sundog is a plain directory then, as on a real host.
-MOUNTED_ONCE = (
-    "zfs create -o mountpoint=legacy rpool/ROOT/be1 && mkdir -p /var/sundog && mount -F zfs rpool/ROOT/be1 /var/sundog"
-)
+#: /var/sundog stays a plain directory, which ZFS attributes to the boot environment.
+ON_ROOT = "zfs create -o mountpoint=legacy rpool/ROOT/be1 && echo rpool/ROOT/be1 >/etc/sunlab-root-dataset"
 
 
 @pytest.fixture
@@ -62,7 +60,7 @@ def test_cloned_vote_file_does_not_vote_and_the_node_gets_a_new_store_id(site: S
     assert "VOTE-COPIED" not in site.sh("n1", "sundog log --local -n 5")
 
 
-@pytest.mark.parametrize("site", [MOUNTED_ONCE], ids=["be1"], indirect=True)
+@pytest.mark.parametrize("site", [ON_ROOT], ids=["root"], indirect=True)
 def test_votes_get_their_own_file_system_while_the_group_runs(site: Site) -> None:
     first = store_id(site)
     server = site.sh("n1", "pgrep -f '^/usr/bin/sleep 100000'")
