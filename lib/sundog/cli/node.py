@@ -374,13 +374,14 @@ def separate_var(session: Session, dry_run: bool) -> None:
       sundog node separate-var
     """
     from sundog.cli.parts import _state_file_system as state
+    from sundog.solaris.storage._state_file_system import VAR
 
     session.record_change(False)
     dataset = state.choose_dataset()
     if not dataset:
-        text = msg("{directory} is not part of a boot environment", directory=state.VAR)
+        text = msg("{directory} is not part of a boot environment", directory=VAR)
     elif dry_run:
-        text = msg("{directory} would move to {dataset}", directory=state.VAR, dataset=dataset)
+        text = msg("{directory} would move to {dataset}", directory=VAR, dataset=dataset)
     else:
         state.create_file_system(session, dataset)
         text = state.describe_result(dataset)
