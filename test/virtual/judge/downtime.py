@@ -285,9 +285,10 @@ class GroupComparison:
         unseen_s += min(blind.seconds_within(outages[0].began_at, outages[-1].ended_at), _total_s(outages))
         if any(client.absent[host].seconds_within(one.began_at, one.ended_at) for one in outages for host in hosts):
             unseen_s += _total_s(outages)  # a coordinator that ends may not have written its latest evidence
-        if client.absent[outages[0].node].seconds_within(begin - RESOLUTION_S, outages[0].began_at + RESOLUTION_S):
-            if not outages[0].is_owner_lost:
-                return math.inf  # a new coordinator finds the group down, and cannot tell whether a record is missing
+        first = outages[0]
+        was_absent = client.absent[first.node].seconds_within(begin - RESOLUTION_S, first.began_at + RESOLUTION_S)
+        if was_absent and not first.is_owner_lost:
+            return math.inf  # a new coordinator finds the group down, and cannot tell whether a record is missing
         return unseen_s + sum(self._find_silence_s(one) for one in outages if one.is_owner_lost)
 
     def _find_silence_s(self, outage):

@@ -108,7 +108,13 @@ class PathJudge:
         for length_s, fraction in ((limit_s, 0.999), (_FLAPPING_S, _FLAPPING_FRACTION)):
             since = at - length_s
             has_begun = any(one.group == group and one.began_at <= since for one in self._client.outages)
-            if has_begun and self._count_down_s(group, since, at) >= fraction * length_s:
+            starts = [one.began_at for one in self._client.outages if one.group == group and since < one.began_at < at]
+            is_recurring = any(not self._client.find_outage(group, start - 2 * POLL_S) for start in starts)
+            if (
+                has_begun
+                and (is_recurring or self._client.find_outage(group, at))
+                and self._count_down_s(group, since, at) >= fraction * length_s
+            ):
                 return since
         return None
 

@@ -339,6 +339,8 @@ class HealthAggregator:
         onsets = evidence_codec.read_onsets(collected["onsets"], now)
         self._keep_reports(reports)
         if view.is_of_leader:
-            self._unheard.difference_update(reports)
+            # A leader that has just started lacks the report of a silent node, which is then too old to repeat.
+            self._unheard = set(self._reports).difference(reports, (self._name, self.collector()))
+            self._unheard_until = now + REPORT_LIFETIME_S
         self._view, self.older = view, older - {self._name}
         self._onsets.adopt(onsets)

@@ -110,9 +110,7 @@ class HealthExchange:
         return partners
 
     def _content(self, peer: str) -> object:
-        """Return a value that changes whenever the peer needs a new message, including when its coordinator
-        restarts.
-        """
+        """Return a value that changes whenever the peer needs a new message. A restart outdates a node's report."""
         evidence = self._aggregator.latest.evidence
         name = self._daemon.name
         member = evidence.ledger.members.get(peer)
@@ -120,7 +118,7 @@ class HealthExchange:
         if self._aggregator.collector() != name:
             return run, evidence.leader, evidence.reports[name]
         keys = [problem.key for problem in self._aggregator.latest.problems]
-        return run, evidence.leader, evidence.reports, evidence.view, evidence.older, keys
+        return evidence.ledger.members, evidence.leader, evidence.reports, evidence.view, evidence.older, keys
 
     def _is_due(self, peer: str) -> bool:
         sent = self._sent.get(peer)
