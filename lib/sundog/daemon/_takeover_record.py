@@ -11,11 +11,11 @@ from sundog.text import clean
 _MAX_USER_CHARS = 50
 
 
-def record_takeover(daemon: Daemon, site: str, survivors: Collection[str], by: str) -> None:
-    """Record nothing unless a whole site is without a survivor."""
+def record_takeover(daemon: Daemon, site: str, survivors: Collection[str], by: str) -> bool:
+    """Record nothing, and return False, unless a whole site is without a survivor."""
     lost = {name: nodes for name, nodes in daemon.cluster.sites.items() if set(survivors).isdisjoint(nodes)}
     if not lost:
-        return
+        return False
     user = clean(by, _MAX_USER_CHARS) or msg("a program")
     text = msg("{user} took over at site {site}, without site {lost}", user=user, site=site, lost=", ".join(lost))
     fields = {
@@ -26,3 +26,4 @@ def record_takeover(daemon: Daemon, site: str, survivors: Collection[str], by: s
         "lost_nodes": [node for nodes in lost.values() for node in nodes],
     }
     daemon.history_recorder.record_journal_entry(make_entry(SITE_TAKEOVER, "warning", text, "", daemon.name, fields))
+    return True

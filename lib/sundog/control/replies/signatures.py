@@ -111,7 +111,7 @@ class RequestFunction(Protocol):
     def __call__(
         self,
         *args: Any,
-        op: Literal["replica-pause", "replica-resume", "drill-abort", "drill-clear", "patch-cancel"],
+        op: Literal["replica-pause", "replica-resume", "drill-abort", "drill-clear", "patch-cancel", "site-takeover"],
         **fields: Any,
     ) -> common.ChangedReply: ...
     @overload

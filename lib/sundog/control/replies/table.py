@@ -87,7 +87,7 @@ REPLY_TYPES: dict[str, type] = {
     "accept-loss": groups.AcceptLossReply,
     "site-plan": sites.SitePlanReply,
     "site-switchover": sites.SiteSwitchoverReply,
-    "site-takeover": common.Reply,
+    "site-takeover": common.ChangedReply,
     "site-abandon": sites.SiteAbandonReply,
     "site-report": sites.SiteReportReply,
     "stale-devices": peers.StaleDevicesReply,
