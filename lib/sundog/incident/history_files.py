@@ -35,7 +35,6 @@ class History(list[dict[str, Any]]):
 def read_history(folder: str = DIRECTORY) -> History:
     """Read the history in a directory. Raises ConfigProblem if there is none, or if permission is denied."""
     history = History()
-    path = os.path.join(folder, FILE)
     shared = os.path.join(folder, HISTORY)
     history.local = read_local_history(folder, history.skipped)
     # The coordinator removes the overflow file after it has stored those records, so this order misses none.
@@ -47,10 +46,12 @@ def read_history(folder: str = DIRECTORY) -> History:
         history += history_merge.merge_records(
             [*history_merge.records_from_local_history(own), *read_history_file(shared, history.skipped), *overflow]
         )
-    elif history.local or os.path.lexists(path):
+    elif history.local or os.path.lexists(os.path.join(folder, FILE)):
         history += history.local
     else:
-        raise ConfigProblem(msg("there is no {path}", path=path), msg("the coordinator creates it at its first start"))
+        raise ConfigProblem(
+            msg("there is no {path}", path=shared), msg("the coordinator creates it at its first start")
+        )
     return history
 
 
