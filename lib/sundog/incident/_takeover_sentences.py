@@ -37,7 +37,8 @@ def list_takeover_steps(incident: Incident, takeover: Takeover) -> Iterator[str]
                 group=outcome.group,
                 node=next((node for node in run["nodes"] if node != outcome.node), "NODE"),
             )
-    if incident.ended and not incident.is_open and not all(node.removed for node in incident.nodes):
+    is_away = any(one.group not in takeover.returned for one in incident.groups)
+    if is_away and incident.ended and not incident.is_open and not all(node.removed for node in incident.nodes):
         yield msg(
             "to fail back when the copies are in step, run 'sundog site switchover {site}'",
             site=takeover.lost_sites[0] if len(takeover.lost_sites) == 1 else "SITE",

@@ -46,9 +46,15 @@ def merge_takeovers(
             names_in(record, "lost_sites"),
             str(fields.get("abandoned", "")),
             runs,
+            _list_returned_groups(record, history),
         )
         incidents = _merge(incidents, record, takeover, _list_quorum_reports(record, history))
     return incidents
+
+
+def _list_returned_groups(record: Entry, history: Sequence[Entry]) -> list[str]:
+    starts = (one for one in history if one["code"] == "GROUP-ONLINE" and version(one) > version(record))
+    return sorted({one["group"] for one in starts if one["node"] in names_in(record, "lost_nodes")})
 
 
 def _has_started_in(evidence: DoubleRunEvidence, generation: int) -> bool:

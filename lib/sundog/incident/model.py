@@ -83,6 +83,7 @@ class Takeover(NamedTuple):
     lost_sites: list[str]
     abandoned: str  # the time; "" if the takeover stands
     double_runs: list[DoubleRun]
+    returned: list[str]  # the groups that have since been started at a lost site
 
 
 class Incident(NamedTuple):

@@ -366,7 +366,7 @@ def _iter_steps_of_history(incident: Incident) -> Iterator[str]:
         yield msg(
             "check the data of {group}, because each copy may have accepted writes", group=incident.double_run.group
         )
-    if any(outcome.lost_writes for outcome in incident.groups):
+    if any(one.lost_writes and not (incident.takeover and one.double_runs) for one in incident.groups):
         yield find_remedy("REPLICA-TAKEOVER")
     if incident.asked:
         return

@@ -80,6 +80,7 @@ def test_both_sites_advise_to_abandon_before_the_reconnection_and_one_incident_t
             assert incident["takeover"]["user"] in incident["headline"] and not incident["takeover"]["abandoned"]
             assert (incident["severity"], incident["double_run"]["nodes"]) == ("error", ["n1", "n3"])
             assert len([risk for risk in incident["data_risks"] if "at once" in risk]) == 2
+            assert len([step for step in incident["todo"] if "sundog replica list" in step]) == 1
         assert incident["id"] == cluster.list_mails("n3")[0].key
         # A returning node may record an admission as late, and alertd drops the news of a late incident.
         history = [{**one, "late": one["code"] == "JOINED"} for one in read_history(cluster["n3"].run.paths.var)]
@@ -134,6 +135,10 @@ def test_the_takeover_of_a_dead_site_has_an_author_and_no_double_run(tmp_path, e
         (incident,) = await cluster.list_incidents("n1")
         assert incident["takeover"]["user"] in incident["headline"] and incident["double_run"] is None
         assert ("'sundog site switchover east'" in incident["text"]) == (ending != "abandoned")
+        if ending != "abandoned":
+            await cluster.site("switchover", "east", "--yes")
+            await asyncio.sleep(5)
+            assert "switchover east" not in (await cluster.list_incidents("n1"))[0]["text"]
 
     play(tmp_path, scene, WITH_THIRD_PLACE if ending == "with quorum" else SOURCE)
 

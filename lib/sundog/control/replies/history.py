@@ -82,6 +82,7 @@ class IncidentTakeover(TypedDict):
     lost_sites: Annotated[list[str], "The sites that did not answer."]
     abandoned: Annotated[Optional[str], "When it was abandoned, in UTC; null if it stands."]
     double_runs: Annotated[list[IncidentDoubleRun], "The groups that ran at both sites."]
+    returned: Annotated[list[str], "The groups that have since been started at a lost site."]
 
 
 class IncidentGroup(TypedDict):
