@@ -65,8 +65,9 @@ def command(session: Session, group: str, count: int, directory: str, files: Seq
     The phases of the latest move are drawn as bars, followed by a table with the earlier moves. The time of each
     resource comes from the node where it stopped or started.
 
-    AWAY is the downtime: from the last good health check or heartbeat until the group served again. FIRST ANSWER is
-    the time from the end of the start until all its monitors passed. It is empty for a group without monitors.
+    AWAY is the downtime: from the last good health check or heartbeat, or from the stop in a switchover, until the
+    group served again. FIRST ANSWER is the time from the end of the start until all its monitors passed. It is empty
+    for a group without monitors, or while that node is down.
 
     \b
     Examples:

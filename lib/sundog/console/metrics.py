@@ -55,7 +55,7 @@ METRICS = {
     "group_failures": ("group", "Number of recorded failures that have not been cleared"),
     "group_failovers": ("group window", "Number of failovers within the window"),
     "group_away_seconds": ("group window cause", "Downtime within the window, planned or unplanned"),
-    "group_away_is_lower_bound": ("group window", "1 if no node saw the beginning of an outage within the window"),
+    "group_away_is_lower_bound": ("group window", "1 if evidence is missing for an outage within the window"),
     "group_availability_ratio": (
         "group window",
         "Share of the window without downtime; an upper bound if the downtime is a lower bound",
