@@ -268,3 +268,17 @@ def test_the_positions_of_a_replica_take_no_more_room_than_two_groups(after_loss
         for one in (ledger, replace(ledger, groups=groups))
     )
     assert after <= before
+
+
+def test_messages_of_open_failures_are_dropped_before_a_host_loss():
+    random = Random(1)
+    loss = HostLoss("n1", 1, 2, True, PAUSED)
+    groups = {
+        f"g{number}": GroupEntry(
+            host_loss=loss, open_failures=(Cause("failed", resource="app", detail=random.randbytes(150).hex()),)
+        )
+        for number in range(250)
+    }
+    fitted = ledger_size.fit_ledger(Ledger(format=formats.NEWEST, groups=groups), measure_ledger)
+    assert measure_ledger(fitted) <= ledger_size.MAX_BYTES
+    assert all(entry.host_loss == loss and entry.open_failures for entry in fitted.groups.values())

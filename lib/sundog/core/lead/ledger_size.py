@@ -84,6 +84,8 @@ def _make_up_guid(pool: str) -> str:
 def _without_messages(entry: GroupEntry) -> GroupEntry:
     if any(cause.detail for cause in entry.stored_causes):
         entry = entry.with_causes(*map(_without_detail, entry.stored_causes))
+    if any(cause.detail for cause in entry.open_failures):
+        entry = replace(entry, open_failures=tuple(map(_without_detail, entry.open_failures)))
     failures = tuple(map(failure_records.without_detail, entry.failures))
     strays = tuple(replace(stray, text="") for stray in entry.strays)
     loss = None if entry.host_loss is None else replace(entry.host_loss, detail="")
