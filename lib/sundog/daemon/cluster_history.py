@@ -17,7 +17,7 @@ from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.replicas import ON_CONSENT, ON_IN_STEP
 from sundog.core.messages.effects import JournalMessage as Line
-from sundog.daemon.recent_outages import NO_QUERIES, SETTLE_S, OwnerQueries, RecentOutages
+from sundog.daemon.recent_outages import SETTLE_S, RecentOutages
 from sundog.incident import entry_fields
 from sundog.incident.cluster_clock import ClusterClock
 from sundog.incident.history_files import FILE
@@ -136,11 +136,10 @@ class HistoryRecorder:
             age = {} if self._changed_at is None else {"ledger_s": round(self.clock.monotonic() - self._changed_at, 3)}
             self._write_local({**entry, **age})
 
-    def record_last_heard(self, heard: Mapping[str, float], wait_s: float) -> None:
+    def record_last_heard(self, *released: object, **arguments: object) -> None:
         """Does nothing. `record_ledger_change` dates the loss of an owner."""
 
-    def record_reboot(self, waited_s: float) -> None:
-        """Does nothing, like `record_last_heard`."""
+    record_reboot = record_last_heard
 
     def record_quorum_loss(self, entry: Entry, is_certain: bool) -> None:
         """Record a loss of quorum. It is not certain while an election may only be slow."""
@@ -149,13 +148,9 @@ class HistoryRecorder:
         self._write_local(entry)
 
     def record_still_heard(self, peer: str, leader: str) -> None:
-        text = msg(
-            "the leader {leader} is cut off from {peer}, which {node} still hears",
-            leader=leader,
-            peer=peer,
-            node=self._node,
-        )
-        self._write_local(make_entry("STILL-HEARD", "warning", text, "", self._node, {"peer": peer, "leader": leader}))
+        fields = {"peer": peer, "leader": leader}
+        text = msg("the leader {leader} is cut off from {peer}, which {node} still hears", node=self._node, **fields)
+        self._write_local(make_entry("STILL-HEARD", "warning", text, "", self._node, fields))
 
     def _record_last_round(self, group: str) -> None:
         """Record the age of the replica on which this node starts a group. The ledger has only a bound."""
@@ -188,6 +183,7 @@ class HistoryRecorder:
 
     def _write_local(self, entry: Entry) -> None:
         order = round(max(self._orders.get(self._node, 0.0) + 0.001, self.clock.reading().seconds), 3)
+        self._orders[self._node] = order
         epoch = {"epoch": self._ledger().groups.get(entry["group"], NEW_ENTRY).epoch} if entry["group"] else {}
         self._write({**entry, "was": entry["node"], "own": 1, "order": order, **epoch})
 
@@ -205,8 +201,7 @@ class HistoryRecorder:
             entry["generation"] = self._generation
         if entry["group"] and supports(self._ledger().format, Feature.SERVICE_RECORDS):
             entry["metered"] = 1
-        if not self._attempts.offer(self.clock.monotonic(), entry):
-            self.track_order(entry)
+        self._attempts.offer(self.clock.monotonic(), entry)
 
     def _store(self, entry: Entry) -> None:
         self._file.put(entry)
@@ -254,33 +249,28 @@ class HistoryRecorder:
         marks = {name: 1 for name, is_set in (("leads", leads), ("skipped", skipped), ("late", late)) if is_set}
         all_leave = all(name in leaving for name, member in after.members.items() if member.joined)
         for line in describe_changes(before, after, leaving):
-            previous_node = _serving_node(before.groups.get(line.group, NEW_ENTRY))
-            extra_keys: dict[str, Any] = {"was": previous_node} if previous_node else {}
+            old = before.groups.get(line.group, NEW_ENTRY)
+            extra_keys: dict[str, Any] = {"was": old.owner} if _serving_node(old) else {}
             fields = line.fields
             if line.group in after.groups:
                 entry = after.groups[line.group]
                 extra_keys["epoch"] = entry.epoch
-                fields = {**fields, **_describe_lost_writes(before.groups.get(line.group, NEW_ENTRY), entry)}
+                fields = {**fields, **_describe_lost_writes(old, entry)}
                 if line.code == "GROUP-ONLINE" and is_inherited and entry.owner != self._node:
                     extra_keys["late"] = 1  # a new leader has inherited it, and the owner may be dead by now
                 if line.cause == entry.cause and len(entry.causes) > 1:
                     fields = {**fields, "further_causes": [cause.as_json() for cause in entry.causes[1:]]}
-            if not late and _is_owner_lost(before.groups.get(line.group, NEW_ENTRY), after):
-                extra_keys.update(describe_loss(before.groups[line.group]))
+            if not late and _is_owner_lost(old, after):
+                extra_keys.update(describe_loss(old))
             if line.code == "OFFLINE" and all_leave:
                 extra_keys["planned"] = 1
             if line.code == "NODE-DOWN":
                 extra_keys["silent_s"] = silent_s(line.node)
-            subject = _holder(before.groups.get(line.group, NEW_ENTRY)) or line.node
+            subject = _holder(old) or line.node
             if subject in self._orders:
                 extra_keys["seen"] = self._orders[subject]
-            self._write(
-                {
-                    **make_entry(line.code, line.severity, line.text, line.group, line.node, fields),
-                    **extra_keys,
-                    **marks,
-                }
-            )
+            record = make_entry(line.code, line.severity, line.text, line.group, line.node, fields)
+            self._write({**record, **extra_keys, **marks})
             self._changed_at = self.clock.monotonic()
         self._awaits_first_ledger = self._was_isolated = False
         for name, entry in after.groups.items():
@@ -301,7 +291,7 @@ class HistoryRecorder:
         version: int,
         waits: Callable[[], str],
         speaks: Callable[[], bool] = lambda: True,
-        owners: OwnerQueries = NO_QUERIES,
+        owners: object = None,
     ) -> None:
         """Report the loss or the return of a leader. Called periodically.
 
@@ -346,10 +336,10 @@ class HistoryRecorder:
 
         The first leader after each start is recorded too, which closes an incident that the previous run left open.
         """
-        if self._is_leaderless:
-            self._log("LEADER-BACK", "notice", msg("{leader} is the leader", leader=leader))
         if self._must_record_leader:
             text = msg("{leader} is the leader", leader=leader)
+            if self._is_leaderless:
+                self._log("LEADER-BACK", "notice", text)
             entry = make_entry(
                 "LEADER-BACK", "notice", text, "", self._node, {"bad_monitors": list(self.bad_monitors())}
             )
@@ -389,14 +379,10 @@ def describe_changes(before: Ledger, after: Ledger, leaving: Collection[str] = (
         if name in unexplained:
             cause = codes.CLUSTER_STOPPED if cluster_stop.is_stopped(after) else codes.OFFLINE_REQUESTED
             yield _describe_offline(name, entry, Cause(cause))
-        elif (
-            old_entry is not entry
-            and _serving_node(entry)
-            and (
-                old_entry.epoch != entry.epoch
-                or old_entry.state not in (ONLINE, STOPPING)
-                or old_entry.cause.code == codes.WAITS_FOR_FENCE
-            )
+        elif _serving_node(entry) and (
+            old_entry.epoch != entry.epoch
+            or old_entry.state not in (ONLINE, STOPPING)
+            or old_entry.cause.code == codes.WAITS_FOR_FENCE
         ):
             template = (
                 msg("group {group} is online on {node}: {reason}")

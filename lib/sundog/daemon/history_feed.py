@@ -55,7 +55,7 @@ class HistoryFeed:
         leads = daemon.node.leader == daemon.name
         self._group_timestamps.update(now, daemon.node.ledger.groups, self._recorder.is_late(leads))
         leaving = {**dict.fromkeys(before.detached, now), **daemon.node.nodes_shutting_down}
-        timing = daemon.cluster.timing
+        decides = leads or daemon.node.ledger.generation != before.generation
         with self._defects.suppress(HISTORY):
             self._find_disputed_losses(now, before)
             self._recorder.record_ledger_change(
@@ -63,8 +63,8 @@ class HistoryFeed:
                 daemon.node.ledger,
                 leads,
                 leaving,
-                lambda node: self._silent_s(node, now, before, before.wait_s(timing, node)),
-                lambda entry: self._describe_loss(entry, now, before, before.wait_s(timing, entry.owner)),
+                lambda node: self._silent_s(node, now, before, decides),
+                lambda entry: self._describe_loss(entry, now, before, decides),
             )
 
     def _find_disputed_losses(self, now: float, before: Ledger) -> None:
@@ -93,20 +93,18 @@ class HistoryFeed:
         reset_at = self._reset_at()
         return reset_at is not None and reset_at - now < _LAST_FRACTION * self._daemon.cluster.timing.timeout_s
 
-    def _silent_s(self, node: str, now: float, before: Ledger, wait_s: float) -> float:
+    def _silent_s(self, node: str, now: float, before: Ledger, decides: bool) -> float:
         """Return how long a node that the ledger has just lost has been silent."""
-        core = self._daemon.node
-        decides = core.leader == self._daemon.name or core.ledger.generation != before.generation
+        wait_s = before.wait_s(self._daemon.cluster.timing, node)
         at = self.contacts.last_known_at(node, before.members[node].boot_id, wait_s)
         if decides and at is not None:
             return round(now - at, 3)
-        return self._node_timestamps.lost_for_s(node, now, core.ledger, decides, wait_s)
+        return self._node_timestamps.lost_for_s(node, now, self._daemon.node.ledger, decides, wait_s)
 
-    def _describe_loss(self, entry: GroupEntry, now: float, before: Ledger, wait_s: float) -> dict[str, Any]:
+    def _describe_loss(self, entry: GroupEntry, now: float, before: Ledger, decides: bool) -> dict[str, Any]:
         """Return the fields that say when the lost owner of a group last ran, served, and may have served."""
         owner = entry.owner or ""
-        core = self._daemon.node
-        decides = core.leader == self._daemon.name or core.ledger.generation != before.generation
+        wait_s = before.wait_s(self._daemon.cluster.timing, entry.owner)
         at = self.contacts.last_known_at(owner, entry.boot_id, wait_s)
         if before.is_detached(owner, entry.boot_id):  # its groups ran without heartbeats
             return {"heard_s": 0.0, "unseen": 1}

@@ -33,9 +33,6 @@ class OwnerQueries(NamedTuple):  # unused; a released name
     is_verifying: Callable[[str, str], bool] = lambda group, node: False
 
 
-NO_QUERIES = OwnerQueries()
-
-
 class RecentOutages:
     def __init__(self, clock: ClusterClock, log: Callable[..., None]) -> None:
         self._clock = clock
@@ -72,7 +69,7 @@ class RecentOutages:
         outages = filter(None, map(self.find_open, self._of_groups))
         return {one.group: one.failed_checks for one in outages if one.failed_checks and not one.is_planned}
 
-    def log_ended(self, leads: bool, settle_s: float, owners: OwnerQueries = NO_QUERIES) -> None:
+    def log_ended(self, leads: bool, settle_s: float, owners: object = None) -> None:
         """Log each outage that has ended, once. Later evidence can only narrow its bounds.
 
         Any node may be the next leader, so each follows an outage until the history says that it has been logged.
