@@ -49,12 +49,12 @@ class ServiceVerdicts:
         checks: HealthTracker,
         recorder: HistoryRecorder,
         defects: InternalErrors,
-        reset_at: Callable[[], Optional[float]] = lambda: None,
+        _reset_at: Callable[[], Optional[float]] = lambda: None,
     ) -> None:
         self._daemon = daemon
         self._execution = execution
         self._checks = checks
-        self._owner = OwnerContext(daemon, execution, checks, recorder, reset_at, reset_at())
+        self._owner = OwnerContext(daemon, execution, checks, recorder, _reset_at, _reset_at())
         self._defects = defects
         self._assignments: dict[str, _Assignment] = {}
         self._groups = execution.snapshots.latest
