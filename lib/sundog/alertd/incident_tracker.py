@@ -137,7 +137,7 @@ class IncidentTracker:
     def follow(self, incidents: Sequence[Incident], now: float, present: CurrentTime) -> None:
         """Update the records from the open, recent and unfinished incidents."""
         self._remember_omitted({incident.id for incident in incidents})
-        self._flapping.follow(incidents, [one for one in incidents if one.nodes and not present.is_old(one)], now)
+        self._flapping.follow(incidents, [one for one in incidents if not present.is_old(one)], now)
         self._incidents = [one._replace(entries=()) for one in incidents]
         self._failures = {incident.id: identify_failures(incident.entries) for incident in incidents}
         self.states = {incident.id: _state(incident, len(self._failures[incident.id])) for incident in incidents}
@@ -301,7 +301,7 @@ class IncidentTracker:
         name = incident.id
         has_outage = name in self._worse_since and any(one.state != UNKNOWN for one in incident.groups)
         if name in self._flapping.flaps and not (has_outage or self._is_open(incident)):
-            return self._quiet_since[name][1] + FLAP_QUIET_S  # A loss that lasts this long is no flap.
+            return self._quiet_since[name][1] + self._flapping.find_longest_flap_s(incident)
         # A loss of quorum is recorded only when it has lasted. The status may need longer to confirm a silent site.
         is_diagnosed = incident.leaderless and (not incident.silent_sites or self._list_advised(incident))
         latest = self._worse_since.get(name, math.inf) + (SETTLES_S if is_diagnosed else OUTAGE_DELAY_S)

@@ -214,8 +214,8 @@ def ping_message(cluster: str, node: str, every_s: float, wall: float) -> Messag
 
 def problem_kind(problem: Mapping[str, Any]) -> str:
     """Return the value of `when` that selects this problem and its end."""
-    if "flaps" in problem:
-        return render.HOST_LOST
+    if "flaps" in problem:  # It has the kind of the incidents that it replaces.
+        return render.HOST_LOST if problem["code"] == "node-down" else render.AWAY
     return _PROBLEM_KINDS.get(problem["severity"], alert.DEGRADED)
 
 

@@ -237,7 +237,7 @@ class _StatusView:
         self._groups = GroupStates(status)
         sent = {one["id"] for one in problems if "id" in one and one["code"] not in _NEVER_SENT}
         self.problems = [*(_prepare(one, one.get("caused_by") in sent) for one in problems), *flapping]
-        self._is_flapping = any(one["node"] == self._me for one in flapping)
+        self._is_flapping = any(one["node"] == self._me and one["code"] == "node-down" for one in flapping)
         # After a forced quorum, such a loss outlasts its cause for the time of the election.
         self.explained_losses = [one["id"] for one in problems if one["code"] == NO_QUORUM and one.get("caused_by")]
         if not status["leader"] and "manager" not in status:

@@ -3,9 +3,8 @@
 import pytest
 
 from sundog.alertd.incident_tracker import FLAP_QUIET_S
-from unit.alert.alertd_cluster import Site, away, fails, serves
+from unit.alert.alertd_cluster import Site, away, fails, host_monitor_blips, serves
 from unit.alert.test_incident import db, lost
-
 
 pytestmark = pytest.mark.slow
 
@@ -127,3 +126,52 @@ def test_a_node_that_has_rejoined_sends_no_problem_that_it_has_yet_to_forget(tmp
     del site.problems[problem]
     site.until(200)
     assert not site.sent
+
+
+def fail_monitor(site, times, down_s=90, recovers=True):
+    for _ in range(times):
+        problem = site.begin("host-monitor-failed", "swap", "n2")
+        site.happens(host_monitor_blips(site.now)[0])
+        site.until(site.now + down_s, 10)
+        if recovers:
+            del site.problems[problem]
+            site.happens(host_monitor_blips(site.now - 1)[1])
+            site.until(site.now + 90, 10)
+
+
+def list_open_alerts(site):
+    return [one for one in {message.key: message for _, message in site.sent}.values() if not one.resolved]
+
+
+@pytest.mark.parametrize("when", ["", ", when: [down]"])
+def test_a_flapping_host_monitor_keeps_one_alert_open(tmp_path, monkeypatch, when):
+    site = Site(tmp_path, monkeypatch, ("n2", "n3"), f"alerts: {{ops: {{type: syslog{when}}}}}\n")
+    fail_monitor(site, 3)
+    count = len(site.sent)
+    opened = site.sent[-1][1]
+    fail_monitor(site, 1, down_s=20)
+    fail_monitor(site, 2)
+    assert len(site.sent) == count and "'swap' is flapping on n2" in opened.subject
+    site.until(site.now + FLAP_QUIET_S + 60, 20)
+    assert [(message.key, message.resolved) for _, message in site.sent[count:]] == [(opened.key, True)]
+
+
+def test_a_flapping_host_monitor_that_stays_failed_is_reported_and_is_not_resolved(site):
+    fail_monitor(site, 3)
+    count = len(site.sent)
+    fail_monitor(site, 1, FLAP_QUIET_S + 100, recovers=False)
+    assert [message.level for _, message in site.sent[count:]] == ["critical"]
+
+
+@pytest.mark.parametrize("trouble", ["reboot", "clock forward", "clock back", "no server"])
+def test_every_alert_of_a_flapping_node_is_closed_once(site, trouble):
+    flap(site, 3, 90, 90)
+    count = len(site.sent)
+    site.refuse = away if trouble == "no server" else accept
+    site.clock_error = {"clock forward": 7200, "clock back": -7200}.get(trouble, 0)
+    for node in site.nodes.values() if trouble == "reboot" else ():
+        node.reboot()
+    flap(site, 2, 90, 90)
+    site.refuse = accept
+    site.until(site.now + FLAP_QUIET_S + 120, 20)
+    assert not list_open_alerts(site) and len(site.sent) == count + 1, site.subjects()[count:]

@@ -49,3 +49,15 @@ def test_the_reboot_of_a_switch_opens_alerts_only_for_the_outages_and_the_networ
     assert {mail.message.problem["code"] for mail in sequence.cluster.mailbox if mail.message.problem} == {
         "network-impaired"
     }
+
+
+def test_a_real_loss_of_quorum_is_sent_although_the_alert_of_a_flapping_standby_is_open(tmp_path):
+    async def scene(service, mailbox):
+        for _ in range(3):
+            await cut_off_standby(service, True, down_s=45, up_s=70)
+        assert any("is flapping" in mail.message.subject for mail in mailbox)
+        service.cluster.partition(["w1"], ["n1", "n2"])
+        service.cut_power(service.owner)
+        assert (await await_mail(service.cluster, 120)).level == "critical"
+
+    run_with_alerts(tmp_path, "witness", scene)
