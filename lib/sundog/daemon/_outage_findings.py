@@ -101,6 +101,6 @@ class OutageFindings:
         if code == SERVICE_STOPS:
             text = msg("group {group} stops serving on {node}", **names)
         more = {"unavailable": unavailable, "waits_for": wait, "config_version": is_change * ledger.config_version}
-        fields = {"cause": cause.as_json(), "checks": [check] if check else []}
+        fields: dict[str, object] = {"cause": cause.as_json(), "checks": [check] if check else []}
         fields.update({name: value for name, value in more.items() if value})
         yield make_entry(code, "notice", text, self._group, self._node, fields)

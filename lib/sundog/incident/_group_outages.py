@@ -69,9 +69,10 @@ class OpenOutage:
         self.failed_checks: dict[str, float] = {}  # with the `order` of the record that reported each
 
     def describe(self, group: str, began_at: float, downtime_s: float, is_lower_bound: bool, last: int) -> Outage:
-        figures = self.first.timestamp(began_at), "", round(max(downtime_s, 0.0), 3), is_lower_bound
-        labels = self.is_planned, 0 if self.is_planned else self.moves, self.source, "", frozenset(self.failed_checks)
-        return Outage(group, *figures, *labels, first=self.first.position, last=last)
+        found = Outage(group, self.first.timestamp(began_at), "", round(max(downtime_s, 0.0), 3), is_lower_bound)
+        found = found._replace(is_planned=self.is_planned, failovers=0 if self.is_planned else self.moves, last=last)
+        checks = frozenset(self.failed_checks)
+        return found._replace(source=self.source, failed_checks=checks, first=self.first.position)
 
 
 class GroupOutages:
