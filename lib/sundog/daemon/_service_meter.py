@@ -28,8 +28,9 @@ _FIRST_RESULT_S = 2.0
 _STALL_S = 3.0
 #: Unless the coordinator is delayed, the group is examined within this time.
 _POLL_S = 1.2
-#: A check that keeps timing out must not flood the history. Beyond this rate, its gaps are recorded as one.
-_GAPS_PER_HOUR = 20
+#: A check that keeps timing out must not flood the history. After this many gaps, those of an hour are recorded as one.
+_MAX_GAPS = 20
+_HOUR_S = 3600.0
 
 
 def find_proof_lag_s(group: Group) -> float:
@@ -64,7 +65,7 @@ class ServiceMeter:
         self._serial = 0
         self._total_s = [0.0] * len(Evidence)
         self._written_s = list(self._total_s)
-        self._gaps_at: list[float] = []
+        self._gap_allowed_at = -math.inf
         self._warned_reset_at: Optional[float] = None
 
     @property
@@ -164,10 +165,9 @@ class ServiceMeter:
     def _follow_return(self, now: float, is_proven: bool, checks: Sequence[CheckEvidence]) -> None:
         """Write the end of an outage, or of a gap in the proof. Clients may have noticed the latter too."""
         if self.state == SERVES and is_proven and now > (self._doubted_at or now) + host_speed.scale(_SLOW_S):
-            self._gaps_at = [at for at in self._gaps_at if now < at + 3600]
-            if len(self._gaps_at) >= _GAPS_PER_HOUR:
+            if now < self._gap_allowed_at:
                 return
-            self._gaps_at.append(now)
+            self._gap_allowed_at = max(self._gap_allowed_at, now - _MAX_GAPS * _HOUR_S) + _HOUR_S
             self.state = RUNS
         is_overdue = now >= (self._runs_since or now) + host_speed.scale(_FIRST_RESULT_S)
         if self.state != SERVES and (is_proven or is_overdue):
