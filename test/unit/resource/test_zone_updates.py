@@ -2,6 +2,7 @@
 
 import json
 import os
+import time
 from pathlib import Path
 
 import pytest
@@ -17,8 +18,8 @@ NEW = "0.5.11,5.11-151054.0:20260301T000000Z"
 SNAPSHOT = f"tank/web1/ROOT/zbe@{_zone_update.SNAPSHOT}"
 
 
-def write_catalog(root: Path, version: str) -> None:
-    entry = [{"metadata": {"states": [0, 2, 7]}, "signature-sha-1": "2c02", "version": version}]
+def write_catalog(root: Path, version: str, **metadata: object) -> None:
+    entry = [{"metadata": {**metadata, "states": [0, 2, 7]}, "signature-sha-1": "2c02", "version": version}]
     (root / "var/pkg/state/installed").mkdir(parents=True, exist_ok=True)
     catalog = {"omnios": {"SUNWcsd": [{"version": "1"}], "SUNWcs": entry}}
     (root / "var/pkg/state/installed/catalog.base.C").write_text(json.dumps(catalog))
@@ -62,6 +63,20 @@ def test_pkg_never_gets_the_image_of_a_running_zone(path: Path) -> None:
     run = Commands()
     assert _zone_update.download(run, "web1", str(path))
     assert run.having(f"pkg:/SUNWcs@{NEW}") and not run.having(str(path))
+
+
+def test_the_versions_are_read_if_a_publisher_has_several_origins(path: Path) -> None:
+    """An entry then lists the origins that have the package (pkg5, publisher.py, __rebuild_catalog)."""
+    write_catalog(path / "root", OLD, sources=["https://[2001:db8::1]/core/"])
+    assert _package_data.read_core_versions(str(path / "root")) == {"SUNWcs": OLD}
+
+
+def test_a_damaged_catalog_does_not_hold_up_the_coordinator(path: Path) -> None:
+    """No other thread runs during the search of a regular expression."""
+    (path / "root/var/pkg/state/installed/catalog.base.C").write_text('"SUNWcs":[{' * 100_000)
+    began = time.process_time()
+    assert _package_data.read_core_versions(str(path / "root")) == {}
+    assert time.process_time() - began < 0.2
 
 
 def test_the_copy_of_the_package_data_has_no_link_and_no_fifo(path: Path) -> None:

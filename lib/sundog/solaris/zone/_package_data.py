@@ -22,6 +22,8 @@ MAX_COPY_DEPTH = 8
 MAX_COPY_FILES = 50_000
 #: These directories hold caches, or data about a host. pkg needs none of them to plan an update.
 _NOT_COPIED = ("cache", "file", "history", "linked", "lost+found")
+_MAX_ENTRY_LENGTH = 4096
+_VERSION = re.compile(r'"version": ?"(\d[\d.,:TZ-]{0,80})"')
 _FLAGS = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_NOCTTY
 
 
@@ -49,9 +51,9 @@ def read_core_versions(root: str) -> dict[str, str]:
             catalog = read_open_file(root, fd, MAX_CATALOG_BYTES).decode("ascii", "replace")
     except OSError:
         return {}
-    entry = r'"{}": ?\[\{{[^\]]{{0,1000}}?"version": ?"(\d[\d.,:TZ-]{{0,80}})"'
-    without_states = re.sub(r'"states": ?\[[\d, ]{0,100}\]', "", catalog)
-    return {name: match[1] for name in CORE_PACKAGES if (match := re.search(entry.format(name), without_states))}
+    # Only the first entry of a name is searched, because no other thread runs during a search.
+    entries = {name: catalog.partition(f'"{name}":')[2][:_MAX_ENTRY_LENGTH] for name in CORE_PACKAGES}
+    return {name: match[1] for name, entry in entries.items() if (match := _VERSION.search(entry))}
 
 
 def copy_package_data(root: str, target: str) -> None:
