@@ -59,8 +59,11 @@ class BootEnvironments:
         return layer
 
     def activate(self, name: str, is_temporary: bool = False) -> None:
-        """Choose the environment of the next boot. A temporary choice also stands for one in the boot loader's menu."""
-        self.once = name if is_temporary else ""
+        """Choose the environment of the next boot. A temporary choice also stands for one in the boot loader's menu.
+
+        A permanent choice does not withdraw a temporary one.
+        """
+        self.once = name if is_temporary else self.once
         self.default = self.default if is_temporary else name
         self.save()
 

@@ -13,6 +13,8 @@ class VirtualPackages:
         self.offered = 1
         self.current = "omnios"
         self.next = "omnios"
+        self.once = ""  # boots the next time, in place of `next`
+        self.is_temporary = False  # pkg's property temp-be-activation
         self.update_s = 8.0
         self.update_error = ""
         self.activates = True
@@ -26,7 +28,7 @@ class VirtualPackages:
 
     def boot(self):
         """Return whether the host comes up."""
-        self.current = self.next
+        self.current, self.once = self.once or self.next, ""
         return self.version not in self.unbootable
 
     def run(self, argv, *, timeout_s, over=bool, **options):
@@ -38,7 +40,11 @@ class VirtualPackages:
         return 0, f"rpool/ROOT/{self.current}\n" if arguments[-1] == "/" else f"{self.state_dataset}\n", ""
 
     def _beadm(self, arguments, over):
-        flags = {name: "N" * (name == self.current) + "R" * (name == self.next) for name in self.versions}
+        if arguments[0] == "activate":
+            self.next = arguments[1]
+            return 0, "", ""
+        marks = {"N": self.current, "R": self.next, "T": self.once}
+        flags = {name: "".join(flag for flag in marks if marks[flag] == name) for name in self.versions}
         return 0, "".join(f"{name};uuid;{flags[name]};;4096;static;1700000000\n" for name in flags), ""
 
     def _pkg(self, arguments, over):
@@ -57,5 +63,6 @@ class VirtualPackages:
         if self.update_error:
             return 1, "", self.update_error
         self.versions[clone] = self.offered
-        self.next = clone if self.activates else self.next
+        if self.activates:
+            setattr(self, "once" if self.is_temporary else "next", clone)
         return 0, "", ""

@@ -1,5 +1,6 @@
 """Updates the operating system into a new boot environment, with pkg(1) and beadm(8). Calls block."""
 
+import re
 from typing import NamedTuple, Sequence
 
 from sundog.errors import SundogError
@@ -14,6 +15,7 @@ _UPDATE_TIMEOUT_S = 4 * 3600.0
 _BEADM_TIMEOUT_S = 120.0
 _NOTHING_TO_DO = 4  # an exit status of pkg(1)
 _MAX_OUTPUT_BYTES = 1 << 28
+_PROGRESS_LINE = re.compile(r"^ ?(Startup|Planning|Download|Actions|Finalize): .*", re.MULTILINE)
 
 
 class BootEnvironments(NamedTuple):
@@ -53,16 +55,27 @@ def update(run: Run, pkg_args: Sequence[str]) -> bool:
     return True
 
 
+def confirm_update(run: Run, previous: str) -> None:
+    """Let a host that has left the environment `previous` keep booting the new one. Raises SundogError.
+
+    With the property temp-be-activation, pkg activates a clone for one boot only.
+    """
+    current, following = read_boot_environments(run)
+    if current not in (previous, following):
+        result = run([BEADM, "activate", current], timeout_s=_BEADM_TIMEOUT_S)
+        if not result.ok:
+            raise CommandFailed(result)
+
+
 def _run_pkg(run: Run, arguments: Sequence[str], timeout_s: float) -> bool:
     result = run([PKG, "update", *arguments], timeout_s=timeout_s, most=_MAX_OUTPUT_BYTES)
     if result.timed_out:
         raise CommandFailed(result)
     if result.rc not in (0, _NOTHING_TO_DO):
-        # pkg's explanations have several lines, and the last one rarely has the reason.
+        # pkg's explanations have several lines, and some follow its progress on the standard output.
+        text = clean(_PROGRESS_LINE.sub("", result.said))
         raise SundogError(
-            msg(
-                "pkg update failed with status {status}: {text}", status=result.rc, text=clean(result.err or result.out)
-            ),
+            msg("pkg update failed with status {status}: {text}", status=result.rc, text=text),
             msg("see 'pkg update -nv' on that host; --pkg-args passes options such as --accept or -f"),
         )
     return result.rc == 0

@@ -45,7 +45,7 @@ def test_an_update_changes_only_a_clone_which_lacks_later_writes():
         reboot()
         assert site.sh("n1", "cat /etc/core /var/sundog/late; test ! -f /etc/late") == "2\nlate\n"
         assert not has_updates(run, [])
-        site.sh("n1", "beadm activate -t initial")
+        site.sh("n1", "beadm activate -t initial; beadm activate initial-1")
         assert read_boot_environments(run) == ("initial-1", "initial")
         reboot()
         assert site.sh("n1", "cat /etc/core /etc/late") == "1\nlate\n"

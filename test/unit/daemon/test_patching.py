@@ -234,6 +234,18 @@ def test_node_does_not_reboot_into_an_update_that_was_withdrawn(tmp_path):
     play(tmp_path, PAIR, scene)
 
 
+def test_temporary_activation_is_kept_only_if_the_node_returns(tmp_path):
+    async def scene(cluster):
+        first, second = cluster["n2"].smf.packages, cluster["n1"].smf.packages
+        first.is_temporary = second.is_temporary = True
+        second.unbootable.add(2)
+        await start(cluster, "--timeout", "2m")
+        await finish(cluster, "failed")
+        assert (first.next, second.next) == ("omnios-1", "omnios")
+
+    play(tmp_path, PAIR, scene)
+
+
 def test_drain_that_a_process_blocks_stops_the_run(tmp_path):
     async def scene(cluster):
         await start(cluster, "n1")

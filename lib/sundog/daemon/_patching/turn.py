@@ -144,6 +144,7 @@ class Turn:
     def _verify(self) -> None:
         runtime.current().sleep(2 * self._daemon.cluster.timing.timeout_s)  # a crash would show in this time
         self._wait(self._find_missing_prerequisites, _RECHECK_S, error=NodeUnfit)
+        _system_update.confirm_update(self._host.run, self._run.boot_environments[self._run.nodes.index(self._node)])
         self._resume()
         later = self._run.unpatched[1:]
         if later:
