@@ -69,7 +69,7 @@ def _split_words(context: click.Context, option: click.Parameter, value: str) ->
     help="With --os: further arguments of 'pkg update', such as --accept.",
 )
 @click.option("--wait/--no-wait", default=True, help="With --os: follow the run until it ends.  [default: wait]")
-@click.option("--cancel", is_flag=True, help="With --os: stop the run in progress.")
+@click.option("--cancel", is_flag=True, help="With --os: stop the run in progress, or give up one that has failed.")
 @click.option(
     "--run",
     "line",

@@ -3,7 +3,7 @@
 from typing import Iterator, NamedTuple
 
 from sundog.core.lead import cluster_stop
-from sundog.core.ledger import maintenance, timeouts
+from sundog.core.ledger import _patch_run, maintenance, timeouts
 from sundog.health import (
     diagnosis,
     group_problems,
@@ -65,6 +65,17 @@ def _cluster_problems(evidence: Evidence) -> Iterator[Problem]:
             msg("cluster {name} was stopped by an operator", name=name),
             msg("run 'sundog cluster start'"),
             planned=True,
+        )
+    run = evidence.ledger.patch
+    if run is not None and run.state == _patch_run.FAILED and not run.is_cancelled:
+        yield Problem(
+            "patch-failed",
+            name,
+            None,
+            msg("patching has stopped at {node}: {problem}", node=run.node, problem=run.problem),
+            msg(
+                "follow the steps under MAINTENANCE in 'sundog status', or give up with 'sundog upgrade --os --cancel'"
+            ),
         )
     if not evidence.has_quorum:
         yield Problem(

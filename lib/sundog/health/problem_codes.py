@@ -120,6 +120,9 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
         WARNING, "group", 60, "a node keeps writes that were never sent, until an operator discards them"
     ),
     "pool-data-errors": ProblemType(WARNING, "pool", 15, "a shared pool or a replica's pool has permanent data errors"),
+    "patch-failed": ProblemType(
+        WARNING, "cluster", 0, "`sundog upgrade --os` has failed, and was not repeated or cancelled"
+    ),
     "drill-failed": ProblemType(WARNING, "group", 0, "the group's last drill on a standby failed"),
     "drill-overdue": ProblemType(WARNING, "group", 0, "a standby's scheduled drill is two days late"),
     "drill-leftovers": ProblemType(WARNING, "node", 120, "the clones or processes of a drill cannot be removed"),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime, timezone
 from typing import TYPE_CHECKING, Collection, Iterable, Mapping, Sequence
 
-from sundog import platforms, runtime
+from sundog import platforms
 from sundog.control._legacy_replies import scope_of
 from sundog.health.problem_codes import OUTAGE_CODES
 from sundog.health.problem_folds import fold_problems
@@ -176,7 +176,7 @@ def _describe_maintenance(entry: MaintenanceEntry) -> str:
 
 
 def _patch_lines(status: ClusterStatus) -> list[str]:
-    """Return the progress of a patch run, or its failure until a day has passed."""
+    """Return the progress of a patch run, or the next steps after its failure."""
     run = status.get("patch")
     if run is not None and run["state"] == "running":
         done = sum(node["step"] == "done" for node in run["nodes"])
@@ -184,8 +184,8 @@ def _patch_lines(status: ClusterStatus) -> list[str]:
             "patching, {done} of {total} nodes done: {step}", done=done, total=len(run["nodes"]), step=run["text"]
         )
         return [join(": ", filter(None, (text, run["problem"])))]
-    if run is not None and run["state"] == "failed" and runtime.current().time() < run["changed_at"] + 86400:
-        return [msg("{text}: {problem}; {remedy}", text=run["text"], problem=run["problem"], remedy=run["remedy"])]
+    if run is not None and any(problem["code"] == "patch-failed" for problem in status["problems"]):
+        return [join("; ", (run["text"], run["remedy"]))]
     return []
 
 

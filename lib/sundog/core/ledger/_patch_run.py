@@ -46,6 +46,7 @@ class PatchRun:
     updated_resources: int = 0
     problem: str = ""  # why the step waits, or why it has failed
     remedy: str = ""
+    is_cancelled: bool = False  # an operator has stopped the run, or given it up after its failure
 
     @property
     def unpatched(self) -> tuple[str, ...]:

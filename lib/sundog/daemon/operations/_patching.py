@@ -1,6 +1,7 @@
 """Operations that plan, begin and cancel the patching of the operating system (daemon/_patching/)."""
 
 import asyncio
+import re
 from dataclasses import replace
 from typing import Collection
 
@@ -27,6 +28,9 @@ from sundog.solaris.storage._state_file_system import require_own_file_system
 #: The ledger stores the arguments and the author.
 _MAX_ARGUMENTS_LENGTH = 300
 _MAX_AUTHOR_LENGTH = 50
+#: With these options, pkg activates no new boot environment. The run would notice that only after a drain.
+_NO_ACTIVATION = re.compile(r"-[fqrvI]*n[fqrvI]*|--no-be-activate|--deny-new-be")
+_RETRY_S = 0.1
 
 
 async def patch_cluster(
@@ -74,6 +78,11 @@ def _validate(call: ClientCall, nodes: Collection[str], pkg_args: Collection[str
             raise BadRequest(msg("there is no node {node}", node=node), msg("see 'sundog node list'"))
     if timeout_s < 1:
         raise BadRequest(msg("timeout_s must be at least 1"))
+    for option in filter(_NO_ACTIVATION.fullmatch, pkg_args):
+        raise BadRequest(
+            msg("with {option}, pkg would activate no update", option=option),
+            msg("omit it; for a preview, use --dry-run"),
+        )
     arguments = " ".join(pkg_args)
     if len(arguments) > _MAX_ARGUMENTS_LENGTH or not arguments.isprintable():
         raise BadRequest(
@@ -152,11 +161,20 @@ async def check_host(call: ClientCall, pkg_args: list[str]) -> Answer:
 
 
 async def cancel_run(call: ClientCall, by: str) -> Answer:
-    run = find_running(call.daemon.node.ledger.patch)
-    if run is not None:
-        problem = msg("{user} has cancelled it", user=one_line(by) or call.caller.user)
-        await call.daemon._patching.record(replace(run, state=_patch_run.FAILED, problem=problem))
-    return {"ok": True, "changed": run is not None}
+    """Stop the run, or give up one that has failed. The node whose turn it is may store a revision meanwhile."""
+    daemon = call.daemon
+    notice = msg("{user} has cancelled it", user=one_line(by) or call.caller.user)
+    deadline = runtime.current().monotonic() + daemon.cluster.timing.timeout_s
+    while (run := daemon.node.ledger.patch) and run.state != _patch_run.DONE and not run.is_cancelled:
+        problem = notice if run.state == _patch_run.RUNNING else run.problem
+        try:
+            await daemon._patching.record(replace(run, state=_patch_run.FAILED, problem=problem, is_cancelled=True))
+            return {"ok": True, "changed": True}
+        except NotPermitted:
+            if runtime.current().monotonic() >= deadline:
+                raise
+            await asyncio.sleep(_RETRY_S)
+    return {"ok": True, "changed": False}
 
 
 HANDLERS = {"patch": patch_cluster, "patch-check": check_host, "patch-cancel": cancel_run}

@@ -42,6 +42,7 @@ const ALARMS = {
   "replica-property-skipped": (p) => t("The replica of {name} on {node} lacks a dataset property.", p),
   "replica-kept-data": (p) => t("Node {node} keeps writes of group {name} that were never sent.", p),
   "pool-data-errors": (p) => t("Pool {name} has permanent data errors on {node}.", p),
+  "patch-failed": () => t("Patching has stopped."),
   "drill-failed": (p) => t("The drill of group {name} failed on {node}.", p),
   "drill-overdue": (p) => t("The drill of group {name} on {node} is overdue.", p),
   "drill-leftovers": (p) => t("Node {name} cannot clean up after a drill.", p),
@@ -93,7 +94,7 @@ const EXPLAINED = new Set([
   "group-awaits-site", "group-down", "group-misplaced", "group-unhealthy", "health-failed", "history-failed",
   "host-monitor-failed", "host-unhealthy", "manager-down", "manager-unreadable", "next-start-at-risk", "no-quorum",
   "no-standby", "replica-behind", "replica-failing", "replica-kept-data", "replica-property-skipped",
-  "standby-not-ready", "state-disk-full", "vote-lost",
+  "patch-failed", "standby-not-ready", "state-disk-full", "vote-lost",
 ]);
 
 /** Returns the text after the first colon. A translation that is punctuated otherwise stays whole. */

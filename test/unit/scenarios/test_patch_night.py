@@ -1,0 +1,65 @@
+"""The commands and messages of a patch run, as its operator meets them."""
+
+import asyncio
+
+import pytest
+
+from unit.daemon.test_patching import PAIR, finish, play, reach, read_run, settle, start
+from unit.scenarios.test_outage_alerts import run_with_alerts
+
+pytestmark = pytest.mark.slow
+
+
+def test_cancel_succeeds_although_another_node_changes_the_run_at_that_moment(tmp_path):
+    async def scene(cluster):
+        await start(cluster)
+        await reach(cluster, "n2", "update")
+        both = await asyncio.gather(*(one.sundog("upgrade", "--os", "--cancel") for one in cluster.machines))
+        assert [ran.status for ran in both] == [0, 0], both
+        status = await finish(cluster, "failed")
+        assert "patch-failed" not in [problem["code"] for problem in status["problems"]]
+
+    play(tmp_path, PAIR, scene)
+
+
+@pytest.mark.parametrize("words", [[], ["--cancel"]], ids=["repeat", "cancel"])
+def test_failed_run_is_a_problem_until_it_is_repeated_or_cancelled(tmp_path, words):
+    async def scene(cluster):
+        cluster["n2"].smf.packages.update_error = "No space left"
+        await start(cluster, "n2")
+        await finish(cluster, "failed")
+        ran = await cluster["n1"].sundog("health")
+        assert ran.status == 1 and "No space left" in ran.out, ran
+        shown = (await cluster["n1"].sundog("status")).out
+        assert shown.count("No space left") == 1 and "beadm activate omnios" in shown
+        cluster["n2"].smf.packages.update_error = ""
+        assert (await cluster["n1"].sundog("upgrade", "--os", *(words or ["n2"]))).status == 0
+        assert (await cluster["n1"].sundog("health", "--wait", "20s")).status == 0
+        assert "patching" not in (await cluster["n1"].sundog("status")).out
+        assert not (await cluster["n1"].sundog("upgrade", "--os", "--cancel", "--json")).json()["changed"]
+
+    play(tmp_path, PAIR, scene)
+
+
+def test_failed_run_is_mailed(tmp_path):
+    async def scene(service, mailbox):
+        cluster = service.cluster
+        await settle(cluster)
+        (standby,) = service.standbys
+        standby.smf.packages.update_error = "No space left"
+        await start(cluster, standby.name)
+        await cluster.until(lambda: any(mail.message.problem for mail in mailbox), 60)
+        (problem,) = [mail.message.problem for mail in mailbox if mail.message.problem]
+        assert problem["code"] == "patch-failed" and "No space left" in problem["message"]
+
+    run_with_alerts(tmp_path, "witness", scene)
+
+
+def test_arguments_with_which_pkg_activates_no_update_drain_no_node(tmp_path):
+    async def scene(cluster):
+        for words in ("-n", "-f -nv", "--no-be-activate", "--deny-new-be"):
+            ran = await cluster["n1"].sundog("upgrade", "--os", "--no-wait", f"--pkg-args={words}")
+            assert ran.status == 1 and "--dry-run" in ran.err and read_run(cluster) is None, ran
+        await start(cluster, "--dry-run", "--pkg-args=-fv --no-refresh nginx")
+
+    play(tmp_path, PAIR, scene)
