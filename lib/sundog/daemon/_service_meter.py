@@ -139,7 +139,10 @@ class ServiceMeter:
         dates = (self.stop_began_at if good < self.stop_began_at < bad else good for good, bad in onsets)
         failing_s = now - min([stopped_at, *dates])
         failing_s = max(failing_s, self._owner.checks._find_failing_s(self._group))
-        began_at = max(now - self._owner.history.exclude_suspension(self._group, failing_s), self._ended_at)
+        failed_at = now - self._owner.history.exclude_suspension(self._group, failing_s)
+        began_at = max(failed_at, self._ended_at)
+        if is_confirmed and self._serial and failed_at < began_at - self._lag_s:  # the previous outage has hidden it
+            self._total_s[Evidence.UNSEEN] += began_at - failed_at
         is_seen = began_at - self._proven_at <= max(host_speed.scale(_FIRST_RESULT_S), self._lag_s / 2)
         self.state = DOWN
         self.started.clear()

@@ -123,7 +123,7 @@ class MeteredOutages(GroupOutages):
 
     def _bound_last_outage(self, added_s: Iterable[float]) -> None:
         """Give an outage whose end was unproven its upper bound."""
-        if self._unproven is not None and self._last is not None:
+        if self._unproven is not None:
             self._unproven.seconds = add_seconds(self._unproven.seconds, [0.0, 0.0, *list(added_s)[2:]])
             last = self.closed.pop()
             self.closed.append(self._describe(self._unproven, last.last)._replace(ended=last.ended, target=last.target))
@@ -169,6 +169,7 @@ class MeteredOutages(GroupOutages):
 
     def _release(self, step: Step) -> None:
         """Count the time from the owner's last record until the group has left it."""
+        self._bound_last_outage([0.0, 0.0, 0.0, max(step.at - self._counted_at, 0.001) + self._doubt_s])
         cause = entry_fields.entry_cause(step.entry).code
         is_unexplained = {self.code, step.entry["code"]} <= {*STARTS} and cause not in (
             codes.FAILED,

@@ -209,7 +209,7 @@ class GroupComparison:
         if outage.revealed_at < math.inf:
             return True
         if outage.is_of_network:
-            self._counts[exemptions.UNDETECTED_CUT] += outage.seconds > RESOLUTION_S
+            self._counts[exemptions.UNDETECTED_CUT] += int(outage.seconds > RESOLUTION_S)
             return False
         return self._count_s(outage) > RESOLUTION_S + _PRECISION_S
 

@@ -26,6 +26,9 @@ _SCRIPT_TIMEOUT_S = 4.0
 #: This fraction of the sequences begins with a fault of some minutes.
 _LASTING_FRACTION = 0.06
 _LASTING_FLAP_S = 130.0
+#: The history holds the recovery of a group back if it has failed more than five times (docs/known-problems.md).
+_HELD_AFTER_S = 110.0
+_HELD_S = 50.0
 
 
 class JudgedSequence(Storm):
@@ -85,6 +88,8 @@ class JudgedSequence(Storm):
         paths.confirm_outages()
         if any(one.spans for one in self.client.silent.values()):
             await asyncio.sleep(self.steady_s)  # the journal's entry waits for the first check that ends
+        if any(map(self._has_kept_failing, NEEDS)):
+            await asyncio.sleep(_HELD_S)
         while mails.is_waiting():
             await asyncio.sleep(1)
         outputs = await asyncio.gather(*map(read_outputs, cluster.machines))
@@ -99,6 +104,10 @@ class JudgedSequence(Storm):
         ]
         violations += [f"crash: {text}" for one in cluster.machines for text in one.service_log if "Traceback" in text]
         assert not violations, "\n  ".join(violations)
+
+    def _has_kept_failing(self, group):
+        outages = [one for one in self.client.outages if one.group == group]
+        return len(outages) > 5 and outages[-1].began_at > outages[0].began_at + _HELD_AFTER_S
 
     async def _await_recovery(self):
         if self._is_cabled:
