@@ -276,7 +276,8 @@ def test_node_that_returns_unfit_stops_the_run(tmp_path, fault):
         else:
             cluster["n2"].smf.packages.next = "omnios"
         status = await finish(cluster, "failed")
-        assert (versions(cluster)[0], count_moves(cluster, "web"), list_drained(status)) == (1, 0, ["n2"])
+        assert (versions(cluster)[0], count_moves(cluster, "web")) == (1, 0)
+        assert list_drained(status) == (["n2"] if fault == "not ready" else [])
 
     play(tmp_path, PAIR, scene)
 
@@ -384,3 +385,115 @@ def test_resources_are_updated_after_the_last_node(tmp_path, monkeypatch, outcom
         assert_unharmed(cluster, status)
 
     play(tmp_path, PAIR, scene)
+
+
+# ---- troubles that users of other cluster managers have reported, with groups on both nodes
+
+BUSY_PAIR = build_source(2, DISK, web="[n1, n2]", db="[n1, n2]", mail="[n2, n1]")
+
+
+def test_update_that_keeps_crashing_its_host_is_given_up(tmp_path):
+    async def scene(cluster):
+        await start(cluster)
+        await reach(cluster, "n2", "update")
+        for _ in range(5):
+            if read_run(cluster).state == "running":
+                cluster["n2"].reset()
+                revision = read_run(cluster).revision
+                await cluster.until(lambda revision=revision: read_run(cluster).revision > revision, 120)
+                await asyncio.sleep(1)
+        status = await finish(cluster, "failed")
+        assert (versions(cluster), list_drained(status)) == ([1, 1], [])
+        assert_unharmed(cluster, status)
+
+    play(tmp_path, BUSY_PAIR, scene)
+
+
+def test_node_that_falls_back_to_its_old_environment_does_not_count_as_patched(tmp_path):
+    async def scene(cluster):
+        await start(cluster)
+        await reach(cluster, "n2", "verify")
+        cluster["n2"].smf.packages.next = "omnios"
+        cluster["n2"].reset()
+        await finish(cluster, "failed")
+        assert versions(cluster) == [1, 1]
+
+    play(tmp_path, BUSY_PAIR, scene)
+
+
+def test_node_in_its_old_environment_takes_over_if_the_owner_has_died_meanwhile(tmp_path):
+    async def scene(cluster):
+        await start(cluster, "--timeout", "2m")
+        await cluster.until(lambda: not cluster["n2"].is_on, 120)
+        cluster["n2"].smf.packages.next = "omnios"
+        cluster["n1"].power_off()
+        await cluster.until(lambda: cluster.is_online("web", "n2"), 100)
+
+    play(tmp_path, BUSY_PAIR, scene)
+
+
+def test_group_that_fails_on_a_patched_node_during_another_reboot_stops_the_run(tmp_path):
+    async def scene(cluster):
+        cluster["n2"].reboot_s = 45
+        await start(cluster)
+        await cluster.until(lambda: not cluster["n2"].is_on, 300)
+        app = cluster["n1"].resource("a", "app")
+        assert app.is_active
+        app.is_active, app.start_error = False, "libssl.so.3: open failed"
+        status = await finish(cluster, "failed")
+        assert (versions(cluster), list_drained(status)) == ([2, 2, 1], [])
+        assert_unharmed(cluster, status)
+
+    play(tmp_path, build_source(3, a="[n2, n1, n3]", b="[n3, n2, n1]"), scene)
+
+
+def test_patched_node_that_cannot_reach_the_quorum_device_is_not_left_alone(tmp_path):
+    async def scene(cluster):
+        await start(cluster, "--timeout", "1m")
+        await cluster.until(lambda: not cluster["n2"].is_on, 120)
+        cluster.partition(["n2"], ["disk1"])
+        status = await finish(cluster, "failed")
+        assert versions(cluster) == [1, 2]
+        assert_unharmed(cluster, status)
+
+    play(tmp_path, BUSY_PAIR, scene)
+
+
+def test_quorum_device_that_fails_during_a_reboot_does_not_end_the_run(tmp_path):
+    async def scene(cluster):
+        await start(cluster)
+        await cluster.until(lambda: not cluster["n2"].is_on, 120)
+        cluster.device("disk1").error = "I/O error"
+        await asyncio.sleep(40)
+        cluster.device("disk1").error = None
+        assert_unharmed(cluster, await finish(cluster))
+
+    play(tmp_path, BUSY_PAIR, scene)
+
+
+def test_node_does_not_reboot_while_another_one_is_down(tmp_path):
+    async def scene(cluster):
+        await start(cluster, "--timeout", "30s")
+        await reach(cluster, "n1", "update")
+        cluster["n3"].power_off()
+        status = await finish(cluster, "failed")
+        assert (versions(cluster), list_drained(status)) == ([1, 1, 1], [])
+        assert_unharmed(cluster, status)
+
+    play(tmp_path, THREE, scene)
+
+
+def test_replica_that_is_behind_at_the_drain_keeps_its_source_up(tmp_path):
+    async def scene(cluster):
+        for machine in cluster.machines:
+            machine.start_monitord()
+        await settle(cluster)
+        await start(cluster, "n1", "--timeout", "90s")
+        await reach(cluster, "n1", "drain")
+        cluster.stalled.add("n2")
+        status = await finish(cluster, "failed")
+        assert (versions(cluster), cluster.owner("db"), list_drained(status)) == ([1, 1, 1], "n1", [])
+        assert count_moves(cluster, "db") <= 1
+        assert_unharmed(cluster, status)
+
+    run_on_sites(tmp_path, scene)

@@ -41,12 +41,13 @@ class PatchRun:
     step: str
     changed_at: int  # the time of this revision, in seconds since 1970
     state: str = RUNNING
-    boot_id: str = ""  # in the step REBOOT: the boot that is to end
+    boot_id: str = ""  # from the step REBOOT on: the node's boot before the update
     last_group: str = ""  # in the step RESOURCES, which takes the groups by name: the last one that is done
     updated_resources: int = 0
     problem: str = ""  # why the step waits, or why it has failed
     remedy: str = ""
     is_cancelled: bool = False  # an operator has stopped the run, or given it up after its failure
+    attempts: int = 0  # how many turns have begun at this step
 
     @property
     def unpatched(self) -> tuple[str, ...]:

@@ -38,6 +38,8 @@ _POLL_S = 1.0
 _RECHECK_S = 10.0
 #: A group may be without a node for this long, for example while the hosts return from a power cut.
 _UNPLACED_S = 10.0
+#: A step may itself crash the host or the coordinator, so it is not repeated for ever.
+_MAX_ATTEMPTS = 3
 
 
 class TurnContext(Coordinator, Protocol):
@@ -81,7 +83,11 @@ class Turn:
         self._host = Host(self._run_command)
         self._run = run
         self._store = store
-        self._known_failures = set(self._list_failures())
+        # A failure on a patched node always counts: it may date from a reboot, during which no turn watches.
+        patched = set(run.nodes) - set(run.unpatched)
+        self._known_failures = {
+            (group, node, epoch) for group, node, epoch in self._list_failures() if node not in patched
+        }
         self._unplaced_since = math.inf
         self._checked_at = -math.inf
 
@@ -95,8 +101,11 @@ class Turn:
             _patch_run.VERIFY: self._verify,
             _patch_run.RESOURCES: self._update_next_group,
         }
-        self._record()  # proves that this node's copy of the ledger is current
+        self._record(attempts=self._run.attempts + 1)  # also proves that this node's copy of the ledger is current
         try:
+            if self._run.attempts > _MAX_ATTEMPTS:
+                kind = NodeUnfit if self._run.step == _patch_run.VERIFY else SundogError
+                raise kind(msg("the step was interrupted again and again"), msg("see 'sundog log'"))
             while self._run.state == _patch_run.RUNNING and self._run.node == self._node:
                 steps[self._run.step]()
         except NoDaemon:
@@ -136,19 +145,19 @@ class Turn:
             self._wait(self._find_reboot_obstacles)
             self._control.ask(op="host-shutdown", reboot=True, by=_patch_run.DRAIN_REASON)
             self._wait(lambda: [msg("the host has not shut down")], error=NodeUnfit)
-        previous = self._run.boot_environments[self._run.nodes.index(self._node)]
-        if _system_update.read_boot_environments(self._host.run).current == previous:
-            raise NodeUnfit(msg("the host has booted its previous boot environment, {name}", name=previous))
         self._record(step=_patch_run.VERIFY)
 
     def _verify(self) -> None:
+        previous = self._run.boot_environments[self._run.nodes.index(self._node)]
+        if self._run.boot_id and _system_update.read_boot_environments(self._host.run).current == previous:
+            raise SundogError(msg("the host has booted its previous boot environment, {name}", name=previous))
         runtime.current().sleep(2 * self._daemon.cluster.timing.timeout_s)  # a crash would show in this time
         self._wait(self._find_missing_prerequisites, _RECHECK_S, error=NodeUnfit)
         _system_update.confirm_update(self._host.run, self._run.boot_environments[self._run.nodes.index(self._node)])
         self._resume()
         later = self._run.unpatched[1:]
         if later:
-            self._record(node=later[0], step=_patch_run.CHECK)
+            self._record(node=later[0], step=_patch_run.CHECK, boot_id="")
         else:
             self._record(step=_patch_run.RESOURCES)
 
@@ -246,7 +255,7 @@ class Turn:
                 raise error(problems, msg("see 'sundog status'"))
             if now >= shown_at + _RECHECK_S and problems != self._run.problem:
                 shown_at = now
-                self._record(problem=problems)
+                self._record(problem=problems, attempts=self._run.attempts)
             while clock.monotonic() < now + interval_s:
                 clock.sleep(_POLL_S)
                 self._raise_if_over()
@@ -319,4 +328,4 @@ class Turn:
                 raise Interrupted from None  # the next turn tries again
 
     def _record(self, **changes: Any) -> None:
-        self._run = self._store(replace(self._run, **{"problem": "", **changes}))
+        self._run = self._store(replace(self._run, **{"problem": "", "attempts": 0, **changes}))
