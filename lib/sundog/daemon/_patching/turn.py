@@ -105,7 +105,7 @@ class Turn:
         try:
             if self._run.attempts > _MAX_ATTEMPTS:
                 kind = NodeUnfit if self._run.step == _patch_run.VERIFY else SundogError
-                raise kind(msg("the step was interrupted again and again"), msg("see 'sundog log'"))
+                raise kind(msg("the step was interrupted repeatedly"), msg("see 'sundog log'"))
             while self._run.state == _patch_run.RUNNING and self._run.node == self._node:
                 steps[self._run.step]()
         except NoDaemon:
@@ -153,7 +153,7 @@ class Turn:
             raise SundogError(msg("the host has booted its previous boot environment, {name}", name=previous))
         runtime.current().sleep(2 * self._daemon.cluster.timing.timeout_s)  # a crash would show in this time
         self._wait(self._find_missing_prerequisites, _RECHECK_S, error=NodeUnfit)
-        _system_update.confirm_update(self._host.run, self._run.boot_environments[self._run.nodes.index(self._node)])
+        _system_update.confirm_update(self._host.run, previous)
         self._resume()
         later = self._run.unpatched[1:]
         if later:
