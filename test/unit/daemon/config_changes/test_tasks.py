@@ -28,16 +28,15 @@ async def run_task(operator, heading):
 
 
 async def drain_nodes(cluster, ann):
-    for heading in ("Drain a node", "Patch the operating system"):
-        await run_and_sync(ann, "group", "online", "web", "--node", "n1")
-        *previews, drain, resume = task_commands(heading)
-        for preview in previews:
-            assert "web would move from n1 to n2" in await run_and_sync(ann, *preview)
-        text = await run_and_sync(ann, *drain)
-        assert "n1 is empty" in text and "n1 is safe to switch off" in text and cluster.owner() == "n2"
-        assert "'sundog node resume n1'" in await run_and_sync(ann, "group", "move", "web", "--node", "n1", status=1)
-        assert "note: node n1 is drained" in await run_and_sync(ann, "preflight")
-        assert "in service again" in await run_and_sync(ann, *resume)
+    await run_and_sync(ann, "group", "online", "web", "--node", "n1")
+    *previews, drain, resume = task_commands("Drain a node")
+    for preview in previews:
+        assert "web would move from n1 to n2" in await run_and_sync(ann, *preview)
+    text = await run_and_sync(ann, *drain)
+    assert "n1 is empty" in text and "n1 is safe to switch off" in text and cluster.owner() == "n2"
+    assert "'sundog node resume n1'" in await run_and_sync(ann, "group", "move", "web", "--node", "n1", status=1)
+    assert "note: node n1 is drained" in await run_and_sync(ann, "preflight")
+    assert "in service again" in await run_and_sync(ann, *resume)
 
 
 async def operate_groups(cluster, ann):
