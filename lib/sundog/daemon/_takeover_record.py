@@ -2,7 +2,8 @@
 
 from typing import Collection
 
-from sundog.daemon.components import Daemon
+from sundog.daemon.cluster_history import HistoryRecorder
+from sundog.daemon.coordinator_interface import Coordinator
 from sundog.incident.entry_fields import SITE_TAKEOVER
 from sundog.journal.writer import make_entry
 from sundog.messages import msg
@@ -11,7 +12,9 @@ from sundog.text import clean
 _MAX_USER_CHARS = 50
 
 
-def record_takeover(daemon: Daemon, site: str, survivors: Collection[str], by: str) -> bool:
+def record_takeover(
+    daemon: Coordinator, history: HistoryRecorder, site: str, survivors: Collection[str], by: str
+) -> bool:
     """Record nothing, and return False, unless a whole site is without a survivor."""
     lost = {name: nodes for name, nodes in daemon.cluster.sites.items() if set(survivors).isdisjoint(nodes)}
     if not lost:
@@ -25,5 +28,5 @@ def record_takeover(daemon: Daemon, site: str, survivors: Collection[str], by: s
         "lost_sites": list(lost),
         "lost_nodes": [node for nodes in lost.values() for node in nodes],
     }
-    daemon.history_recorder.record_journal_entry(make_entry(SITE_TAKEOVER, "warning", text, "", daemon.name, fields))
+    history.record_journal_entry(make_entry(SITE_TAKEOVER, "warning", text, "", daemon.name, fields))
     return True

@@ -194,7 +194,7 @@ class MeteredOutages(GroupOutages):
         """Count from the last proof of service that a survivor has received, and so from the last heartbeat."""
         entry, last, owner = step.entry, self._last, self.open and self.open.node
         serial, served_s, is_current = entry.get("served", (0, 0.0, False))
-        heard_at = None if entry.get("unseen") else step.at - entry["heard_s"]
+        heard_at = None if entry.get("unseen") or "heard_s" not in entry else step.at - entry["heard_s"]
         reset_at = self._last_at + last.reset_in_s if last and last.reset_in_s else None
         heard_at = heard_at or reset_at
         is_seen = heard_at is not None and (serial <= last.serial if last else not (serial and self._is_starting))

@@ -71,7 +71,7 @@ class Operator:
 
         def choose():
             lines = [line for line in self.read_mails().splitlines() if line.startswith(f"{node} keeps data")]
-            periods = re.findall(rf"(\S+), with writes from ({TIME}) UTC to ({TIME}) UTC", "\n".join(lines))
+            periods = re.findall(rf"(\S+), with writes (?:from ({TIME}) UTC|up) to ({TIME}) UTC", "\n".join(lines))
             return {name for name, first, last in periods if first <= since <= last}
 
         (dataset,) = self.site.until("a mail has the kept data", choose, 300)

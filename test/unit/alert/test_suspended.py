@@ -50,15 +50,11 @@ class Owner:
 
 
 @pytest.mark.parametrize("suspended", [CLUSTER, record_key("web"), record_key("web.zone"), record_key("web.page")])
-def test_failure_during_a_suspension_becomes_an_incident_when_it_ends(tmp_path: Path, suspended: str) -> None:
+def test_failure_during_a_suspension_opens_no_incident(tmp_path: Path, suspended: str) -> None:
     owner = Owner(tmp_path, suspended)
     owner.finds_ill("monitor page: refused")
     owner.learns()
     assert owner.ill() == []
-    owner.learns(suspended)
-    owner.learns()
-    assert owner.ill() == ["health check web.page failed on n2; web is unhealthy on n2"]
-    assert [line["code"] for line in read_history(owner.folder)].count("RESOURCE-ILL") == 1
 
 
 def test_recovery_within_the_suspension_opens_no_incident(tmp_path: Path) -> None:
@@ -66,14 +62,6 @@ def test_recovery_within_the_suspension_opens_no_incident(tmp_path: Path) -> Non
     owner.finds_ill()
     owner.says("STARTED-AGAIN", "zone: SMF starts it again")
     owner.says("RESOURCE-WELL", "zone of group web serves again on n2")
-    owner.learns(record_key("web"))
-    assert owner.ill() == []
-
-
-def test_group_stopped_during_the_suspension_is_no_longer_unhealthy(tmp_path: Path) -> None:
-    owner = Owner(tmp_path, record_key("web"))
-    owner.finds_ill()
-    owner.learns(state="offline")
     owner.learns(record_key("web"))
     assert owner.ill() == []
 

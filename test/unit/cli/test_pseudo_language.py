@@ -43,7 +43,7 @@ groups:
 """
 #: What stays in every language: paths, command lines, options, and the protocol of monitoring plugins.
 VERBATIM = re.compile(
-    r"\S*/\S+|\S+\.yaml|(?:sundog|svcadm|svcs|ssh|pkg) [ -&(-:<-~]+|--[-a-z]+"
+    r"\S*/\S+|\S+\.yaml|(?:sundog|svcadm|svcs|ssh|pkg|tail|zlogin) [ -&(-:<-~]+|--[-a-z]+"
     r"|^sundog:|^SUNDOG [A-Z]+|\| groups_serving.*|^\[[a-z]+\] [-a-z]+:",
     re.MULTILINE,
 )

@@ -135,6 +135,8 @@ async def fail_without_monitord(sequence):
 async def fail_during_a_suspension(sequence):
     await run_command(sequence, "group suspend web --for 8s --reason test")
     await break_through_a_restart(sequence)
+    (incident,) = (await sequence.cluster["n1"].ask(op="incidents", group="web"))["incidents"]
+    assert incident["headline"].startswith("health check web.page failed on n1")
 
 
 async def set_the_clocks_back(sequence):

@@ -76,7 +76,9 @@ async def force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str]
                 msg("the coordinator of {node} is shutting down", node=daemon.name),
                 msg("run the command again when it is back"),
             )
-        record_takeover(daemon, daemon.cluster.nodes[daemon.name].site, plan["survivors"], operator)
+        record_takeover(
+            daemon, daemon.history_recorder, daemon.cluster.nodes[daemon.name].site, plan["survivors"], operator
+        )
     return {"ok": True, "force": plan, "changed": not dry_run}
 
 

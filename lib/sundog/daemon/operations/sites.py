@@ -74,7 +74,7 @@ async def _note_takeover(call: ClientCall, site: str, by: str) -> Answer:
     daemon = call.daemon
     require_site(daemon, site)
     call.log_request(by, describe_request("site takeover", site))
-    return {"ok": True, "changed": record_takeover(daemon, site, daemon.members(), by)}
+    return {"ok": True, "changed": record_takeover(daemon, daemon.history_recorder, site, daemon.members(), by)}
 
 
 async def report_for_site(call: ClientCall, request: str) -> Answer:
