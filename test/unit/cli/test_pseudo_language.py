@@ -49,7 +49,7 @@ VERBATIM = re.compile(
 )
 #: The words of the configuration and of the usage, the operator, and the names in virtual/two_sites.py.
 NAMES = "exec tcp manual zfs-replica timing timeout quorum backup GROUP NODE root shop web db app lan east west"
-KNOWN_WORDS = {*NAMES.split(), *CODES, "UTC"}
+KNOWN_WORDS = {*NAMES.split(), *CODES, "UTC", "MiB", "GiB", "TiB"}
 #: The error of a device in virtual/devices.py.
 DEVICE_OUTPUT = "it cannot be reached"
 
@@ -62,6 +62,10 @@ REPORTS = """
 0 explain g2
 0 group list
 0 node list
+? node list --usage
+? node wait n1 --timeout 1s
+? group wait g1 --timeout 1s
+? group serves-here g1
 0 link list
 0 resource list
 0 monitor list
@@ -186,6 +190,7 @@ HOST_COMMANDS = """
 2 key change absent9
 2 key witness w1 new.yaml
 2 quorum init-disk absent9 extra9
+2 node separate-var extra9
 1 trial
 """
 REPLICAS = """

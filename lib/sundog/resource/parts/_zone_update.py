@@ -18,8 +18,7 @@ from typing import Optional, Sequence, Union
 from sundog import atomic_files
 from sundog.errors import SundogError
 from sundog.messages import msg, strerror
-from sundog.resource.parts import zone_file
-from sundog.resource.parts.zone_attach import SHORT_PKG_TIMEOUTS
+from sundog.resource.parts import zone_attach, zone_file
 from sundog.solaris.storage._listing import read_listing
 from sundog.solaris.storage.zfs import MOUNT_TIMEOUT_S, QUERY_TIMEOUT_S, ZFS
 from sundog.solaris.zone import _package_data, root_datasets, zones
@@ -159,7 +158,7 @@ def _update(run: Run, name: str, zonepath: str) -> None:
     _run_checked(run, [ZFS, "snapshot", "-r", snapshot], MOUNT_TIMEOUT_S)
     atomic_files.write_atomically(f"{zonepath}/{UNFINISHED}", b"")
     update = _build_update(root, "-g", f"{DOWNLOADS_DIR}/{name}/repository")
-    _run_checked(run, [zones.ENV, *SHORT_PKG_TIMEOUTS, *update], UPDATE_TIMEOUT_S)
+    _run_checked(run, [zones.ENV, *zone_attach.SHORT_PKG_TIMEOUTS, *update], UPDATE_TIMEOUT_S)
     # This commits the update: ZFS destroys a snapshot only together with writing all earlier changes.
     run([ZFS, "destroy", "-r", snapshot], timeout_s=MOUNT_TIMEOUT_S)
     _mark_finished(zonepath)
