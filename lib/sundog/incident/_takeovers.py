@@ -9,12 +9,16 @@ that continues, with the groups that it has run meanwhile (`refile_abandoned`).
 
 from typing import Any, Iterator, Sequence
 
+from sundog.incident import model
 from sundog.incident.double_runs import DoubleRunEvidence, _collect_runs
-from sundog.incident.entry_fields import QUORUM_LOST, SITE_TAKEOVER, names_in
+from sundog.incident.entry_fields import QUORUM_LOST, names_in
 from sundog.incident.history_merge import record_position, version
-from sundog.incident.model import OFF, SERVES, DoubleRun, Entry, Incident, Takeover
+from sundog.incident.model import OFF, SERVES, DoubleRun, Entry, Incident
 from sundog.incident.quorum_losses import ELECTION_S
 from sundog.incident.timestamps import parse_timestamp
+
+#: A running coordinator of 0.4.0 loads this module late, beside its own entry_fields.py and model.py.
+SITE_TAKEOVER = "SITE-TAKEOVER"
 
 
 def refile_abandoned(records: Sequence[Entry], generation: int, ledger: int) -> Iterator[Entry]:
@@ -39,7 +43,7 @@ def merge_takeovers(
             runs = list(_find_abandoned_double_runs(record, history))
         else:
             runs = [one.run for one in double_runs if _has_started_in(one, version(record)[0])]
-        takeover = Takeover(
+        takeover = model.Takeover(
             str(fields.get("user")),
             str(fields.get("site")),
             record["time"],
@@ -61,7 +65,9 @@ def _has_started_in(evidence: DoubleRunEvidence, generation: int) -> bool:
     return 0 < generation == max(version(entry)[0] for entry in evidence.entries)
 
 
-def _merge(incidents: list[Incident], record: Entry, takeover: Takeover, reports: Sequence[Entry]) -> list[Incident]:
+def _merge(
+    incidents: list[Incident], record: Entry, takeover: "model.Takeover", reports: Sequence[Entry]
+) -> list[Incident]:
     parts = _select_parts(incidents, record)
     main = parts[0] if parts else _build_incident(record)
     runs = [*(run for one in parts if one.takeover for run in one.takeover.double_runs), *takeover.double_runs]

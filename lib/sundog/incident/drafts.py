@@ -1,6 +1,6 @@
 """The changing state of an incident and its groups, while correlate.py reads the history."""
 
-from typing import Optional, Sequence
+from typing import Any, Sequence
 
 from sundog.incident.failure_origins import NODE, FailureOrigin, has_same_origin
 from sundog.incident.model import OFF, SERVES, UNKNOWN, Entry, GroupOutcome, Incident, LostNode
@@ -9,7 +9,9 @@ from sundog.incident.outage_record import REPORTED_AFTER_S, Outage
 from sundog.incident.timestamps import format_timestamp, parse_timestamp
 
 
-def _add_bounds(bounds: Sequence[Optional[float]]) -> Optional[float]:
+def _add_bounds(outages: Sequence[Outage], name: str) -> Any:
+    """A running coordinator of 0.4.0 loads this module late, and its outages have no bounds."""
+    bounds = [getattr(outage, name, None) for outage in outages]
     return None if None in bounds or not bounds else round(sum(filter(None, bounds), 0.0), 3)
 
 
@@ -40,8 +42,7 @@ class OutcomeDraft:
             self.code,
             at_least=at_least,
             outages=len(self.outages),
-            min_s=_add_bounds([outage.min_s for outage in self.outages]),
-            max_s=_add_bounds([outage.max_s for outage in self.outages]),
+            **{name: total for name in ("min_s", "max_s") if (total := _add_bounds(self.outages, name)) is not None},
         )
 
     @property

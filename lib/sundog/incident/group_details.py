@@ -53,7 +53,8 @@ def add_group_details(incidents: Sequence[Incident], history: Sequence[Entry]) -
             result, periods.find_incident(run.group, parse_timestamp(time)), run.group, "double_runs", run._asdict()
         )
     result = merge_takeovers(result, history, double_runs)
-    told = [run for one in result if one.takeover for run in one.takeover.double_runs]
+    # A running coordinator of 0.4.0 loads this module late, and its incidents have no takeover.
+    told = [run for one in result if (found := getattr(one, "takeover", None)) for run in found.double_runs]
     for evidence in (one for one in double_runs if one.run not in told):
         earlier = (index for index, one in enumerate(result, 1) if one.began <= evidence.run.until)
         result.insert(max(earlier, default=0), _build_incident(evidence))
