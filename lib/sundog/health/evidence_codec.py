@@ -63,9 +63,10 @@ def _read_verdicts(plain: Optional[Mapping[str, Any]]) -> Optional[dict[str, Ver
     if plain is None:
         return None
     return {
-        str(group): Verdict(str(state), codes.from_json(cause), int(epoch), _texts(more[0]), int(more[1]))
+        str(group): Verdict(str(row[0]), codes.from_json(row[1]), int(row[2]), *map(_texts, row[3:4]))._replace(
+            proof=int(row[4]) if row[4:] else 0
+        )
         for group, row in plain.items()
-        for state, cause, epoch, *more in [[*row, *[{}, 0][len(row) - 3 :]]]
     }
 
 

@@ -54,7 +54,8 @@ def add_group_details(incidents: Sequence[Incident], history: Sequence[Entry]) -
         )
     result = merge_takeovers(result, history, double_runs)
     # A running coordinator of 0.4.0 loads this module late, and its incidents have no takeover.
-    told = [run for one in result if (found := getattr(one, "takeover", None)) for run in found.double_runs]
+    takeovers = filter(None, (getattr(one, "takeover", None) for one in result))
+    told = [run for takeover in takeovers for run in takeover.double_runs]
     for evidence in (one for one in double_runs if one.run not in told):
         earlier = (index for index, one in enumerate(result, 1) if one.began <= evidence.run.until)
         result.insert(max(earlier, default=0), _build_incident(evidence))
