@@ -15,7 +15,7 @@ SETTLE_S = 2.0
 #: An outage that ended longer ago is not logged any more.
 _RECENT_S = 60.0
 #: The leader waits at most this long for the first checks after a start, which give the upper bound.
-_FIRST_CHECKS_S = 50.0
+_FIRST_CHECKS_S = 12.0
 #: The ledger and the owner give the end of one outage this close together.
 _SAME_S = 0.1
 _MAX_RECORDS = 200

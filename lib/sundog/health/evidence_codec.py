@@ -64,7 +64,7 @@ def _read_verdicts(plain: Optional[Mapping[str, Any]]) -> Optional[dict[str, Ver
         return None
     return {
         str(group): Verdict(str(row[0]), codes.from_json(row[1]), int(row[2]), *map(_texts, row[3:4]))._replace(
-            proof=int(row[4]) if row[4:] else 0
+            proof=row[4] if row[4:] and isinstance(row[4], int) else 0
         )
         for group, row in plain.items()
     }

@@ -16,8 +16,7 @@ from sundog.cli.main import run
 from sundog.resource import parameters
 from virtual import three_nodes as harness
 
-#: Without monitord, the leader logs GROUP-BACK only after 50 s.
-SETTLE_WITHIN_S = 70.0
+SETTLE_WITHIN_S = 20.0
 
 #: The monitor and the alert never run, because the harness starts no monitord and no alertd.
 CONFIGURATION = """
@@ -117,10 +116,8 @@ def collect(folder: Path, is_complete: Callable[[Lists], bool]) -> Lists:
         loop = asyncio.get_running_loop()
         deadline = loop.time() + SETTLE_WITHIN_S
         await query_cluster(client)
-        pause_s = 0.2
         while not is_complete(lists) and loop.time() < deadline:
-            await asyncio.sleep(pause_s)
-            pause_s = min(2 * pause_s, 15.0)
+            await asyncio.sleep(0.2)
             await query_cluster(client)
 
     harness.run_on_three_nodes(folder, scene, CONFIGURATION, types=parameters())

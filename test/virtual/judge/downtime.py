@@ -135,7 +135,7 @@ class GroupComparison:
                 kind = "disagreement"
             elif is_offline:
                 kind = self._judge_lower_bound(outages, distinct)
-            elif self._client.is_disturbed(
+            elif self._find_unseen_s(outages) or self._client.is_disturbed(
                 outages[0].began_at - _LOGGED_WITHIN_S, outages[-1].ended_at + _LOGGED_WITHIN_S
             ):
                 kind = self._judge(outages, distinct)
