@@ -77,6 +77,6 @@ def test_a_report_arrives_as_it_was_sent_and_a_problem_of_a_later_version_is_not
     )
     plain = json.loads(json.dumps(report._asdict()))
     assert evidence_codec.read_report(plain) == report
-    plain["problems"] = [["fan-failed", "fan0", "n1", "a fan stands still", "replace it", None, False, "more"]]
+    plain["problems"] = [["fan-failed", "fan0", "n1", "a fan stands still", "replace it", None, False, 0, "more"]]
     (later,) = evidence_codec.read_report({**plain, "more": 1}).problems
     assert (later.severity, later.message) == ("unknown", "a fan stands still")
