@@ -62,12 +62,13 @@ def read_report(plain: Mapping[str, Any]) -> NodeReport:
 def _read_verdicts(plain: Optional[Mapping[str, Any]]) -> Optional[dict[str, Verdict]]:
     if plain is None:
         return None
-    return {
-        str(group): Verdict(str(row[0]), codes.from_json(row[1]), int(row[2]), *map(_texts, row[3:4]))._replace(
-            proof=row[4] if row[4:] and isinstance(row[4], int) else 0
-        )
-        for group, row in plain.items()
-    }
+    return {str(group): _read_verdict(row) for group, row in plain.items()}
+
+
+def _read_verdict(row: list[Any]) -> Verdict:
+    resource_states = _texts(row[3]) if row[3:] else {}
+    proof = row[4] if row[4:] and isinstance(row[4], int) else 0
+    return Verdict(str(row[0]), codes.from_json(row[1]), int(row[2]), resource_states, proof)
 
 
 def read_drill_results(plain: Mapping[str, Any]) -> dict[str, DrillResult]:
