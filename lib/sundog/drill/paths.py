@@ -1,11 +1,10 @@
 """Redirects paths, symbolic links and configuration files from the production mount points to the clone."""
 
-import contextlib
 import glob
 import os
 import re
 from pathlib import PurePath
-from typing import Callable, Iterable, Iterator, Sequence
+from typing import Callable, ContextManager, Iterable, Sequence
 
 from sundog.drill.events import NotTried
 from sundog.errors import SundogError
@@ -65,18 +64,9 @@ class ClonePaths:
                 os.unlink(os.path.basename(link), dir_fd=parent)
                 os.symlink(target, os.path.basename(link), dir_fd=parent)
 
-    @contextlib.contextmanager
-    def _open(self, path: str, flags: int) -> Iterator[int]:
+    def _open(self, path: str, flags: int) -> ContextManager[int]:
         """Open a file of the clone without following any link, because the server's user may replace a directory."""
-        with contextlib.ExitStack() as stack:
-            descriptor = os.open(self.directory, os.O_RDONLY)
-            stack.callback(os.close, descriptor)
-            names = os.path.relpath(path, self.directory).split("/")
-            for number, name in enumerate(names, 1):
-                mode = flags if number == len(names) else os.O_RDONLY
-                descriptor = os.open(name, mode | os.O_NOFOLLOW | os.O_NONBLOCK, dir_fd=descriptor)
-                stack.callback(os.close, descriptor)
-            yield descriptor
+        return _untrusted.open_below(self.directory, os.path.relpath(path, self.directory), flags)
 
     def confine_tree(self, top: str) -> list[str]:
         """Make all links below a directory stay in the clone, and return its files. Raises NotTried, SundogError."""

@@ -210,6 +210,22 @@ def _open_file(path: str, trusts_links: bool = False) -> Iterator[tuple[int, os.
             os.close(fd)
 
 
+@contextlib.contextmanager
+def open_below(top: str, path: str, flags: int = os.O_RDONLY) -> Iterator[int]:
+    """Open a file or directory by its relative path, without following a link, even a new one. Raises OSError."""
+    with contextlib.ExitStack() as stack, _naming(f"{top}/{path}"):
+        fd = os.open(top, os.O_RDONLY)
+        stack.callback(os.close, fd)
+        names = path.split("/")
+        for number, name in enumerate(names, 1):
+            if stat.S_IFMT(os.lstat(name, dir_fd=fd).st_mode) not in (stat.S_IFREG, stat.S_IFDIR, stat.S_IFLNK):
+                raise NotRegularFile(path)
+            mode = flags if number == len(names) else os.O_RDONLY
+            fd = os.open(name, mode | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_NOCTTY, dir_fd=fd)
+            stack.callback(os.close, fd)
+        yield fd
+
+
 def read_open_file(path: str, fd: int, count: int) -> bytes:
     """Return at most `count` bytes of a file that was opened with O_NONBLOCK. Raises OSError."""
     if not stat.S_ISREG(os.fstat(fd).st_mode):

@@ -90,6 +90,28 @@ def test_the_copy_of_the_package_data_has_no_link_and_no_fifo(path: Path) -> Non
     assert (path / "copy/var/pkg/publisher/omnios/pkg/file").is_dir()
 
 
+def test_only_the_zones_own_files_and_directories_are_opened(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Opening a device may already have an effect. A FIFO stands for one."""
+    catalog = path / "root/var/pkg/state/installed/catalog.base.C"
+    catalog.unlink()
+    os.mkfifo(catalog)
+    (path / "root/var/pkg/directory").symlink_to(path.parent / "host")
+    opened = set()
+    real_open = os.open
+
+    def record(*args, **options):
+        fd = real_open(*args, **options)
+        opened.add(os.fstat(fd).st_ino)
+        return fd
+
+    monkeypatch.setattr(os, "open", record)
+    monkeypatch.setattr(os, "fwalk", None)  # it opens the target of a link before it rejects it
+    assert _package_data.read_core_versions(str(path / "root")) == {}
+    assert opened and catalog.stat().st_ino not in opened
+    _package_data.copy_package_data(str(path / "root"), str(path / "copy"))
+    assert not opened & {catalog.stat().st_ino, (path.parent / "host").stat().st_ino}
+
+
 def test_a_link_in_place_of_the_package_data_is_not_followed(path: Path) -> None:
     (path / "root/var").rename(path / "root/moved")
     (path / "root/var").symlink_to(path.parent / "host/var")

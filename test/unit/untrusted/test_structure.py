@@ -18,7 +18,6 @@ NEAR_TENANTS = (
 #: The functions there that open a file for reading by themselves. Only root can change these files.
 READ_ROOTS_FILES = """
 drill/leftovers.py:_read_group
-drill/paths.py:_open                                       follows no link, and passes the descriptor to the reader
 drill/supervision.py:_work
 drill/zone_copy.py:_open_private
 monitor/parts/pool_forecast.py:record_sample

@@ -4,40 +4,24 @@
 replace a path after that check. The functions here follow no link below a zone's root, even one that has just appeared.
 """
 
-import contextlib
 import errno
 import os
 import re
-import stat
 from typing import Iterator
 
-from sundog.system._untrusted import read_open_file
+from sundog.system._untrusted import open_below, read_open_file
 
 #: The attach compares `entire`, which names no versions on OmniOS. The others are built together with the kernel.
 CORE_PACKAGES = ("entire", "SUNWcs", "system/library")
 HOST_ROOT = "/"
 MAX_CATALOG_BYTES = 4 << 20
 MAX_COPY_BYTES = 1 << 30
-MAX_COPY_DEPTH = 8
+MAX_COPY_DEPTH = 9
 MAX_COPY_FILES = 50_000
 #: These directories hold caches, or data about a host. pkg needs none of them to plan an update.
 _NOT_COPIED = ("cache", "file", "history", "linked", "lost+found")
 _MAX_ENTRY_LENGTH = 4096
 _VERSION = re.compile(r'"version": ?"(\d[\d.,:TZ-]{0,80})"')
-_FLAGS = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_NOCTTY
-
-
-@contextlib.contextmanager
-def _open_below(root: str, path: str) -> Iterator[int]:
-    fd = os.open(root, _FLAGS)
-    try:
-        for name in path.split("/"):
-            parent = fd
-            fd = os.open(name, _FLAGS, dir_fd=parent)
-            os.close(parent)
-        yield fd
-    finally:
-        os.close(fd)
 
 
 def read_core_versions(root: str) -> dict[str, str]:
@@ -47,7 +31,7 @@ def read_core_versions(root: str) -> dict[str, str]:
     is only searched, because parsing would multiply its size.
     """
     try:
-        with _open_below(root, "var/pkg/state/installed/catalog.base.C") as fd:
+        with open_below(root, "var/pkg/state/installed/catalog.base.C") as fd:
             catalog = read_open_file(root, fd, MAX_CATALOG_BYTES).decode("ascii", "replace")
     except OSError:
         return {}
@@ -63,24 +47,29 @@ def copy_package_data(root: str, target: str) -> None:
     """
     left_bytes = MAX_COPY_BYTES
     left_files = MAX_COPY_FILES
-    with _open_below(root, "var/pkg") as top:
-        for path, directories, files, directory in os.fwalk(".", dir_fd=top):
-            directories[:] = [one for one in directories if one not in _NOT_COPIED or path.endswith("/pkg")]
-            left_files -= len(directories) + len(files)
-            if left_files < 0 or path.count("/") > MAX_COPY_DEPTH:
-                raise OSError(errno.EFBIG, os.strerror(errno.EFBIG), f"{root}/var/pkg")
-            os.makedirs(os.path.normpath(f"{target}/var/pkg/{path}"))
-            for name in (one for one in files if stat.S_ISREG(os.lstat(one, dir_fd=directory).st_mode)):
-                left_bytes -= _copy_file(directory, name, f"{target}/var/pkg/{path}/{name}", left_bytes)
+    pending = ["var/pkg"]
+    while pending:
+        path = pending.pop()
+        with open_below(root, path) as directory, os.scandir(directory) as entries:
+            os.makedirs(f"{target}/{path}")
+            for entry in entries:
+                left_files -= 1
+                if left_files < 0 or path.count("/") > MAX_COPY_DEPTH:
+                    raise OSError(errno.EFBIG, os.strerror(errno.EFBIG), f"{root}/var/pkg")
+                is_package = path.startswith("var/pkg/") and path.endswith("/pkg")
+                if entry.is_file(follow_symlinks=False):
+                    left_bytes -= _copy_file(root, f"{path}/{entry.name}", target, left_bytes)
+                elif entry.is_dir(follow_symlinks=False) and (is_package or entry.name not in _NOT_COPIED):
+                    pending.append(f"{path}/{entry.name}")
 
 
-def _copy_file(directory: int, name: str, target: str, max_bytes: int) -> int:
+def _copy_file(root: str, path: str, target: str, max_bytes: int) -> int:
     """Return the size of the copy."""
-    with open(os.open(name, _FLAGS, dir_fd=directory), "rb", 0) as source, open(target, "xb") as copy:
-        while block := read_open_file(name, source.fileno(), 1 << 20):
+    with open_below(root, path) as source, open(f"{target}/{path}", "xb") as copy:
+        while block := read_open_file(path, source, 1 << 20):
             copy.write(block)
             if copy.tell() > max_bytes:
-                raise OSError(errno.EFBIG, os.strerror(errno.EFBIG), name)
+                raise OSError(errno.EFBIG, os.strerror(errno.EFBIG), f"{root}/{path}")
         return copy.tell()
 
 
