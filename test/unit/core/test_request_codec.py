@@ -102,7 +102,7 @@ WIRE = [
     (
         requests.RecordPatchRun(PatchRun(1, "ann", 7, 60, ("-f",), ("n2",), ("be",), True, "n2", "check", 8)),
         b'j["Ask",["n1:1","patch","","","",[],"old",{},'
-        b'[1,"ann",7,60,["-f"],["n2"],["be"],true,"n2","check",8,"running","","",0,"",""]]]',
+        b'[1,"ann",7,60,["-f"],["n2"],["be"],true,"n2","check",8,"running","","",0,"","",false,0]]]',
     ),
     (
         requests.RecordFenceFindings("n2", FenceRecord("u"), FenceRecord("u", ("a",), ("b", "c"), ("t",), ("s",))),

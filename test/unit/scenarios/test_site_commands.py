@@ -214,13 +214,19 @@ def test_takeover_starts_on_the_newest_copy_and_bounds_the_loss(tmp_path, has_re
 
 
 def test_takeover_continues_after_an_interruption_at_each_change(tmp_path, monkeypatch):
+    def is_change(request):
+        """Every attempt begins with the operation `site-takeover`, which only names its author."""
+        return "by" in request and not request.get("dry_run") and request["op"] != "site-takeover"
+
     async def scene(cluster):
         cluster["n1"].power_off()
-        interrupt_after(monkeypatch, lambda request: "by" in request and not request.get("dry_run"))
+        interrupt_after(monkeypatch, is_change)
         for _ in ("quorum", *MOVING):
             assert (await cluster.site("takeover", "west", "--yes", status=1))["code"] == "interrupted"
         assert not (await cluster.site("takeover", "west", "--yes"))["changed"]
         assert [len(cluster["n2"].resource(name, "app").runs) for name in MOVING] == [1, 1, 1]
+        incidents = (await cluster["n2"].ask(op="incidents"))["incidents"]
+        assert len([one for one in incidents if one.get("takeover")]) == 1
 
     run_on_two_sites(tmp_path, scene)
 
