@@ -25,6 +25,7 @@ class _Tally(OpenOutage):
     seconds = [0.0] * len(Evidence)
     began_at = math.inf
     waits_for = ""  # a required group, whose planned work explains the outage
+    waits_since = 0  # the position of the record that says so
 
     def add_record(self, step: Step, added_s: Sequence[float]) -> None:
         self.seconds = add_seconds(self.seconds, added_s)
@@ -34,6 +35,7 @@ class _Tally(OpenOutage):
             self.failed_checks.update(dict.fromkeys(entry_fields.names_in(step.entry, "checks"), 0.0))
         if step.entry["code"] == SERVICE_DOWN:
             self.waits_for = step.entry.get("fields", {}).get("waits_for", "")
+            self.waits_since = step.position
             self.is_planned &= bool(self.waits_for)
 
 
@@ -271,8 +273,9 @@ class MeteredOutages(GroupOutages):
 
     def _describe(self, tally: _Tally, last: int, is_unproven: bool = False) -> Outage:
         if other := self.groups.get(tally.waits_for):
-            overlapping = [other.open, *(one for one in other.closed[-1:] if one.last > tally.first.position)]
-            tally.is_planned &= all(one.is_planned for one in overlapping if one)
+            overlapping = [(one.first, one.is_planned) for one in other.closed[-2:] if one.last > tally.first.position]
+            overlapping += [(other.open.first.position, other.open.is_planned)] if other.open else []
+            tally.is_planned &= all(is_planned for first, is_planned in overlapping if first < tally.waits_since)
         proven_s, presumed_s, _, unseen_s = tally.seconds
         is_lower_bound = is_unproven or unseen_s > 0
         downtime_s = proven_s if is_lower_bound else proven_s + presumed_s
