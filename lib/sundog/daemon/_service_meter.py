@@ -53,12 +53,14 @@ class ServiceMeter:
         self._was_stopped = ledger.groups[group].state == STARTING and snapshot.phase not in (HELD, ACTIVE)
         self.state = DOWN if self._was_stopped else RUNS
         self._sampled_at = daemon.loop.time()
-        # An earlier coordinator has watched the group until its last lease began, unless it had detached.
+        # An earlier coordinator has watched the group until its last lease began. If it had detached, the group has
+        # been suspended since, which is no downtime.
         watched_until = (owner.inherited_reset_at or 0.0) - ledger.wait_s(daemon.cluster.timing, daemon.name)
         self._lag_s = find_proof_lag_s(snapshot.checked_group)
-        since = self._sampled_at if self._was_stopped else max(watched_until, 0.0)
+        begins_now = self._was_stopped or ledger.is_detached(daemon.name, daemon.boot.boot_id)
+        since = self._sampled_at if begins_now else max(watched_until, 0.0)
         self._began_at = self._ended_at = self._proven_at = since
-        self._counted_at = since if self._was_stopped else since - self._lag_s
+        self._counted_at = since if begins_now else since - self._lag_s
         self._doubted_at: Optional[float] = self._began_at  # since when the service has lacked proof
         self._runs_since: Optional[float] = None  # the outage seems to be over, but its end is not written
         self._was_awaited = False  # a check has kept the outage open

@@ -30,6 +30,22 @@ async def run_command(sequence, line):
     return await sequence.faults.run_command(sequence.cluster["n1"], line)
 
 
+def test_restart_of_a_detached_coordinator_leaves_no_unproven_time_since_the_boot(tmp_path):
+    async def scene(sequence):
+        owner = sequence.cluster["n1"]
+        await asyncio.sleep(20)
+        assert (await owner.ask(op="maintain", request="suspend", for_s=30, reason="upgrade", by="ann"))["ok"]
+        owner.disable()
+        await sequence.cluster.until(lambda: not owner.is_running)
+        assert owner.name in sequence.cluster["n2"].run.node.ledger.detached
+        owner.enable()
+        await asyncio.sleep(35)
+        timeline = await owner.ask(op="timeline", group="web")
+        assert not timeline["outages"] and all(one["max_s"] < 20 for one in timeline["unproven"])
+
+    JudgedSequence(TWO_NODES, scene).run(tmp_path)
+
+
 async def move(sequence):
     await run_command(sequence, "group move web")
 
