@@ -14,6 +14,7 @@ from sundog.incident._group_outages import OpenOutage, Step
 from sundog.incident._group_outages import Outage as Outage
 from sundog.incident._metered_outages import MeteredOutages
 from sundog.incident._service_records import SERVES, Evidence, ServiceRecord
+from sundog.incident.double_runs import find_double_runs
 from sundog.incident.entry_fields import Entry
 from sundog.incident.history_files import History
 from sundog.incident.history_merge import find_superseded
@@ -53,8 +54,18 @@ def find_outages(history: Sequence[Entry], now: float) -> list[Outage]:
                 known_s = round(max(now_at - (report.began_at if report.entry["node"] == owner else report.at), 0.0), 3)
                 presumed = OpenOutage(Step(*report), owner).describe(name, report.began_at, known_s, True, len(history))
                 found.append(presumed._replace(is_planned=False, is_presumed=True, min_s=known_s))
+    _withdraw_proofs(found, history)
     groups.clear()  # each group refers to all, which would keep the history until the next garbage collection
     return sorted(found, key=lambda outage: outage.first)
+
+
+def _withdraw_proofs(outages: list[Outage], history: Sequence[Entry]) -> None:
+    """Remove the lower bound of each outage that has ended in a double run, because its owner was not lost."""
+    for run, _, _ in find_double_runs(history):
+        earlier = [index for index, one in enumerate(outages) if one.group == run.group and one.began <= run.since]
+        for index in earlier[-1:]:
+            if outages[index].min_s is not None and outages[index].source in run.nodes:
+                outages[index] = outages[index]._replace(downtime_s=0.0, is_lower_bound=True, min_s=0.0)
 
 
 def _list_unproven_times(history: Sequence[Entry], group: str) -> Iterator[dict[str, Any]]:

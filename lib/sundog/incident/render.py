@@ -249,7 +249,8 @@ def render_report(
             phrases.append(msg("the sum of {count} separate outages", count=outcome.outages))
         reason = ": " + translate(outcome.why) if outcome.why and outcome.state != SERVES else ""
         lines.append(join(", ", map(translate, phrases)) + reason)
-    lines += [translate(_describe_node_loss(LostNode(**item), planned)) for item in incident_json["nodes"]]
+    has_run_on = bool((incident_json.get("takeover") or {}).get("double_runs"))
+    lines += [translate(_describe_node_loss(LostNode(**item), planned, has_run_on)) for item in incident_json["nodes"]]
     lines += map(translate, incident_json.get("data_risks", ()))
     lines += [
         "",
@@ -310,16 +311,16 @@ def _iter_data_risks(incident: Incident) -> Iterator[str]:
         )
 
 
-def _describe_node_loss(lost: LostNode, planned: bool) -> str:
+def _describe_node_loss(lost: LostNode, planned: bool, has_run_on: bool) -> str:
     if lost.cut_off_leader and not lost.back:
         time = format_local_time(lost.since)
         return msg("{leader} has not heard {node} since {time}", leader=lost.cut_off_leader, node=lost.node, time=time)
     if lost.back and not lost.removed:
-        template = (
-            msg("{node} was shut down at {time} and rejoined at {return_time}")
-            if planned
-            else msg("{node} went down at {time} and rejoined at {return_time}")
-        )
+        template = msg("{node} went down at {time} and rejoined at {return_time}")
+        if planned:
+            template = msg("{node} was shut down at {time} and rejoined at {return_time}")
+        elif has_run_on:
+            template = msg("{node} was cut off at {time} and rejoined at {return_time}")
         return template.format(
             node=lost.node, time=format_local_time(lost.since), return_time=format_local_time(lost.back)
         )

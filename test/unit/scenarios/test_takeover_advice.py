@@ -81,6 +81,9 @@ def test_both_sites_advise_to_abandon_before_the_reconnection_and_one_incident_t
             assert (incident["severity"], incident["double_run"]["nodes"]) == ("error", ["n1", "n3"])
             assert len([risk for risk in incident["data_risks"] if "at once" in risk]) == 2
             assert len([step for step in incident["todo"] if "sundog replica list" in step]) == 1
+            (outage,) = (await cluster[node].ask(op="timeline", group="db"))["outages"]
+            assert (outage["min_s"], outage["away_s"], outage["at_least"]) == (0, 0, True) and outage["max_s"] > cut_s
+            assert "went down" not in incident["text"] and "n1 was cut off at" in incident["text"]
         assert incident["id"] == cluster.list_mails("n3")[0].key
         # A returning node may record an admission as late, and alertd drops the news of a late incident.
         history = [{**one, "late": one["code"] == "JOINED"} for one in read_history(cluster["n3"].run.paths.var)]
