@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Callable, Iterable, NamedTuple, Sequence
 from urllib.parse import quote
 
-from sunlab.ips.manifest import Action, Manifest
+from sunlab.ips.manifest import Action, Manifest, PkgError
 
 #: The gid of illumos's group noaccess, which Debian lacks.
 NOACCESS = 60002
@@ -74,16 +74,17 @@ class Installation:
             [*difference.added, *(new for _, new in difference.updated)], key=lambda one: one.kind != "user"
         ):
             self._install(action, payload)
-        (self.folder / "installed").mkdir(parents=True, exist_ok=True)
         for name in remove:
             del self.packages[name]
+        self.packages.update({manifest.fmri.name: manifest for manifest in install})
+        salvaged = self._remove_unused_directories(difference.removed) if difference.removed else []
+        (self.folder / "installed").mkdir(parents=True, exist_ok=True)
+        for name in remove:
             (self.folder / "installed" / quote(name, safe="")).unlink()
         for manifest in install:
-            self.packages[manifest.fmri.name] = manifest
             (self.folder / "installed" / quote(manifest.fmri.name, safe="")).write_text(str(manifest), encoding="utf-8")
             if manifest.fmri.publisher:  # a temporary origin's publisher is kept, without the origin (client/image.py)
                 self.publishers.setdefault(manifest.fmri.publisher, {"origins": [], "properties": {}})
-        salvaged = self._remove_unused_directories() if difference.removed else []
         self.save()
         return salvaged
 
@@ -129,11 +130,13 @@ class Installation:
             directory.mkdir(parents=True)
             directory.chmod(0o755)
 
-    def _remove_unused_directories(self) -> list[tuple[str, Path]]:
+    def _remove_unused_directories(self, removed: Sequence[Action]) -> list[tuple[str, Path]]:
         """Remove the directories that no package needs.
 
-        One with unpackaged content is moved to lost+found (actions/directory.py).
+        One with unpackaged content is moved to lost+found. A mount point that a package names ends the operation
+        halfway, and the old packages stay on record (actions/directory.py).
         """
+        named = {to_merged_usr(action.get("path")) for action in removed if action.kind == "dir"}
         needed: set[str] = set()
         for action in _by_key(self.packages.values()).values():
             path = to_merged_usr(action.get("path"))
@@ -144,6 +147,8 @@ class Installation:
         for path in sorted(self._own_directories - needed, reverse=True):
             self._own_directories.remove(path)
             directory = self.root / path
+            if path in named and directory.is_mount():
+                raise PkgError(f"Unable to remove {directory}; it is in use as a mountpoint.")
             if not directory.is_dir() or directory.is_mount():
                 continue
             if any(directory.iterdir()):
