@@ -65,8 +65,7 @@ def stop(session: Session, yes: bool, wait: bool, timeout: float, anyway: bool) 
     status = session.control.status()
     require_supported(status, "request:stop-cluster")
     running = {name: entry for name, entry in status["groups"].items() if entry["state"] != "offline"}
-    print_progress(
-        session,
+    session.report(
         msg(
             "cluster {cluster}: {plan}",
             cluster=status["cluster"],
@@ -101,8 +100,7 @@ def start(session: Session, wait: bool, timeout: float) -> None:
     """
     status = session.control.status()
     stopped = {name: entry for name, entry in status["groups"].items() if entry.get("wanted") == "stopped"}
-    print_progress(
-        session,
+    session.report(
         msg(
             "cluster {cluster}: {plan}",
             cluster=status["cluster"],
@@ -112,19 +110,12 @@ def start(session: Session, wait: bool, timeout: float) -> None:
     away = [name for name, node in status["nodes"].items() if node["state"] != "up"]
     if away:
         start = platforms.current().commands.enable_sundog()
-        print_progress(
-            session,
+        session.report(
             msg(
                 "nodes that are down: {nodes}; if the host is running: {command}", nodes=", ".join(away), command=start
             ),
         )
     run_request(session, "start-cluster", stopped, timeout if wait else None, bool(stopped))
-
-
-def print_progress(session: Session, text: str) -> None:
-    """Print a progress message. With --json nothing is printed until the end."""
-    if not session.json:
-        dialogue.echo(formatting.printable(text))
 
 
 def describe_stops(groups: Groups) -> str:
@@ -168,7 +159,7 @@ def run_request(session: Session, request: str, groups: Groups, timeout: "float 
             took = round(runtime.current().monotonic() - begin, 3)
             outcomes[name] = {"ok": ok, "text": message, "elapsed_s": took}
             errors += [] if ok else [(message, remedy)]
-            print_progress(session, msg("{text}, after {took:.1f} s", text=message, took=took))
+            session.report(msg("{text}, after {took:.1f} s", text=formatting.printable(message), took=took))
     if errors:
         remedy = join("; ", dict.fromkeys(remedy for _, remedy in errors if remedy)) or msg("see 'sundog status'")
         raise (TimedOut if timed_out else Failed)(join("; ", (message for message, _ in errors)), remedy)
