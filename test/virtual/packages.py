@@ -17,6 +17,7 @@ class VirtualPackages:
         self.is_temporary = False  # pkg's property temp-be-activation
         self.update_s = 8.0
         self.update_error = ""
+        self.reaches_servers = True
         self.activates = True
         self.unbootable = set()  # versions
         self.state_dataset = "rpool/sundog"
@@ -49,6 +50,8 @@ class VirtualPackages:
 
     def _pkg(self, arguments, over):
         threads.sleep(1.0)
+        if arguments[0] == "refresh":
+            return (0, "", "") if self.reaches_servers else (1, "", "pkg: 0/1 catalogs successfully updated")
         if self.version == self.offered:
             return 4, "No updates available for this image.\n", ""
         if "-n" in arguments:

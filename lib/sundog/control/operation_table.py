@@ -284,6 +284,7 @@ OPERATIONS: dict[str, Operation] = {
     "patch-check": Operation(
         COMMAND, ROOT, {"pkg_args": RequestField("list", ())}, "Between nodes: returns whether this host has updates"
     ),
+    "patch-refresh": Operation(COMMAND, ROOT, {"node": TEXT}, "Fails unless that node reaches its package servers"),
     "patch-cancel": Operation(COMMAND, ROOT, {"by": OPTIONAL_TEXT}, "Stops the patching, and leaves a drain in place"),
     "host-shutdown": Operation(
         COMMAND,

@@ -11,6 +11,7 @@ from sundog.text import clean
 PKG = "/usr/bin/pkg"
 BEADM = "/usr/sbin/beadm"
 PLAN_TIMEOUT_S = 1800.0
+REFRESH_TIMEOUT_S = 270.0  # pkg tries a silent server four times, for 60 s each
 _UPDATE_TIMEOUT_S = 4 * 3600.0
 _BEADM_TIMEOUT_S = 120.0
 _NOTHING_TO_DO = 4  # an exit status of pkg(1)
@@ -34,6 +35,14 @@ def read_boot_environments(run: Run) -> BootEnvironments:
     if "N" not in names:
         raise SundogError(msg("the host does not run from a boot environment"), msg("see 'beadm list'"))
     return BootEnvironments(names["N"], names.get("T") or names.get("R") or names["N"])
+
+
+def refresh_catalogs(run: Run) -> None:
+    """Raise SundogError unless the servers of all publishers answer. An update would go on with its old catalogs."""
+    result = run([PKG, "refresh", "-q"], timeout_s=REFRESH_TIMEOUT_S, most=_MAX_OUTPUT_BYTES)
+    if result.timed_out or result.rc not in (0, _NOTHING_TO_DO):
+        text = clean(result.said) or CommandFailed(result).what
+        raise SundogError(msg("a zone can start here only with the package servers: {text}", text=text))
 
 
 def has_updates(run: Run, pkg_args: Sequence[str]) -> bool:

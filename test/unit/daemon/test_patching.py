@@ -6,6 +6,7 @@ import pytest
 
 from sundog import resource
 from sundog.cli import main as cli
+from sundog.core.group.readiness import WARNING, Finding
 from sundog.core.ledger import formats
 from sundog.errors import SundogError
 from virtual.cluster import run_cluster
@@ -382,6 +383,28 @@ def test_resources_are_updated_after_the_last_node(tmp_path, monkeypatch, outcom
         status = await finish(cluster, "done" if outcome == "updated" else "failed")
         assert status["patch"]["updated_resources"] == (outcome == "updated")
         assert count_moves(cluster, "web") == (1 if outcome == "no download" else 2)
+        assert_unharmed(cluster, status)
+
+    play(tmp_path, PAIR, scene)
+
+
+@pytest.mark.parametrize("case", ["server stays down", "server returns", "same release"])
+def test_zone_is_not_stopped_while_its_attach_would_lack_a_package_server(tmp_path, monkeypatch, case):
+    async def scene(cluster):
+        monkeypatch.setattr(resource.module("exec"), "prepare_update", lambda host, params: False, raising=False)
+        standby = cluster["n2"].smf
+        await start(cluster, "--timeout", "2m")
+        await reach(cluster, "n2", "reboot")
+        standby.packages.reaches_servers = False
+        if case != "same release":
+            standby.problems["web"] = [Finding("installation-differs", "app", WARNING, "a later release")]
+            await cluster.until(lambda: "0/1 catalogs" in read_run(cluster).problem or count_moves(cluster, "web"), 200)
+            assert count_moves(cluster, "web") == 0
+            assert "n2" in read_run(cluster).problem
+            standby.packages.reaches_servers = case == "server returns"
+        stops = case == "server stays down"
+        status = await finish(cluster, "failed" if stops else "done")
+        assert (cluster.owner(), list_drained(status)) == ("n1" if stops else "n2", [])
         assert_unharmed(cluster, status)
 
     play(tmp_path, PAIR, scene)

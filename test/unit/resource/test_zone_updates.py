@@ -196,4 +196,6 @@ def test_a_standby_compares_its_packages_with_the_zones(path: Path, release: str
     known = {"zone web1": f"omnios-r151054-2b SUNWcs@{NEW}"}
     kinds = {(False, False): "not ready", (True, False): "last resort", (False, True): "warning"}
     problems = zone_requirements.requirement_problems(standby, "web1", known, "create -b\n")
-    assert [kinds[one.is_doubtful, one.is_latent] for one in problems] == expected
+    assert [(one.code, kinds[one.is_doubtful, one.is_latent]) for one in problems] == [
+        ("installation-differs", kind) for kind in expected
+    ]

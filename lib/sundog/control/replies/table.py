@@ -55,6 +55,7 @@ REPLY_TYPES: dict[str, type] = {
     "node-statuses": clusterpro.NodeStatusesReply,
     "patch": _patching.PatchPlanReply,
     "patch-check": _patching.PatchCheckReply,
+    "patch-refresh": common.Reply,
     "patch-cancel": common.ChangedReply,
     "host-shutdown": common.Reply,
     "cluster-shutdown": common.Reply,

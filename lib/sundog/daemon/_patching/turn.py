@@ -213,6 +213,24 @@ class Turn:
                 yield msg("group {group} cannot move: {reason}", group=preview["group"], reason=reason)
         hazards = self._control.ask(op="drain-status", node=self._node)["hazards"]
         yield from (one["message"] for one in find_lasting_hazards(self._control.status(), hazards))
+        for node in self._list_later_standbys():
+            self._control.ask(op="patch-refresh", node=node)  # `_wait` shows a refusal
+
+    def _list_later_standbys(self) -> list[str]:
+        """Return the nodes whose attach would update a zone of this node, from package servers that may be down."""
+        groups = [group for group in self._daemon.cluster.groups.values() if self._is_owner(group)]
+        packaged = {(group.name, one.name) for group in groups for one in list_updatable(group)}
+        if not packaged:
+            return []
+        names = sorted({name for name, _ in packaged})
+        rows = self._control.ask(op="preflight", groups=names, skip_fencing=True, reuse_recent=True)["preflight"]
+        later = {
+            row["node"]
+            for row in rows
+            for one in map(read_finding, row.get("findings", ()))
+            if one.code == "installation-differs" and one.is_tolerated and (row["group"], one.resource) in packaged
+        }
+        return sorted(later - {self._node})
 
     def _find_reboot_obstacles(self) -> Iterator[str]:
         reply = self._control.ask(op="drain-status", node=self._node)

@@ -160,6 +160,14 @@ async def check_host(call: ClientCall, pkg_args: list[str]) -> Answer:
     return reply
 
 
+async def refresh_catalogs(call: ClientCall, node: str) -> Answer:
+    daemon = call.daemon
+    if node != daemon.name:
+        return await daemon.peers.ask(node, {"op": "patch-refresh", "node": node}, 2 * _system_update.REFRESH_TIMEOUT_S)
+    await in_thread(daemon.loop, lambda: _system_update.refresh_catalogs(daemon._patching.get_host().run))
+    return {"ok": True}
+
+
 async def cancel_run(call: ClientCall, by: str) -> Answer:
     """Stop the run, or give up one that has failed. The node whose turn it is may store a revision meanwhile."""
     daemon = call.daemon
@@ -177,4 +185,9 @@ async def cancel_run(call: ClientCall, by: str) -> Answer:
     return {"ok": True, "changed": False}
 
 
-HANDLERS = {"patch": patch_cluster, "patch-check": check_host, "patch-cancel": cancel_run}
+HANDLERS = {
+    "patch": patch_cluster,
+    "patch-check": check_host,
+    "patch-refresh": refresh_catalogs,
+    "patch-cancel": cancel_run,
+}
