@@ -73,7 +73,7 @@ setup(
         ' and python_version < "3.15" and (platform_machine == "x86_64" or platform_machine == "aarch64")',
     ],
     extras_require={
-        "terminal": ["rich>=13"],
+        "terminal": [],
         "zookeeper": ["kazoo>=2.8"],
         "serial": [],
         "databases": ["pg8000>=1.31", "PyMySQL>=1.2"],

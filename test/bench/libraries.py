@@ -8,7 +8,6 @@ import subprocess
 import sys
 
 MODULES = (
-    "rich.style",
     "pg8000.native",
     "pymysql",
     "smb.SMBConnection",

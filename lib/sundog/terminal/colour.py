@@ -1,14 +1,14 @@
-"""Colours text for a terminal. rich is imported on first use, so output to a pipe never pays for the import."""
+"""Colours text for a terminal."""
 
 import os
 
 
 def coloured(text: str, style: str) -> str:
-    """Apply a rich style such as "bold red". Return plain text with NO_COLOR, at a dumb terminal, or without rich."""
-    if os.environ.get("NO_COLOR") or os.environ.get("TERM") == "dumb":
+    """Apply a style: "bold", a colour, or both, as in "bold red". Return plain text with NO_COLOR or TERM=dumb."""
+    if not text or os.environ.get("NO_COLOR") or os.environ.get("TERM") == "dumb":
         return text
-    try:
-        from rich.style import Style
-    except ImportError:
-        return text
-    return str(Style.parse(style).render(text))
+    import click  # the daemons import this module, but never colour text
+
+    words = style.split()
+    colour = next((word for word in words if word != "bold"), None)
+    return click.style(text, fg=colour, bold="bold" in words or None)

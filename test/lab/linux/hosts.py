@@ -47,7 +47,7 @@ class LinuxSite(Site):
 def describe_lab(name: str, nodes: Sequence[str], **more: Any) -> dict[str, Any]:
     """Return a lab file with Linux hosts at 10.70.0.1, 10.70.0.2 and so on, and a client at 10.70.0.200.
 
-    `name` has at most six characters. `more` has further keys of the lab file, such as python_packages=["rich"].
+    `name` has at most six characters. `more` has further keys of the lab file, such as python_packages=["oracledb"].
     """
     return {
         "lab": f"{name}{os.getpid() % 100000}",

@@ -79,7 +79,7 @@ def test_upgrade_compiles_before_the_daemons_restart_and_uninstall_leaves_nothin
     # Each coordinator writes its incarnation as it starts.
     assert site.sh("n1", "find /usr/lib/sundog -name '*.pyc' -newer /var/run/sundog/incarnation") == ""
     assert site.lab.pid("n1") == boot
-    assert site.sh("n1", "find /usr/lib/sundog/lib/rich /var/pkg/lost+found", check=False) == ""
+    assert site.sh("n1", "find /usr/lib/sundog/lib/kazoo /var/pkg/lost+found", check=False) == ""
 
     assert pkg(site, "uninstall", "sundog-state").returncode == 1
     assert pkg(site, "uninstall", "sundog").returncode == 1

@@ -462,7 +462,6 @@ def test_a_command_that_only_asks_the_coordinator_imports_little(coordinator: Co
     )
     assert not set(done.stdout.splitlines()[-1].split()) & {
         "yaml",
-        "rich",
         "asyncio",
         "ipaddress",
         "socket",

@@ -17,7 +17,7 @@ CLUSTER = TOP / "lib/sunlab/demo/files/cluster.yaml"
 SERVE = """
 import sys
 sys.path[:0] = sys.argv[1:]
-import kazoo.client, pexpect, pg8000.native, pymysql, pysnmp.hlapi.v3arch.asyncio, rich.style, smb.SMBConnection
+import kazoo.client, pexpect, pg8000.native, pymysql, pysnmp.hlapi.v3arch.asyncio, smb.SMBConnection
 import serial, sundog.dns_messages, sundog.monitor.parts.certificate_expiry
 from unit.console.console_server import serve
 with serve({}, ".") as served:

@@ -58,7 +58,7 @@ def test_imported_libraries_are_bundled_at_a_pinned_version() -> None:
         if re.fullmatch(r"[\w-]+==[\w.]+ --hash=sha256:[0-9a-f]{64}", line)
     }
     assert carried >= {"pg8000", "PyMySQL", "pysmb", "dnspython", "asn1crypto", "pyserial"}
-    assert carried >= {"click", "pysnmp", "rich", "kazoo", "PyYAML"}
+    assert carried >= {"click", "pysnmp", "kazoo", "PyYAML"}
     assert carried >= {"starlette", "uvicorn", "jinja2", "prometheus_client"}
 
 

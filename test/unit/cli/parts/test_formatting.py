@@ -1,10 +1,12 @@
 """Formatting of tables, ages and colours, for a terminal and for a pipe."""
 
 import re
+import sys
 
 import pytest
 
 from sundog.terminal import formatting
+from sundog.terminal.colour import coloured
 
 HEAD = ("NODE", "STATE")
 ROWS = [("n1", "up"), ("node-22", "down")]
@@ -46,3 +48,16 @@ def test_states_are_coloured_unless_no_color_is_set(monkeypatch) -> None:
     assert formatting.sanitise(formatting.colour_state("down")) == "\x1b[31mdown\x1b[0m"
     monkeypatch.setenv("NO_COLOR", "1")
     assert formatting.colour_state("down") == "down"
+
+
+@pytest.mark.parametrize(
+    ("style", "codes"), [("red", "\x1b[31m"), ("bold", "\x1b[1m"), ("bold yellow", "\x1b[33m\x1b[1m")]
+)
+def test_colours_need_only_click(monkeypatch: pytest.MonkeyPatch, style: str, codes: str) -> None:
+    monkeypatch.setitem(sys.modules, "rich.style", None)
+    monkeypatch.setenv("TERM", "xterm")
+    monkeypatch.delenv("NO_COLOR", raising=False)
+    assert coloured("db", style) == f"{codes}db\x1b[0m"
+    assert coloured("", style) == ""
+    monkeypatch.setenv("NO_COLOR", "1")
+    assert coloured("db", style) == "db"
