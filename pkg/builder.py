@@ -2,42 +2,20 @@
 
 import runpy
 import shutil
-import subprocess
 import sys
 from pathlib import Path
+from typing import Sequence
 
 import interpreter
 import layout
 import pkgfmt
+import publishing
 import wheels
+from publishing import run
 
 TOP = Path(__file__).resolve().parents[1]
 OUT = TOP / "build/pkg"
 PROTO = OUT / "proto"
-PUBLISHER = "sundog"
-
-
-def run(*argv: str) -> str:
-    try:
-        return subprocess.run(argv, check=True, stdout=subprocess.PIPE, text=True, cwd=TOP).stdout.strip()
-    except (FileNotFoundError, NotADirectoryError, PermissionError):  # the error may be about any entry of PATH
-        sys.exit(f"pkg/build: {argv[0]} is not installed on this host, or you may not run it; install it or check PATH")
-    except subprocess.CalledProcessError:
-        sys.exit(f"pkg/build: '{' '.join(argv[:4])} …' failed; see its output above")
-
-
-def publish(manifests: list[Path], version: str) -> None:
-    repository, archive = OUT / "repo", OUT / f"sundog-{version}.p5p"
-    if not repository.exists():
-        run("pkgrepo", "create", str(repository))
-        run("pkgrepo", "set", "-s", str(repository), f"publisher/prefix={PUBLISHER}")
-    for path in (TOP / "pkg/state.p5m", *manifests):
-        run("pkgsend", "publish", "-s", str(repository), "-d", str(PROTO), str(path))
-    packages = ("sundog-state", f"sundog@{version}", f"sundog-clusterpro@{version}")
-    archive.unlink(missing_ok=True)
-    run("pkgrecv", "-s", str(repository), "-a", "-d", str(archive), *packages)
-    print(f"on a host: pkg install -I -g {archive} sundog")
-    print(f"and once, after the first installation: pkg set-publisher --set-property nochild=True {PUBLISHER}")
 
 
 def current_release() -> layout.Release:
@@ -56,8 +34,11 @@ def current_release() -> layout.Release:
     return layout.Release(version, run("git", "rev-parse", "HEAD"), run("git", "log", "-1", "--format=%cs"))
 
 
-def main() -> None:
+def main(arguments: Sequence[str] = ()) -> None:
+    options = publishing.read_options(arguments)
     release = current_release()
+    if options.tag is not None:
+        publishing.check_release(options, release.version)
     try:
         carried = wheels.fetch()
     except wheels.FetchError as error:
@@ -71,6 +52,9 @@ def main() -> None:
     command_actions = layout.lay_out_clusterpro(layout.Source(TOP, TOP / "lib"), release, PROTO)
     commands.write_text(pkgfmt.formatted(command_actions), encoding="utf-8")
     if shutil.which("pkgsend"):
-        publish([manifest, commands], release.version)
+        archive = OUT / f"sundog-{release.version}.p5p"
+        publishing.publish([TOP / "pkg/state.p5m", manifest, commands], PROTO, archive, options.signer)
+        if options.tag is not None:
+            publishing.write_release(archive, options.earlier, TOP / "build/release")
     else:
         print(f"{manifest} is written; run pkg/build on a Solaris or illumos host to publish it")
