@@ -1,5 +1,6 @@
 """Generates the files that are derived from the source: SMF manifests of resource types, and reference tables."""
 
+import json
 import sys
 from pathlib import Path
 from typing import Any, Iterator
@@ -36,6 +37,12 @@ BEGIN_OPERATIONS = "<!-- written by pkg/generate from lib/sundog/control/operati
 EVENTS = TOP / "docs/reference/events.md"
 BEGIN_EVENTS = "<!-- written by pkg/generate from lib/sundog/codes -->\n"
 COMMANDS = "# Commands\n\n<!-- written by pkg/generate from the help of the commands -->\n"
+SUMMARIES = '''\
+"""The summary of each subcommand, so that the help need not import them all. Written by pkg/generate; do not edit."""
+
+SUMMARIES = {{
+{rows}}}
+'''
 MANIFEST = """\
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
@@ -73,6 +80,7 @@ def files() -> dict[Path, str]:
         CONTROL: replace_section(CONTROL, BEGIN_OPERATIONS, render_operations()),
         TOP / "docs/reference/replies.md": render_page(),
         TOP / "docs/reference/commands.md": COMMANDS + "".join(render_commands(sundog, "sundog")),
+        TOP / "lib/sundog/cli/_summaries.py": SUMMARIES.format(rows="".join(render_summaries())),
     }
 
 
@@ -151,6 +159,14 @@ def render_codes() -> Iterator[str]:
                 f"{code.remedy_markdown or '–'} |"
             )
         yield ""
+
+
+def render_summaries() -> Iterator[str]:
+    context = click.Context(sundog)
+    for name in sundog.list_commands(context):
+        command = sundog.get_command(context, name)
+        if command is not None and not command.hidden:
+            yield f'    "{name}": {json.dumps(command.get_short_help_str(sys.maxsize))},\n'
 
 
 def render_commands(command: click.Command, path: str) -> Iterator[str]:

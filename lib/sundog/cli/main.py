@@ -13,7 +13,7 @@ import os
 import sys
 from contextlib import closing
 from importlib import import_module
-from typing import Any, Mapping, Optional, Sequence
+from typing import TYPE_CHECKING, Any, Mapping, Optional, Sequence
 
 import click
 
@@ -24,6 +24,9 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.language import ENGLISH, current_language
 from sundog.messages import msg
 from sundog.system.output import run_with_output
+
+if TYPE_CHECKING:
+    from click.shell_completion import CompletionItem
 
 #: Every other module in this directory is a subcommand, and defines `command`.
 SUBCOMMANDS: Mapping[str, str] = {
@@ -43,6 +46,8 @@ HELP_SECTIONS: Mapping[str, str] = {
     "Setup and recovery": "init invite join import backup restore",
 }
 OTHER_SECTION = msg("Other commands")
+#: As in click's own completion.
+_COMPLETION_SUMMARY_WIDTH = 45
 
 
 def with_localised_help(command: click.Command) -> click.Command:
@@ -75,20 +80,33 @@ class LazyCommandGroup(click.Group):
         command: click.Command = import_module(SUBCOMMANDS[cmd_name]).command
         return with_localised_help(command)
 
+    def _list_summaries(self, ctx: click.Context, prefix: str, width: int) -> dict[str, str]:
+        """Return the summary of each visible command that begins with `prefix`. Only a site's own are imported."""
+        from sundog.cli._summaries import SUMMARIES
+
+        commands = {
+            name: click.Command(name, help=SUMMARIES[name]) if name in SUMMARIES else self.get_command(ctx, name)
+            for name in self.list_commands(ctx)
+            if name.startswith(prefix)
+        }
+        return {name: each.get_short_help_str(width) for name, each in commands.items() if each and not each.hidden}
+
+    def shell_complete(self, ctx: click.Context, incomplete: str) -> "list[CompletionItem]":
+        from click.shell_completion import CompletionItem
+
+        summaries = self._list_summaries(ctx, incomplete, _COMPLETION_SUMMARY_WIDTH)
+        options = click.Command.shell_complete(self, ctx, incomplete)
+        return [*(CompletionItem(name, help=summary) for name, summary in summaries.items()), *options]
+
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         names = self.list_commands(ctx)
         sections = {title: members.split() for title, members in HELP_SECTIONS.items()}
         sections[OTHER_SECTION] = [name for name in names if not any(name in known for known in sections.values())]
         name_width = max(map(len, names))
         # As in click's own list: the indent and the gap between the columns take six characters.
-        summary_width = formatter.width - 6 - name_width
+        summaries = self._list_summaries(ctx, "", formatter.width - 6 - name_width)
         for title, members in sections.items():
-            commands = {name: self.get_command(ctx, name) for name in members}
-            rows = [
-                (name.ljust(name_width), command.get_short_help_str(summary_width))
-                for name, command in commands.items()
-                if command is not None and not command.hidden
-            ]
+            rows = [(name.ljust(name_width), summaries[name]) for name in members if name in summaries]
             if rows:
                 with formatter.section(title):
                     formatter.write_dl(rows)

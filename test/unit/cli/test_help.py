@@ -1,7 +1,9 @@
 """`--help` lists the commands by task, with summaries that fit a terminal; --force and --anyway are one option."""
 
 import re
+import subprocess
 import sys
+from pathlib import Path
 from types import SimpleNamespace
 
 import click
@@ -30,6 +32,27 @@ def test_every_command_is_listed_once_under_its_task():
     assert list(listed) == list(main.HELP_SECTIONS)
     assert sorted(name for names in listed.values() for name in names) == sorted(main.SUBCOMMANDS)
     assert "suspend" in listed["Maintenance"]
+
+
+@pytest.mark.parametrize(
+    ("environment", "shown"),
+    [
+        ({"LC_ALL": "C"}, "Status and diagnosis"),
+        ({"LC_ALL": "ja_JP.UTF-8"}, "使用法"),
+        ({"_SUNDOG_COMPLETE": "bash_complete", "COMP_WORDS": "sundog s", "COMP_CWORD": "1"}, "plain,status"),
+    ],
+    ids=["English", "Japanese", "completion"],
+)
+def test_listing_the_commands_imports_none_of_them(environment, shown):
+    program = (
+        "import atexit, sys; from sundog.cli import main; "
+        "atexit.register(lambda: print(sys.modules.keys() & main.SUBCOMMANDS.values(), file=sys.stderr)); "
+        "main.run(['--help'])"
+    )
+    environment = {**environment, "PYTHONPATH": str(Path(main.__file__).parents[2]), "PYTHONUTF8": "1"}
+    done = subprocess.run([sys.executable, "-c", program], env=environment, capture_output=True, encoding="utf-8")
+    assert shown in done.stdout
+    assert done.stderr == "set()\n"
 
 
 def test_third_party_command_is_listed_under_other_commands(monkeypatch):
