@@ -1,6 +1,7 @@
 """Records the commands that this process runs, and the messages that it sends to replication services."""
 
 import json
+import time
 
 from sundog.replication.transport.channel import PeerChannel
 from sundog.system.run import RunningCommand
@@ -16,9 +17,10 @@ def record_work(path):
             log.write(json.dumps(sizes) + "\n")
 
     def communicate_and_record(self, deadline):
+        began = time.monotonic()
         timed_out = communicate(self, deadline)
         output = sum(len(part) for parts in self.output.values() for part in parts)
-        append(commands=1, arguments=len(" ".join(self.argv)), output=output)
+        append(commands=1, arguments=len(" ".join(self.argv)), output=output, argv=self.argv, seconds=time.monotonic() - began)
         return timed_out
 
     def record_and_send(self, message):

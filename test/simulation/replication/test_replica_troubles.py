@@ -10,7 +10,14 @@ from simulation.replication.memory_pool import PLATFORMS
 from simulation.replication.replica_hosts import ROOT, STORE, ReplicaHosts, finish
 from sundog.replication import model
 from sundog.replication.manifest_codec import decode_manifest, encode_manifest
-from sundog.replication.model import DestroySnapshots, PlanRefused, ReceiveSnapshot, RefusalCode, RoundOrder
+from sundog.replication.model import (
+    CloneSnapshot,
+    DestroySnapshots,
+    PlanRefused,
+    ReceiveSnapshot,
+    RefusalCode,
+    RoundOrder,
+)
 from sundog.replication.planning import copies, removal, retention, source, standby, takeover
 from sundog.replication.planning.names import ROUND_SNAPSHOT
 from sundog.replication.planning.properties import lift_quotas
@@ -221,6 +228,41 @@ def test_unsent_writes_of_the_old_owner_stay_under_a_stated_name_until_they_are_
     finish(shop.discard(shop.first, KEPT))
     assert shop.first.copy.kept == ()
     shop.sync_and_compare()
+
+
+def test_a_crash_after_any_step_of_keeping_leaves_one_kept_tree(platform):
+    for step_count in count(1):
+        shop = Shop(platform)
+        unsent = shop.first.pool.write(DB)
+        shop.fail_over(shop.second)
+        finish(shop.take_round())
+        done = len(list(islice(shop.send_round(shop.first), step_count)))
+        shop.sync_and_compare()
+        assert (shop.first.copy.kept, shop.first.pool.dataset(f"{KEPT}/db").content) == ((KEPT,), unsent)
+        assert shop.full_copies() == []
+        if done < step_count:
+            break
+
+
+@pytest.mark.parametrize(("platform", "is_clone"), [("solaris", False), ("illumos", False), ("illumos", True)])
+def test_a_dataset_that_a_user_creates_in_a_staged_tree_is_kept(shop, is_clone):
+    pool = shop.first.pool
+    pool.write(DB)
+    shop.fail_over(shop.second)
+    finish(shop.take_round())
+    for _ in shop.send_round(shop.first):
+        if shop.steps_of(shop.first, CloneSnapshot):
+            break
+    step = shop.steps[-1][1]
+    name = f"{step.dataset}/mine"
+    if is_clone:
+        pool.clone(step.snapshot, name)
+    else:
+        pool.create(name)
+    pool.set_properties(name, {"readonly": "off"})
+    content = pool.write(name)
+    shop.sync_and_compare()
+    assert content in shop.first.contents()
 
 
 def test_the_old_owner_can_take_over_until_its_first_round_as_a_standby_is_complete(platform):

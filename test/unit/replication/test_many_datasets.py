@@ -1,12 +1,14 @@
 """The work for a replica grows no faster than its number of datasets. Lines of code and of output are counted."""
 
 import sys
+from collections import Counter
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 
 import sundog
+from simulation.replication.memory_pool import PLATFORMS, MemoryPool
 from simulation.replication.replica_hosts import ROOT, ReplicaHosts, finish
 from sundog.replicad.verification import list_differences
 from sundog.replication import execution
@@ -48,25 +50,31 @@ def count_lines(function, *arguments):
     return count
 
 
-def count_planning(platform, shape, count):
+def make_tree(platform, shape, count):
+    """Return two hosts, of which the first has a new tree."""
     hosts = ReplicaHosts(platform)
-    first, second = hosts.hosts
-    names = [f"{ROOT}/d{number}" for number in range(count)]
-    first.pool.create(f"{ROOT}/template")
-    first.pool.snapshot(f"{ROOT}/template@base")
-    for name in names:
+    pool = hosts.source.pool
+    pool.create(f"{ROOT}/template")
+    pool.snapshot(f"{ROOT}/template@base")
+    for name in (f"{ROOT}/d{number}" for number in range(count)):
         if shape == "clones":
-            first.pool.clone(f"{ROOT}/template@base", name)
+            pool.clone(f"{ROOT}/template@base", name)
         else:
-            first.pool.create(name)
-            first.pool.create(f"{name}/child")
+            pool.create(name)
+            pool.create(f"{name}/child")
+    return hosts
+
+
+def count_planning(platform, shape, count):
+    hosts = make_tree(platform, shape, count)
+    first, second = hosts.hosts
     lines = {"first copy": count_lines(hosts.sync), "idle round": count_lines(hosts.sync)}
-    first.pool.write(names[0])
+    first.pool.write(f"{ROOT}/d0")
     lines["one change"] = count_lines(hosts.sync)
     lines["verify"] = count_lines(list_differences, second.view, hosts.manifest)
     lines["switchover"] = count_lines(hosts.move, second)
     hosts.sync()
-    second.pool.write(names[0])
+    second.pool.write(f"{ROOT}/d0")
     lines["takeover"] = count_lines(hosts.fail_over, first)
     lines["keeping"] = count_lines(hosts.sync)
     lines["discard"] = count_lines(finish, hosts.discard(second, second.copy.kept[0]))
@@ -80,6 +88,56 @@ def count_planning(platform, shape, count):
 def test_planning_is_linear(platform, shape):
     small = count_planning(platform, shape, 8)
     large = count_planning(platform, shape, 8 * FACTOR)
+    assert {job: large[job] / small[job] for job in small if large[job] > MAX_GROWTH * small[job]} == {}
+
+
+def count_pool_work(monkeypatch, platform, shape, count):
+    """Return the steps of each job, and the datasets and snapshots that are listed for it.
+
+    Where ZFS lacks `written`, it also lacks `clones`. A rename then counts as a listing, because the command walks the
+    whole pool to find the clones of the renamed dataset (libzfs_graph.c, construct_graph).
+    """
+    hosts = make_tree(platform, shape, count)
+    first, second = hosts.hosts
+    work = Counter()
+    job = "first copy"
+    listings = ["view", "find_unlisted_clones", *([] if PLATFORMS[platform].has_written else ["rename"])]
+
+    def counting(method):
+        def call(pool, *arguments):
+            work[job, "rows"] += sum(1 + len(each.snapshots) for each in pool.subtree("tank"))
+            return method(pool, *arguments)
+
+        return call
+
+    def run(name, function, *arguments):
+        nonlocal job
+        job = name
+        hosts.steps.clear()
+        with monkeypatch.context() as patch:
+            for method in listings:
+                patch.setattr(MemoryPool, method, counting(getattr(MemoryPool, method)))
+            function(*arguments)
+        work[job, "steps"] = len(hosts.steps)
+
+    run("first copy", hosts.sync)
+    run("idle round", hosts.sync)
+    first.pool.write(f"{ROOT}/d0")
+    run("takeover", hosts.fail_over, second)
+    run("keeping", hosts.sync)
+    hosts.stop_source()
+    run("restore", finish, hosts.restore(first, first.pool.dataset(first.copy.kept[0]).guid, 1 << 40))
+    run("round after a restore", hosts.sync)
+    run("discard", finish, hosts.discard(first, first.copy.kept[0]))
+    hosts.check_copies_are_equal()
+    return work
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("shape", ["nested", "clones"])
+@pytest.mark.parametrize("platform", ["illumos", "solaris"])
+def test_steps_and_listed_rows_are_linear(monkeypatch, platform, shape):
+    small, large = (count_pool_work(monkeypatch, platform, shape, count) for count in (8, 8 * FACTOR))
     assert {job: large[job] / small[job] for job in small if large[job] > MAX_GROWTH * small[job]} == {}
 
 

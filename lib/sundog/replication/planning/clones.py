@@ -20,7 +20,9 @@ from sundog.replication.model import (
 from sundog.replication.planning.inventory import PoolInventory, SnapshotPlace
 from sundog.replication.planning.names import (
     SCRATCH_PROPERTY,
+    STAGED_TREE_MARK,
     displaced_snapshot_name,
+    leaf_of,
     parent_of,
     staging_name,
 )
@@ -40,6 +42,9 @@ def branch_off(
 
     Both mappings are by relative name, parents first. A dataset whose parent has no holder waits for a later stage. So
     does the second one that branches off the same dataset, because a promotion moves snapshots.
+
+    In a staged tree, a dataset gets its final name at once if that is free. This spares a rename for each dataset, and
+    where ZFS lacks the property `clones`, each rename of a clone's origin walks the whole pool (libzfs_graph.c).
     """
     steps: list[PlanStep] = []
     names = {relative: holder.name for relative, holder in holders.items()}
@@ -49,8 +54,11 @@ def branch_off(
         if place is None or relative in names or parent is None or place.dataset.name in used:
             continue
         used.add(place.dataset.name)
-        names[relative] = staging_name(parent, place.snapshot.guid, inventory.datasets)
-        steps += clone_and_promote(inventory, place, names[relative])
+        name = f"{parent}/{leaf_of(relative)}"
+        if STAGED_TREE_MARK not in parent or name in inventory.datasets:
+            name = staging_name(parent, place.snapshot.guid, inventory.datasets)
+        names[relative] = name
+        steps += clone_and_promote(inventory, place, name)
     return steps
 
 

@@ -22,7 +22,14 @@ from sundog.replication.planning.clones import promote_clones
 from sundog.replication.planning.inventory import PoolInventory
 from sundog.replication.planning.kept_layout import COMPETING_PROPERTIES as COMPETING_PROPERTIES
 from sundog.replication.planning.kept_layout import is_competing, save_layout
-from sundog.replication.planning.names import KEPT_PROPERTY, SCRATCH_PROPERTY, STAGING_PREFIX, is_within, leaf_of
+from sundog.replication.planning.names import (
+    KEPT_PROPERTY,
+    SCRATCH_PROPERTY,
+    STAGED_TREE_MARK,
+    STAGING_PREFIX,
+    is_within,
+    leaf_of,
+)
 from sundog.replication.planning.properties import replicated_properties
 
 
@@ -31,8 +38,14 @@ def has_own_writes(dataset: Dataset, modified: Collection[str]) -> bool:
     if SCRATCH_PROPERTY in dataset.properties:
         return False
     if not dataset.snapshots:
-        return dataset.partial is None and not leaf_of(dataset.name).startswith(STAGING_PREFIX)
+        return dataset.partial is None and not _is_staged(dataset)
     return bool(dataset.written) or dataset.name in modified
+
+
+def _is_staged(dataset: Dataset) -> bool:
+    """Tell whether a dataset without snapshots is Sundog's own, such as a clone that a crash has left unpromoted."""
+    is_staged_clone = STAGED_TREE_MARK in dataset.name and dataset.origin is not None and not dataset.written
+    return is_staged_clone or leaf_of(dataset.name).startswith(STAGING_PREFIX)
 
 
 def keep_aside(

@@ -6,9 +6,12 @@ import re
 from typing import Container
 
 from sundog.replication.model import Snapshot
+from sundog.replication.store import store_name
 
 ROUND_SNAPSHOT = re.compile(r"sundog-[0-9a-f]{16}(?:-final)?")
 STAGING_PREFIX = "sundog-new-"
+#: Occurs in the name of each dataset of a tree that is staged in the store.
+STAGED_TREE_MARK = f"{store_name('')}/{STAGING_PREFIX}"
 KEPT_LEAF = re.compile(r"kept-([0-9]+)")
 #: Marks a dataset whose content since its last snapshot is known to be disposable. Set before snapshots are removed.
 SCRATCH_PROPERTY = "sundog:scratch"
