@@ -20,6 +20,7 @@
 	<stability value='Evolving'/>
 	<template>
 		<common_name><loctext xml:lang='C'>Sundog web console</loctext></common_name>
+		<documentation><manpage title='sundogd' section='8' manpath='/usr/share/man'/></documentation>
 	</template>
 </service>
 </service_bundle>

@@ -18,6 +18,7 @@
 	<stability value='Evolving'/>
 	<template>
 		<common_name><loctext xml:lang='C'>Sundog failover group</loctext></common_name>
+		<documentation><manpage title='sundog' section='8' manpath='/usr/share/man'/></documentation>
 	</template>
 </service>
 </service_bundle>

@@ -27,6 +27,7 @@
 	<stability value='Evolving'/>
 	<template>
 		<common_name><loctext xml:lang='C'>Sundog Oracle instance and listener</loctext></common_name>
+		<documentation><manpage title='sundog-cluster.yaml' section='5' manpath='/usr/share/man'/></documentation>
 	</template>
 </service>
 </service_bundle>

@@ -21,6 +21,7 @@
 	<stability value='Evolving'/>
 	<template>
 		<common_name><loctext xml:lang='C'>Sundog SMB share</loctext></common_name>
+		<documentation><manpage title='sundog-cluster.yaml' section='5' manpath='/usr/share/man'/></documentation>
 	</template>
 </service>
 </service_bundle>

@@ -30,6 +30,7 @@
 	<stability value='Evolving'/>
 	<template>
 		<common_name><loctext xml:lang='C'>Sundog shutdown order</loctext></common_name>
+		<documentation><manpage title='sundogd' section='8' manpath='/usr/share/man'/></documentation>
 	</template>
 </service>
 </service_bundle>

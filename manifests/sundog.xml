@@ -25,6 +25,7 @@
 	<stability value='Evolving'/>
 	<template>
 		<common_name><loctext xml:lang='C'>Sundog</loctext></common_name>
+		<documentation><manpage title='sundog' section='8' manpath='/usr/share/man'/></documentation>
 	</template>
 </service>
 </service_bundle>

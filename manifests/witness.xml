@@ -22,6 +22,7 @@
 	<stability value='Evolving'/>
 	<template>
 		<common_name><loctext xml:lang='C'>Sundog witness</loctext></common_name>
+		<documentation><manpage title='sundogd' section='8' manpath='/usr/share/man'/></documentation>
 	</template>
 </service>
 </service_bundle>

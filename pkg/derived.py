@@ -60,6 +60,7 @@ MANIFEST = """\
 	<stability value='Evolving'/>
 	<template>
 		<common_name><loctext xml:lang='C'>Sundog {title}</loctext></common_name>
+		<documentation><manpage title='sundog-cluster.yaml' section='5' manpath='/usr/share/man'/></documentation>
 	</template>
 </service>
 </service_bundle>

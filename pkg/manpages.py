@@ -9,6 +9,32 @@ from pathlib import Path
 from typing import Iterator, NamedTuple
 
 REFERENCE = Path(__file__).resolve().parents[1] / "docs/reference"
+_INTRODUCTION = """\
+# Description
+
+Sundog keeps services running when a host fails. A group is a set of resources, such as a pool, a zone and an address,
+that runs on one node at a time. Sundog checks each group, restarts what fails, and moves the group to a standby node if
+that does not help or if its node is lost.
+
+The command `sundog` operates the whole cluster from any node. To create a cluster, run `sundog init` on the first host.
+The groups are defined in /etc/sundog/cluster.yaml; see sundog-cluster.yaml(5).
+
+# Daily commands
+
+| command | purpose |
+| --- | --- |
+| `sundog status` | Show the problems, the nodes and where each group runs. |
+| `sundog explain GROUP` | Show why a group is in its state, and what to do. |
+| `sundog incident list` | List the outages. |
+| `sundog log` | Show the cluster's events. |
+| `sundog preflight` | Check that the standbys could take over. |
+| `sundog group add GROUP --zone ZONE` | Protect a running zone. |
+| `sundog group move GROUP --node NODE` | Switch a group over to another node. |
+| `sundog group clear GROUP` | Clear a group's failure after you have repaired its cause. |
+| `sundog node drain NODE` | Move all groups off a node before you work on it. |
+| `sundog node resume NODE` | Let the node run groups again. |
+| `sundog apply FILE` | Check a changed configuration, and activate it on all nodes. |
+"""
 
 
 class Page(NamedTuple):
@@ -17,6 +43,7 @@ class Page(NamedTuple):
     summary: str
     synopsis: str
     sources: tuple[str, ...]
+    introduction: str = ""
 
     @property
     def path(self) -> str:
@@ -24,7 +51,14 @@ class Page(NamedTuple):
 
 
 PAGES = (
-    Page("sundog", 8, "operate a Sundog cluster", "sundog [--control PATH] COMMAND [OPTIONS]", ("commands", "rights")),
+    Page(
+        "sundog",
+        8,
+        "operate a Sundog cluster",
+        "sundog [--control PATH] COMMAND [OPTIONS]",
+        ("commands", "rights"),
+        _INTRODUCTION,
+    ),
     Page("sundogd", 8, "the coordinator of a Sundog node", "svcadm enable -r sundog", ("daemons", "files", "events")),
     Page(
         "sundog-cluster.yaml",
@@ -35,6 +69,7 @@ PAGES = (
             "configuration",
             "placement",
             "resources",
+            *sorted(f"resources/{path.stem}" for path in REFERENCE.glob("resources/*.md")),
             "scripts",
             "monitors",
             "service-monitors",
@@ -58,8 +93,12 @@ def roff(page: Page, version: str, date: str) -> str:
         ".SH SYNOPSIS",
         convert_inline(f"`{page.synopsis}`"),
     ]
+    lines += convert_markdown(page.introduction)
     for source in page.sources:
-        lines += convert_markdown((REFERENCE / f"{source}.md").read_text(encoding="utf-8"))
+        markdown = (REFERENCE / f"{source}.md").read_text(encoding="utf-8")
+        if source.startswith("resources/"):
+            markdown = markdown.replace("# ", "# Resource type ", 1)
+        lines += convert_markdown(markdown)
     lines += [".SH SEE ALSO", ", ".join(f"\\fB{other.name}\\fR({other.section})" for other in PAGES if other != page)]
     text = "\n".join(lines) + "\n"
     # Headings and list items begin paragraphs of their own.

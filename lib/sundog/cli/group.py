@@ -8,6 +8,7 @@ import click
 
 from sundog import runtime
 from sundog.cli.parts import _waiting, accept_loss_option, cause_codes, completion, maintenance, silent_site_option
+from sundog.cli.parts._zone_completion import complete_group_zones, complete_unprotected_zones
 from sundog.cli.parts.cause_codes import has_older_leader
 from sundog.cli.parts.command_context import EXITS, FAILED, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
@@ -98,7 +99,13 @@ def force_option(handler: Callable[..., Any]) -> Callable[..., Any]:
 
 @command.command(epilog=EXITS)
 @click.argument("name")
-@click.option("--zone", multiple=True, metavar="ZONE", help="A zone that runs on any node; may be repeated.")
+@click.option(
+    "--zone",
+    multiple=True,
+    metavar="ZONE",
+    shell_complete=complete_unprotected_zones,
+    help="A zone that runs on any node; may be repeated.",
+)
 @click.option("--pool", "pools", multiple=True, metavar="POOL", help="All running zones of a pool; may be repeated.")
 @click.option(
     "--standby",
@@ -152,7 +159,14 @@ def add(
 
 @command.command(epilog=EXITS)
 @click.argument("name", shell_complete=completion.complete_groups)
-@click.option("--zone", "zones", multiple=True, metavar="ZONE", help="Remove only this zone; may be repeated.")
+@click.option(
+    "--zone",
+    "zones",
+    multiple=True,
+    metavar="ZONE",
+    shell_complete=complete_group_zones,
+    help="Remove only this zone; may be repeated.",
+)
 @click.option("--keep-running", is_flag=True, help="Stop nothing, and give the zones and pools back to their host.")
 @click.option("-n", "--dry-run", is_flag=True, help="Only show what would be removed.")
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")

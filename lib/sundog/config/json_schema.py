@@ -6,7 +6,7 @@ The schema accepts everything that `sundog check` accepts. Only `sundog check` v
 import re
 from typing import Mapping
 
-from sundog.config.fields import BadValue, Field, Word
+from sundog.config.fields import BadValue, Field, Quantity, Word
 from sundog.config.schema_shapes import (
     Integer,
     Key,
@@ -93,7 +93,10 @@ def scalar_schema(kind: type[Field]) -> Plain:
         return {"enum": [*kind.allowed, *numbers, *switches]}
     numeric = any(_accepts(kind, text) for text in (*_NUMBERS, *re.findall(r"[0-9]+", kind.example)))
     types = ["string", *(["number"] if numeric else []), *(["boolean"] if kind.is_boolean else [])]
-    return {"type": types if types[1:] else "string", "description": f"{kind.kind}: {kind.example}"}
+    schema: Plain = {"type": types if types[1:] else "string", "description": f"{kind.kind}: {kind.example}"}
+    if issubclass(kind, Quantity):
+        schema["pattern"] = rf"^[0-9]+(\.[0-9]+)?({'|'.join(kind.units)})$"
+    return schema
 
 
 def _accepts(kind: type[Field], value: object) -> bool:

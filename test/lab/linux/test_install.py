@@ -77,6 +77,7 @@ def test_pip_installs_upgrades_and_removes_sundog_as_the_manual_says(wheels):
         succeed(site, "rm -rf /opt/sundog /usr/local/bin/sundog")
         assert "Sundog runs on this host in single mode, as web1" in follow("Install on Linux")
         succeed(site, "/opt/sundog/bin/python -I -c 'import netifaces'")
+        succeed(site, "ls /opt/sundog/lib/python3*/site-packages/sundog/py.typed")
         configuration, commands = blocks("single.md", "Single mode on Linux")
         site.put("web1", "/root/single.yaml", configuration)
         succeed(site, f"cd /root\n{commands}")

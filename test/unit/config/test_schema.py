@@ -12,7 +12,7 @@ import yaml
 
 from sundog.cli.main import run
 from sundog.config import json_schema
-from sundog.config.fields import BadValue, Field
+from sundog.config.fields import BYTES, SECONDS, BadValue, Field
 from sundog.resource import RESOURCES
 
 TOP = Path(__file__).parents[3]
@@ -62,6 +62,10 @@ def test_schema_accepts_the_examples_in_the_manual(schema: Any, page: str) -> No
         ("zpool", "zpol", "data.type: enum"),
         ("pool: tank", "pool: tank, watch: off", ""),
         ("pool: tank", "pool: tank, watch: {every: 5s}", ""),
+        ("pool: tank", "pool: tank, watch: {every: tens}", "data.watch: anyOf"),
+        ("cluster: shop", "cluster: shop\ntiming: {timeout: tens}", "timing.timeout: pattern"),
+        ("cluster: shop", "cluster: shop\ntiming: {timeout: 1m30s}", "timing.timeout: pattern"),
+        ("cluster: shop", "cluster: shop\ntiming: {timeout: 1.5s}", ""),
         ("[n1]", "n1", "web.nodes: type"),
         ("pool: tank", "needs: []", "data: required"),
     ],
@@ -109,6 +113,8 @@ def test_schema_accepts_every_value_that_check_accepts(schema: Any) -> None:
         "11.4": 11.4,
         "yes": "yes",
         "off": "off",
+        **{word: word for word in ("never", "none", "auto", "unlimited")},
+        **{number + unit: number + unit for number in ("0", "1", "0.5", "030", "600") for unit in (*SECONDS, *BYTES)},
     }
     refused = {}
     for kind in (one for one in kinds(Field) if one.__module__.startswith("sundog.")):

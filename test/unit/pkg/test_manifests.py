@@ -1,5 +1,6 @@
 """The package delivers valid SMF manifests, all their methods, and a complete list of files."""
 
+import runpy
 import shlex
 import shutil
 import subprocess
@@ -14,6 +15,7 @@ from sundog.resource.parts.smf_instances import METHOD, method_line, param_names
 
 TOP = Path(__file__).parents[3]
 MANIFESTS = sorted((TOP / "manifests").glob("*.xml"))
+MANUAL_PAGES = runpy.run_path(str(TOP / "pkg/manpages.py"))["PAGES"]
 WRAPPERS = sorted((TOP / "smf").iterdir())
 
 
@@ -94,7 +96,7 @@ def test_service_properties_written_by_the_coordinator_match_the_manifest(type_n
 def test_manifest_has_nothing_that_would_not_reach_an_upgraded_host(name: str) -> None:
     """The coordinator rewrites only methods and properties. Dependencies and contexts belong in the hook `in_smf`."""
     rewritten = {"service", "exec_method", "property_group", "propval"}
-    descriptive = {"stability", "template", "common_name", "loctext"}
+    descriptive = {"stability", "template", "common_name", "loctext", "documentation", "manpage"}
     assert {element.tag for element in service(name).iter()} <= rewritten | descriptive
 
 
@@ -150,3 +152,17 @@ def test_only_root_may_change_the_commands_that_run_as_root() -> None:
     for path in [*MANIFESTS, *(TOP / "pkg/rbac").iterdir()]:
         assert "value_authorization" not in path.read_text()
         assert "solaris.smf.value" not in path.read_text()
+
+
+@pytest.mark.parametrize("path", MANIFESTS, ids=ids)
+def test_a_service_names_a_manual_page_that_the_package_delivers(path: Path) -> None:
+    named = {(one.attrib["title"], one.attrib["section"]) for one in ElementTree.parse(path).iter("manpage")}
+    assert named and named <= {(page.name, str(page.section)) for page in MANUAL_PAGES}
+
+
+@pytest.mark.parametrize("path", MANIFESTS, ids=ids)
+def test_importing_a_changed_manifest_disturbs_no_service(path: Path) -> None:
+    """svccfg refreshes the instances and the dependents of each manifest that has changed (lscf_bundle_import)."""
+    for element in ElementTree.parse(path).iter():
+        assert element.tag != "dependent"
+        assert "refresh" not in (element.get("name"), element.get("restart_on"))

@@ -186,3 +186,8 @@ def test_a_damaged_wheel_in_the_cache_is_not_used(
     damaged.write_bytes(b"cut off")
     with pytest.raises(wheels.FetchError, match="copy them into"):
         wheels.fetch(tmp_path)
+
+
+@pytest.mark.parametrize("path", ["usr/lib/sundog/carried.txt", "usr/lib/sundog/lib/sundog/py.typed"])
+def test_the_list_of_libraries_and_the_marker_for_type_checkers_are_delivered(path: str) -> None:
+    assert f" path={path} " in (TOP / "pkg/sundog.p5m").read_text()
