@@ -171,6 +171,7 @@ nav:
       - developer/design-notes.md
       - developer/add-a-type.md
       - developer/libraries.md
+      - developer/releasing.md
       - developer/lab.md
       - developer/lab-nodes.md
       - developer/simulation.md

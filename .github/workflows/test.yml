@@ -84,6 +84,17 @@ jobs:
           name: new-seeds
           path: build/test
 
+  advisories:
+    name: Advisories for the carried libraries
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: pipx run pip-audit --strict --disable-pip --require-hashes --requirement pkg/carried.txt
+
   python:
     name: test/run on Python ${{ matrix.python }}
     runs-on: ubuntu-24.04
