@@ -106,9 +106,10 @@ class MeteredOutages(GroupOutages):
             self._begin(step, entry["node"]).is_planned = is_planned
         if self.open is not None:
             self.open.add_record(step, added_s)
+        ended_at = max(step.began_at, min(self._counted_at, step.at))  # a new meter may date itself earlier
         self._last, self._last_at, self._counted_at, self._doubt_s = record, step.at, step.at - record.uncounted_s, 0.0
         if record.state in (RUNS, SERVES):
-            self._close(step._replace(position=closing.position), entry["node"], step.began_at, record.state == RUNS)
+            self._close(step._replace(position=closing.position), entry["node"], ended_at, record.state == RUNS)
 
     def _find_added_time(self, step: Step, record: ServiceRecord) -> Sequence[float]:
         """Return the time that the meter has counted since its last known record. Count any time before the meter."""
