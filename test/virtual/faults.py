@@ -7,7 +7,6 @@ from sundog.monitord.health_state import BAD, UNKNOWN, ProbeResult
 
 _RESOURCES = (("web", "data"), ("web", "ip"), ("web", "app"), ("db", "server"))
 _APPLICATIONS = _RESOURCES[2:]
-_EXTRA_RESOURCE = "      cache: {type: exec, start: /opt/cache, stop: /opt/cache stop, needs: [server]}\n"
 _COMMANDS = """
 group move {group} --node {node}
 group move {group}
@@ -37,6 +36,7 @@ class Faults:
     """
 
     changes = ("app", "server", "timeout", "cache")  # that `apply` makes
+    extra_resource = "      cache: {type: exec, start: /opt/cache, stop: /opt/cache stop, needs: [server]}\n"
 
     def __init__(self, cluster, script):
         self.cluster = cluster
@@ -85,7 +85,7 @@ class Faults:
             "app": re.sub(r"/opt/app \d+", f"/opt/app {number}", old),
             "server": re.sub(r"/opt/db \d+", f"/opt/db {number}", old),
             "timeout": re.sub(r"timeout: \d", f"timeout: {3 + number % 4}", old),
-            "cache": old.replace(_EXTRA_RESOURCE, "") if _EXTRA_RESOURCE in old else old + _EXTRA_RESOURCE,
+            "cache": old.replace(self.extra_resource, "") if self.extra_resource in old else old + self.extra_resource,
         }
         name = self.script.choice("change", self.changes)
         path = self.cluster.tmp_path / f"{name}-{number}.yaml"

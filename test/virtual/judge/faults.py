@@ -6,6 +6,7 @@ from contextlib import suppress
 
 from virtual.faults import Faults
 from virtual.judge.applications import FAILS, NEEDS, NEVER_ANSWERS
+from virtual.judge.shapes import add_frequent_checks
 
 _COMMANDS = """
 group move {group} --node {node}
@@ -29,6 +30,7 @@ class ClientFaults(Faults):
 
     #: A change of the timeout needs an operator if it reaches a node without a coordinator.
     changes = ("app", "server", "cache")
+    extra_resource = add_frequent_checks(Faults.extra_resource)
 
     def __init__(self, cluster, script, client):
         super().__init__(cluster, script)

@@ -14,6 +14,7 @@ from virtual.two_sites import SiteCluster
 CHECK_INTERVAL_S = 2.0
 CHECK_TIMEOUT_S = 1.0
 START_WAIT_S = 4.0
+_EVERY = f"every: {CHECK_INTERVAL_S:g}s, within: {CHECK_TIMEOUT_S:g}s"
 _PING = "quorum: {arbiter: ping, targets: [192.0.2.254]}\n"
 
 
@@ -64,12 +65,14 @@ def choose_shape(seed):
     return names[seed // 2 % len(names)]
 
 
+def add_frequent_checks(source):
+    return re.sub(r"(type: (zpool|floating-ip|exec|zfs-replica),)", rf"\1 watch: {{{_EVERY}}},", source)
+
+
 def build_source(shape, timeout_s):
-    every = f"every: {CHECK_INTERVAL_S:g}s, within: {CHECK_TIMEOUT_S:g}s"
-    source = re.sub(r"(type: (zpool|floating-ip|exec|zfs-replica),)", rf"\1 watch: {{{every}}},", SHAPES[shape])
-    source = source.replace("timeout: 4s", f"timeout: {timeout_s:g}s")
+    source = add_frequent_checks(SHAPES[shape]).replace("timeout: 4s", f"timeout: {timeout_s:g}s")
     source = source.replace("stop: /opt/db stop", "stop: /opt/db stop, probe: /opt/db ping")
-    return ALERTS + source.replace("resource: app", f"resource: app, {every}, start_wait: {START_WAIT_S:g}s")
+    return ALERTS + source.replace("resource: app", f"resource: app, {_EVERY}, start_wait: {START_WAIT_S:g}s")
 
 
 class _ReplicaCluster(SiteCluster):
