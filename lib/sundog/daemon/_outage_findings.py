@@ -50,14 +50,15 @@ class OutageFindings:
         text = msg("{node} records the downtime of group {group}", group=self._group, node=self._node)
         return make_entry("SERVICE-RECORD", "notice", text, self._group, self._node)
 
-    def list_new(self, assessment: ServiceAssessment, checks: Sequence[CheckEvidence]) -> Iterator[Entry]:
+    def list_new(self, assessment: ServiceAssessment, checks: Sequence[CheckEvidence], served: bool) -> Iterator[Entry]:
+        """If the group has `served` since its start, one bad result is no finding, even from a new monitord."""
         for check in checks:
             run = self._owner.checks.bad_results.find(self._group, check.name)
             if check.name in assessment.failures and check.failure and not check.is_ignored:
                 cause = assessment.failures[check.name]
                 unavailable = check.result.unavailable.code if check.result and check.result.unavailable else ""
                 yield from self._describe(SERVICE_DOWN, cause, check.name, unavailable, self._find_wait(check, cause))
-            elif run and check.name in assessment.warming_up and check.was_last_bad:
+            elif run and check.name in assessment.warming_up and check.was_last_bad and not served:
                 reason = msg("health check {check} has not passed since it failed", check=check.name)
                 cause = Cause(codes.OTHER, detail=join(": ", filter(None, (reason, run.message))))
                 yield from self._describe(SERVICE_WAITS, cause, check.name)
