@@ -44,7 +44,7 @@ class TrueOutage:
     is_owner_lost: bool = False  # a node that ran or started the group was off or paused meanwhile
     #: A check failed for the second time, a start failed for good, or the owner had been off for the timeout.
     confirmation: Optional[Sighting] = None
-    failed_check: Optional[Sighting] = None  # the first confirmation by a check
+    failed_check: Optional[Sighting] = None  # the first confirmation by a check, unless it was lost with its node
 
     @property
     def seconds(self):
@@ -126,6 +126,7 @@ class Client:
         self.silent = {group: Periods() for group in NEEDS}  # when its requests timed out
         self.unwatched = {group: Periods() for group in NEEDS}  # when it had started, and its check was overdue
         self._checked_at = dict.fromkeys(NEEDS, math.inf)
+        self._leaving = set()  # the coordinators that were disabled, which `svcadm enable` does not undo
         self.departures = Periods()  # when any node was being shut down
         self.shutdowns = Periods()  # when all nodes that were still running were being shut down
         for machine in cluster.machines:
@@ -211,9 +212,10 @@ class Client:
         if self.cabling:
             self._observe_paths(now)
         running = [one for one in self.cluster.machines if one.is_running and not one.is_paused]
-        if any(one.smf.disabled == [True] for one in running):
+        self._leaving.update(one.coordinator for one in running if one.smf.disabled == [True])
+        if any(one.coordinator in self._leaving for one in running):
             self.departures.mark(now)
-        if running and all(one.smf.disabled == [True] for one in running):
+        if running and all(one.coordinator in self._leaving for one in running):
             self.shutdowns.mark(now)
         for group in NEEDS:
             self._request(group, now)
@@ -266,6 +268,14 @@ class Client:
         elif not host:
             self._follow(outage, now)
 
+    def _is_lost_with_its_node(self, sighting, now):
+        """Return whether a node has gone down without ever having been able to report what it saw."""
+        if self.cluster[sighting.node].is_on:
+            return False
+        mute = Periods()
+        mute.spans = [*self.absent[sighting.node].spans, *self.cut_off[sighting.node].spans]
+        return mute.extend_back(now - POLL_S, POLL_S) < sighting.at + REPORT_DELAY_S
+
     def _follow(self, outage, now):
         owner = self.cluster[outage.node]
         started = self._started[outage.group]
@@ -278,6 +288,8 @@ class Client:
                 outage.lost_at = min(outage.lost_at, absent_at)
             elif now < outage.revealed_at + REPORT_DELAY_S:
                 outage.lost_at = min(outage.lost_at, now - POLL_S)
+        if outage.failed_check and self._is_lost_with_its_node(outage.failed_check, now):
+            outage.failed_check = None
         if started != [outage.node]:
             outage.revealed_at = min(outage.revealed_at, now)
         if not started and now > outage.lost_at + self.timeout_s:
