@@ -43,7 +43,7 @@ def main(arguments: Sequence[str] = ()) -> None:
         carried = wheels.fetch()
     except wheels.FetchError as error:
         sys.exit(f"pkg/build: {error}")
-    pythons = interpreter.find_pythons()
+    pythons = interpreter.find_pythons()[-1:]  # a node runs only its newest Python
     actions = layout.lay_out(layout.Source(TOP, TOP / "lib"), release, carried, pythons, PROTO)
     print(f"byte code for: {', '.join(Path(python).name for python in pythons) or 'no Python'}")
     manifest = OUT / "sundog.p5m"

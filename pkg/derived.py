@@ -12,6 +12,7 @@ sys.path.insert(0, str(TOP / "lib"))
 import click  # noqa: E402
 from replies_page import render_page, render_type  # noqa: E402
 
+from sundog._facets import FACETS  # noqa: E402
 from sundog.cli.main import sundog  # noqa: E402
 from sundog.codes import SECTIONS  # noqa: E402
 from sundog.config.schema import PluginSections  # noqa: E402
@@ -36,6 +37,8 @@ CONTROL = TOP / "docs/reference/control.md"
 BEGIN_OPERATIONS = "<!-- written by pkg/generate from lib/sundog/control/operation_table.py -->\n"
 EVENTS = TOP / "docs/reference/events.md"
 BEGIN_EVENTS = "<!-- written by pkg/generate from lib/sundog/codes -->\n"
+PACKAGE = TOP / "docs/reference/package.md"
+BEGIN_FACETS = "<!-- written by pkg/generate from lib/sundog/_facets.py -->\n"
 COMMANDS = "# Commands\n\n<!-- written by pkg/generate from the help of the commands -->\n"
 SUMMARIES = '''\
 """The summary of each subcommand, so that the help need not import them all. Written by pkg/generate; do not edit."""
@@ -79,6 +82,7 @@ def files() -> dict[Path, str]:
         **{RESOURCE_PAGES / f"{name}.md": render_resource_page(name) for name in RESOURCES.names()},
         EVENTS: replace_section(EVENTS, BEGIN_EVENTS, render_codes()),
         CONTROL: replace_section(CONTROL, BEGIN_OPERATIONS, render_operations()),
+        PACKAGE: replace_section(PACKAGE, BEGIN_FACETS, render_facets()),
         TOP / "docs/reference/replies.md": render_page(),
         TOP / "docs/reference/commands.md": COMMANDS + "".join(render_commands(sundog, "sundog")),
         TOP / "lib/sundog/cli/_summaries.py": SUMMARIES.format(rows="".join(render_summaries())),
@@ -110,6 +114,12 @@ def replace_section(page: Path, mark: str, lines: Iterator[str]) -> str:
     if not begin or not end:
         raise SystemExit(f"{page} lacks the comments that mark where its generated table goes")
     return before + mark + "".join(line + "\n" for line in lines) + END + after
+
+
+def render_facets() -> Iterator[str]:
+    yield "| facet | delivers |"
+    yield "| --- | --- |"
+    yield from (f"| `{facet}` | {purpose} |" for facet, (purpose, _) in FACETS.items())
 
 
 def render_operations() -> Iterator[str]:

@@ -5,22 +5,32 @@ files are compiled.
 """
 
 import re
+import runpy
 import subprocess
 import zipfile
 from pathlib import Path
-from typing import Iterable, Iterator, NamedTuple, Sequence
+from typing import Any, Iterable, Iterator, NamedTuple, Sequence
 
 import manpages
 from pkgfmt import Action, parse
 
 LIBRARY = "usr/lib/sundog/lib"
 EXCLUDED_DIRECTORIES = {"tests", "testing", "_yaml"}
+#: These serve only tests, or Windows.
+EXCLUDED_FILES = {"click/testing.py", "click/_winconsole.py"}
 #: These libraries read their own version, and cannot be imported without their METADATA file.
 NEED_METADATA = {"pg8000", "scramp"}
 #: These wheels have no licence file. The comment at the top of the named module states copyright and licence.
 LICENCE_IN_HEADER = {"pyserial": "serial/__init__.py"}
 #: The upgrade service compiles missing byte code, then restarts the daemons. No group moves.
 RESTART = (("restart_fmri", "svc:/system/sundog/upgrade:default"),)
+_CONSOLE = "svc:/system/sundog/console:default"
+#: For any other facet, the upgrade service only compiles. A restart would take a driver from a running daemon.
+FACET_ACTUATORS = {
+    "sundog.console": (*RESTART, ("disable_fmri", _CONSOLE)),
+    "sundog.japanese": (("restart_fmri", _CONSOLE),),
+    "sundog.manual": (("restart_fmri", _CONSOLE),),
+}
 
 #: An action of the manifest, and the content of its payload.
 Item = tuple[Action, bytes]
@@ -51,9 +61,41 @@ def lay_out(
     for wheel in wheels:
         items += from_wheel(wheel)
     discard_outdated_byte_code(source, proto)
-    actions = write(items, proto)
+    table = read_facet_table(source)
+    actions = write([*items, *facet_files(table.get("FACETS", ()))], proto)
     tags = sorted({compile_with(python, proto) for python in pythons})
-    return [*actions, *byte_code(actions, tags, proto), *write([tags_file(tags)], proto)]
+    actions += [*byte_code(actions, tags, proto), *write([tags_file(tags)], proto)]
+    return [with_facets(action, table["find_facets"](dotted_name(action))) for action in actions] if table else actions
+
+
+def measure_footprint(actions: Iterable[Action], proto: Path) -> tuple[int, int]:
+    """Return the bytes in all files of a package that is laid out in `proto`, and those that no facet removes."""
+    files = [(action, (proto / action.payload).stat().st_size) for action in actions if action.kind == "file"]
+    core = [size for action, size in files if not any(name.startswith("facet.") for name, _ in action.pairs)]
+    return sum(size for _, size in files), sum(core)
+
+
+def read_facet_table(source: Source) -> dict[str, Any]:
+    """Return the names of sundog/_facets.py. The lab also lays out earlier releases, which have no such file."""
+    path = source.library / "sundog/_facets.py"
+    return runpy.run_path(str(path)) if path.exists() else {}
+
+
+def dotted_name(action: Action) -> str:
+    """Return the name by which the table of facets knows a file. Byte code and metadata have that of their module."""
+    path = "".join(action.values("path")).removeprefix(f"{LIBRARY}/")
+    return re.sub(r"__pycache__/|-[^/]*\.dist-info", "", path).replace("/", ".")
+
+
+def with_facets(action: Action, facets: Iterable[str]) -> Action:
+    return action._replace(pairs=action.pairs + tuple((f"facet.{facet}", "true") for facet in facets))
+
+
+def facet_files(facets: Iterable[str]) -> Iterator[Item]:
+    """Yield the files that show a host which facets are on."""
+    for facet in facets:
+        action = with_facets(file_action(f"usr/lib/sundog/facets/{facet}"), [facet])
+        yield action._replace(pairs=action.pairs + FACET_ACTUATORS.get(facet, RESTART)), b""
 
 
 def lay_out_clusterpro(source: Source, release: Release, proto: Path) -> list[Action]:
@@ -111,7 +153,7 @@ def from_wheel(wheel: Path) -> Iterator[Item]:
     name = wheel.name.split("-")[0].lower()
     licence = b""
     with zipfile.ZipFile(wheel) as files:
-        for path in map(Path, sorted(files.namelist())):
+        for path in map(Path, sorted(set(files.namelist()) - EXCLUDED_FILES)):
             is_metadata = path.name == "METADATA" and name in NEED_METADATA
             if path.parts[0].endswith(".dist-info") and not is_metadata:
                 if re.match("licen[cs]e", path.name, re.IGNORECASE) and path.name != "licenses":

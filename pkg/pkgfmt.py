@@ -50,6 +50,8 @@ def line(action: Action) -> str:
         name, value = pair
         if name.startswith("variant."):
             return 7, name, value
+        if name.startswith("facet."):
+            return 6, name, value
         if len(action.values(name)) > 1 and action.kind != "depend":
             return 5, name, value
         if action.kind == "depend":

@@ -296,6 +296,13 @@ class Family:
             return []
         from importlib.util import find_spec
 
+        from sundog import _facets
+
+        try:
+            for package in needs:
+                _facets.require(_facets.find_missing(package))
+        except SundogError as error:
+            return [Problem(error.what, error.remedy)]
         return [
             Problem(
                 msg(

@@ -30,7 +30,15 @@ if __name__ == "__main__":
         sys.dont_write_bytecode = True  # only bytecode.py writes there
     module = sys.argv[2]
     del sys.argv[1:3]
+    from sundog import _facets
+
+    sys.meta_path.append(_facets.LastFinder())
     try:
         run(module)
+    except ModuleNotFoundError as error:
+        if not hasattr(error, "remedy"):
+            raise
+        sys.stderr.write(f"sundog: {error}\n")
+        sys.exit(96)  # SMF does not retry
     finally:
         gc.freeze()  # otherwise Python scans all modules for garbage several times at exit

@@ -5,6 +5,7 @@ from typing import Optional, Sequence, Sized
 
 import click
 
+from sundog import _facets
 from sundog.cli.parts import completion
 from sundog.cli.parts.command_context import BAD, EXITS, Session, json_option, pass_session
 from sundog.config.fault_tolerance import describe_fault_tolerance, voters
@@ -16,6 +17,7 @@ from sundog.config.validation_errors import ERROR, RISK, WARNING, ConfigError, P
 from sundog.control.client import PACEMAKER_FILE, NoDaemon
 from sundog.errors import SundogError
 from sundog.messages import join, msg, msg_plural
+from sundog.resource.parts._needed_facets import list_missing_facets
 from sundog.resource.parts.platform_limits import describe_host_limits
 from sundog.support.host_check import ACTIVE_CONFIG, HostCheckResult, check_host, read_configuration
 
@@ -66,6 +68,7 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
     host = check_host(reading.cluster) if here else HostCheckResult()
     # Not an error, because the file may be meant for other hosts. With --here, they are missing prerequisites.
     limits = describe_host_limits(reading.cluster) if reading.cluster else []
+    limits += map(str, list_missing_facets(reading.cluster)) if reading.cluster else ()
     refusals, unchecked = (
         check_on_nodes(session, reading.cluster)
         if reading.cluster and file != ACTIVE_CONFIG and not offline
@@ -98,6 +101,7 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
         *(votes.assumptions() if votes and explain else ()),
         *(() if here else (msg("not on this host: {text}", text=text) for text in limits)),
         *host.lines,
+        *_describe_facets(),
         *refusals,
         *unchecked,
         msg("{file}: the nodes refuse it; it cannot be applied", file=file)
@@ -129,6 +133,13 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
         },
     )
     return 0 if ok else BAD
+
+
+def _describe_facets() -> list[str]:
+    """Name all optional parts that this host lacks, whether or not the configuration needs them."""
+    names = ", ".join(filter(_facets.is_off, _facets.FACETS))
+    text = msg("this host lacks the optional parts {names}; 'pkg change-facet NAME=true' adds one", names=names)
+    return [text] if names else []
 
 
 def _find_moved_votes(session: Session) -> tuple[str, list[str]]:
@@ -200,7 +211,7 @@ def report_host_check(
     ok = not host.lacks and not errors
     summary = summary or msg("{summary}; there is no {file} yet", summary=host.summary, file=ACTIVE_CONFIG)
     session.print_result(
-        join("\n", [*map(str, errors), *host.lines, summary]),
+        join("\n", [*map(str, errors), *host.lines, *_describe_facets(), summary]),
         {
             "ok": ok,
             "problems": [problem.plain() for problem in errors],

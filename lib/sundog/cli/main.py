@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Mapping, Optional, Sequence
 
 import click
 
+from sundog import _facets
 from sundog.cli.parts import dialogue
 from sundog.cli.parts.command_context import BAD, EXITS, FAILED, NO_DAEMON, Failed, Session, as_json
 from sundog.control.client import CONTROL, NoDaemon
@@ -28,10 +29,11 @@ from sundog.system.output import run_with_output
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
-#: Every other module in this directory is a subcommand, and defines `command`.
+_OPTIONAL_FILES = [f"{module.rpartition('.')[2]}.py" for module in _facets.list_commands()]
+#: Every other module in this directory is a subcommand, and defines `command`. An optional one may be absent.
 SUBCOMMANDS: Mapping[str, str] = {
     file[:-3].replace("_", "-"): f"sundog.cli.{file[:-3]}"
-    for file in sorted(os.listdir(os.path.dirname(__file__)))
+    for file in sorted([*os.listdir(os.path.dirname(__file__)), *_OPTIONAL_FILES])
     if file.endswith(".py") and file[0].isalpha() and file != "main.py"
 }
 
@@ -68,6 +70,17 @@ def show_usage_error(error: click.ClickException) -> None:
     click.echo(format_usage_error(error, current_language()), err=True)
 
 
+def _build_refusal(name: str, error: SundogError) -> click.Command:
+    """Return a stand-in for a command whose optional part is missing. It takes any arguments, and raises the error."""
+
+    def refuse(words: Sequence[str]) -> None:
+        raise error
+
+    words = click.Argument(["words"], nargs=-1)
+    settings = {"ignore_unknown_options": True}
+    return click.Command(name, settings, callback=refuse, params=[words], add_help_option=False)
+
+
 class LazyCommandGroup(click.Group):
     """A command group that imports a subcommand only when it is needed, and lists the subcommands by task."""
 
@@ -77,7 +90,12 @@ class LazyCommandGroup(click.Group):
     def get_command(self, ctx: click.Context, cmd_name: str) -> Optional[click.Command]:
         if cmd_name not in SUBCOMMANDS:
             return None
-        command: click.Command = import_module(SUBCOMMANDS[cmd_name]).command
+        try:
+            command: click.Command = import_module(SUBCOMMANDS[cmd_name]).command
+        except ModuleNotFoundError as error:
+            if not isinstance(error, SundogError):
+                raise
+            return _build_refusal(cmd_name, error)
         return with_localised_help(command)
 
     def _list_summaries(self, ctx: click.Context, prefix: str, width: int) -> dict[str, str]:

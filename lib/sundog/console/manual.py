@@ -22,6 +22,8 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 
+from sundog import _facets
+from sundog._missing_facet import MissingFacet
 from sundog.console.request_context import HttpRefusal
 from sundog.messages import msg
 from sundog.version import VERSION
@@ -152,6 +154,9 @@ def routes() -> list[Route]:
     # Starlette runs this in a thread, so that a long page does not block the event streams.
     def show_page(request: Request) -> Response:
         name = request.path_params["name"] or "index.html"
+        if _facets.is_off(_facets.MANUAL):
+            missing = MissingFacet(_facets.MANUAL)
+            raise HttpRefusal(404, missing.what, missing.remedy)
         try:
             return Response(manual.read(name), media_type=_MEDIA_TYPES[posixpath.splitext(name)[1]])
         except (KeyError, OSError):

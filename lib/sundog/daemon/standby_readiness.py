@@ -12,6 +12,7 @@ from functools import partial
 from typing import Collection, Mapping, Optional, Protocol, Sequence
 
 from sundog import kinds
+from sundog._missing_facet import MissingFacet
 from sundog.config.model import Cluster, Group, Resource
 from sundog.core.group import readiness
 from sundog.core.group.readiness import (
@@ -50,6 +51,7 @@ from sundog.health.health_check_problems import describe_standby_warning
 from sundog.health.problem import Problem
 from sundog.messages import join, msg
 from sundog.resource import trait
+from sundog.resource.parts._needed_facets import list_missing_facets
 from sundog.resource.parts.preflight import ADVISORY, AFTER_FAILURE, GroupCheck
 from sundog.system import host_speed
 from sundog.units import SERVICE_PENDING, UnitStates
@@ -94,6 +96,7 @@ class Readiness:
         self._checked: FindingsByGroup = {}
         self._advisory: FindingsByGroup = {}
         self._network: FindingsByGroup = {}  # these last until a check that began later has ended
+        self._missing_facets: list[MissingFacet] = []
         self._reported: dict[str, str] = {}
         self._reported_at = float("-inf")
         self._online: set[str] = set()
@@ -236,6 +239,7 @@ class Readiness:
         earlier_network = dict(self._network)
 
         def run() -> FindingsByGroup:
+            self._missing_facets = list_missing_facets(cluster, self.name)
             if tidies:
                 groups = [replace(one.group, resources=tuple(one.resources)) for one in checks]
                 self.host.tidy_standby(groups, {one.group.name: one.known for one in checks})
@@ -346,6 +350,7 @@ class Readiness:
         daemon = self.daemon
         names = [group.name for group in self._standby_groups()]
         of_node = node_findings.list_host_findings(daemon)
+        of_node += [Finding("software-missing", "", WARNING, one.what, one.remedy) for one in self._missing_facets]
         if self.handed_over:
             of_node.append(Finding("shutting-down", "", ERROR, vote_handover.SHUTDOWN_REASON))
         if daemon.host_health.unready_reason:
@@ -383,7 +388,11 @@ class Readiness:
             for one in findings:
                 by_resource.setdefault((name, one.resource), []).append(kinds.Problem(one.text, one.remedy))
         of_standby = [describe_standby_warning(*key, self.name, problems) for key, problems in by_resource.items()]
-        return [*of_standby, *self.of_owner.list_problems()]
+        of_package = [
+            Problem("check-warning", one.fields["facet"], self.name, one.what, one.remedy)
+            for one in self._missing_facets
+        ]
+        return [*of_standby, *of_package, *self.of_owner.list_problems()]
 
     async def _report_regularly(self) -> None:
         """No event announces that failfast has fallen silent."""

@@ -8,6 +8,8 @@ import os
 import sys
 from typing import Mapping
 
+from sundog import _facets
+
 ENGLISH = "en"
 #: A language for tests, which shows whether a text has an ID. ISO 639 reserves this code for local use.
 PSEUDO = "qps"
@@ -37,4 +39,5 @@ def _is_wrong_encoding(environment: Mapping[str, str], encoding: str) -> bool:
 
 def current_language() -> str:
     """Return the language of this process."""
-    return choose_language(os.environ, getattr(sys.stdout, "encoding", None) or "ascii")
+    language = choose_language(os.environ, getattr(sys.stdout, "encoding", None) or "ascii")
+    return ENGLISH if language == "ja" and _facets.is_off(_facets.JAPANESE) else language

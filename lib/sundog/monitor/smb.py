@@ -3,6 +3,8 @@
 import os
 from typing import Annotated, Any, NamedTuple, Optional, Sequence
 
+from sundog import _facets
+from sundog._missing_facet import MissingFacet
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import FileLevel, PasswordFile, Port, ServerHost
 from sundog.messages import msg
@@ -44,6 +46,10 @@ def objection(params: Params, zone: str) -> str:
     return msg("level write needs 'share'") if params.level == "write" and params.share is None else ""
 
 
+def _list_facets(params: Params) -> list[str]:
+    return [] if params.user is None else [_facets.SMB]
+
+
 def ask(p: Params, call: CheckContext) -> str:
     dialect = negotiate_any_dialect(p, call)
     speaks = (
@@ -53,6 +59,9 @@ def ask(p: Params, call: CheckContext) -> str:
     )
     if p.user is None:
         return speaks
+    if _facets.is_off(_facets.SMB):
+        missing = MissingFacet(_facets.SMB)
+        raise CheckInconclusive(missing.what, missing.remedy, tells=True)
     try:
         return check_session(p, call, p.user, load_smb3_session())
     except LibraryError as error:

@@ -1,13 +1,14 @@
-"""pkg(1): install, update, uninstall, list, info, publisher and set-publisher (pkg5, client.py)."""
+"""pkg(1): install, update, uninstall, list, info, and the commands for publishers and facets (pkg5, client.py)."""
 
 import fcntl
 import os
 import sys
 from contextlib import contextmanager
+from fnmatch import fnmatchcase
 from functools import partial
 from typing import Callable, Iterator, Sequence
 
-from sunlab.ips import plan
+from sunlab.ips import _facets, plan
 from sunlab.ips._new_boot_environment import install_into_clone
 from sunlab.ips.actuators import Actuators
 from sunlab.ips.command import USAGE, Options, dispatch, parse
@@ -66,6 +67,52 @@ def uninstall(argv: list[str]) -> int:
         if "-I" not in options:
             plan.check_children(installation, has_temporary_origins=False)
         return _execute(installation, options, [], plan.plan_uninstall(installation, patterns), lambda _: b"")
+
+
+def _change_facet(argv: list[str]) -> int:
+    options, settings = parse(argv, "Ig:nqv", (*IGNORED_OPTIONS, "accept", "no-refresh"))
+    values = {"true": True, "false": False, "none": None}
+    if not settings or any(setting.partition("=")[2].lower() not in values for setting in settings):
+        raise PkgError("facets must to be of the form 'facet....=[True|False|None]'", USAGE)
+    with _lock_image() as installation:
+        if "-I" not in options:
+            plan.check_children(installation, "-g" in options)
+        for name, _, word in (setting.partition("=") for setting in settings):
+            name = _facets.PREFIX + name.removeprefix(_facets.PREFIX)
+            installation._planned_facets.pop(name, None)
+            if (value := values[word.lower()]) is not None:
+                installation._planned_facets[name] = value
+        if installation._planned_facets == installation._facets:
+            _print_unless_quiet(options, "No updates necessary for this image.")
+            return NOTHING_TO_DO
+        planner = plan.Planner(installation, options.get("-g", []))
+        planner.chosen = dict(installation.packages)
+        changed = [one for one in planner.chosen.values() if any(installation.difference([one], []))]
+        # pkg downloads all files before it changes any.
+        added = [action.payload for action in installation.difference(changed, []).added if action.kind == "file"]
+        payloads = {digest: planner.payload(digest) for digest in added}
+        return _execute(installation, options, changed, [], payloads.__getitem__)
+
+
+def _list_facets(argv: list[str]) -> int:
+    options, patterns = parse(argv, "Hai")
+    installation = Installation()
+    names = set() if "-i" in options else set(installation._facets)
+    if "-a" in options or "-i" in options:
+        actions = (action for manifest in installation.packages.values() for action in manifest.actions)
+        names |= {name for action in actions for name, _ in action.pairs if name.startswith(_facets.PREFIX)}
+    if patterns:
+        wanted = [_facets.PREFIX + pattern.removeprefix(_facets.PREFIX) for pattern in patterns]
+        names = {name for name in names if any(fnmatchcase(name, pattern) for pattern in wanted)}
+        names |= {name for name in wanted if not set(name) & set("*?")}
+        if not names:
+            raise PkgError("no matching facets found")
+    if "-H" not in options:
+        sys.stdout.write(f"{'FACET':64} VALUE SRC\n")
+    for name in sorted(names):
+        is_on, source = _facets.look_up(name, installation._facets)
+        sys.stdout.write(f"{name.removeprefix(_facets.PREFIX):64} {is_on!s:5} {source}\n")
+    return 0
 
 
 def _execute(
@@ -212,6 +259,8 @@ def main(argv: list[str]) -> int:
             "install": partial(install_or_update, False),
             "update": partial(install_or_update, True),
             "uninstall": uninstall,
+            "change-facet": _change_facet,
+            "facet": _list_facets,
             "list": list_packages,
             "info": info,
             "publisher": publisher,

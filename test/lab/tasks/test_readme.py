@@ -15,6 +15,7 @@ from lab import checkout
 from lab.checkout import CHECKOUT
 from lab.site import Site
 from lab.terminal import CODE, Step, Terminal
+from sundog.kinds import ALERTS
 from sundog.version import VERSION
 from sunlab.lab import Lab
 
@@ -22,6 +23,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 
 README = (checkout.TOP / "README.md").read_text(encoding="utf-8")
 TUTORIAL = (checkout.TOP / "docs/first-cluster.md").read_text(encoding="utf-8")
+INSTALL = (checkout.TOP / "docs/install.md").read_text(encoding="utf-8")
 UPGRADE = (checkout.TOP / "docs/upgrade.md").read_text(encoding="utf-8")
 HOSTS = ("n1", "n2")
 WITHIN_S = 120
@@ -169,9 +171,30 @@ def commit_later_version(tree: Path) -> None:
     checkout.commit(tree)
 
 
-@pytest.mark.smoke
-def test_the_readme_leads_from_a_checkout_to_a_failover_and_an_upgrade(site: Site, tmp_path: Path) -> None:
+def assert_only_the_standby_misses_a_driver(site: Site, package: str, cluster: str) -> None:
+    """n1 runs the group and gets the driver. Commands on n1 must name n2, until n2 has the driver too."""
+    add = f"pkg change-facet -I -g {package} sundog.driver.snmp=true"
+    missing = "sundog.driver.snmp is not installed on n2"
+    run(site, "n1", add)
+    write(site, "n1", "/root/cluster.yaml", f"{cluster}alerts:\n  traps: {ALERTS.module('snmp').EXAMPLE}\n")
+    assert missing in run(site, "n1", "sundog apply --yes /root/cluster.yaml 2>&1")
+    assert missing in site.sh("n2", "sundog check --here", check=False)
+    for command in ("sundog preflight web", "sundog health"):
+        site.until(command, lambda line=command: missing in site.sh("n1", line, check=False), WITHIN_S)
+        assert "installed on n1" not in site.sh("n1", command, check=False)
+    coordinator = site.pid("n2")
+    run(site, "n2", add)
+    site.until("n2 has the driver", lambda: missing not in site.sh("n1", "sundog health", check=False), WITHIN_S)
+    assert site.pid("n2") == coordinator
+
+
+@pytest.mark.parametrize("has_facets", [pytest.param(True, marks=pytest.mark.smoke), False], ids=["whole", "smallest"])
+def test_the_readme_leads_from_a_checkout_to_a_failover_and_an_upgrade(
+    site: Site, tmp_path: Path, has_facets: bool
+) -> None:
     (installation,) = blocks(README, "Install on two hosts")
+    if not has_facets:
+        installation += blocks(INSTALL, "Leave out optional parts")[0].strip() + "  # on each host\n"
     for heading in ("Create the cluster", "Add the second node", "Start the cluster"):
         installation += blocks(TUTORIAL, heading)[0]
     zone, preparation = blocks(TUTORIAL, "Create the pool and the zone")
@@ -235,3 +258,8 @@ def test_the_readme_leads_from_a_checkout_to_a_failover_and_an_upgrade(site: Sit
         lambda: "label second" in (site.sh(host, "cat /var/tmp/label", check=False) for host in HOSTS),
         WITHIN_S,
     )
+    if not has_facets:
+        sizes = run(site, "n2", "find /usr/lib/sundog -type f -printf '%s\\n'")
+        assert sum(map(int, sizes.split())) < 20 << 20
+        assert_serves(site, "n1")
+        assert_only_the_standby_misses_a_driver(site, newer, run(site, "n1", "cat /root/cluster.yaml"))

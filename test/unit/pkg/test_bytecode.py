@@ -95,3 +95,12 @@ def test_the_newest_python_with_byte_code_is_chosen(tmp_path: Path, installed, c
         (tmp_path / f"lib/sundog/__pycache__/launch.cpython-3{minor}.pyc").touch()
     text = (TOP / "pkg/python").read_text().replace("/usr/bin", str(tmp_path)).replace("/usr/lib/sundog", str(tmp_path))
     assert subprocess.check_output(["/bin/sh", "-c", text], text=True) == f"{chosen}\n"
+
+
+@pytest.mark.skipif(sys.version_info < (3, 11), reason="earlier Pythons write one entry for each line")
+def test_a_merged_line_table_is_shorter_and_keeps_every_line() -> None:
+    text = "def f(a):\n    with a:\n        return g(\n" + "\n" * 5000 + "a" + " + a.b" * 40 + ")\n"
+    code = compile(text, "f.py", "exec")
+    before, after = code.co_consts[0], bytecode._merge_line_entries(code).co_consts[0]
+    assert [place[0] for place in after.co_positions()] == [place[0] for place in before.co_positions()]
+    assert len(after.co_linetable) < len(before.co_linetable) / 2

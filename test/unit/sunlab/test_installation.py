@@ -1,9 +1,10 @@
-"""The lab's pkg removes directories as pkg5 does (actions/directory.py)."""
+"""The lab's pkg removes directories and follows facets as pkg5 does (actions/directory.py, _varcet.c)."""
 
 from pathlib import Path
 
 import pytest
 
+from sunlab.ips._facets import is_allowed
 from sunlab.ips.installation import Installation
 from sunlab.ips.manifest import Manifest, PkgError
 
@@ -22,3 +23,18 @@ def test_package_stays_installed_while_its_directory_is_a_mount_point(tmp_path, 
     mounted.clear()
     Installation(tmp_path).change([], ["thing"], lambda _: b"")
     assert not Installation(tmp_path).packages and not (tmp_path / "var/lab-thing").exists()
+
+
+@pytest.mark.parametrize(
+    ("tags", "facets", "is_installed"),
+    [
+        ("facet.a.b=true", {}, True),
+        ("facet.optional.b=true", {}, False),
+        ("facet.a.b=true", {"facet.*": True, "facet.a.*": False}, False),
+        ("facet.a.b=true", {"facet.a.b*": False, "facet.a.b": True}, True),
+        ("facet.a=true facet.b=true", {"facet.a": False}, True),
+        ("facet.a=all facet.b=true", {"facet.a": False}, False),
+    ],
+)
+def test_facets_select_the_actions(tags, facets, is_installed):
+    assert is_allowed(Manifest.parse(f"{MANIFEST.strip()} {tags}").actions[-1], facets) is is_installed

@@ -12,7 +12,7 @@ from sundog.config import references, yaml_editor
 from sundog.config.install import FILE
 from sundog.config.yaml_parser import MAX_DEPTH
 from sundog.console.builder import archive, drafts, field_help, membership_edits, merging
-from sundog.console.builder.wizards import add_group, clusterpro_upload, new_cluster
+from sundog.console.builder.wizards import add_group, new_cluster
 from sundog.console.request_context import read_json_body
 from sundog.console.translations import add_translations, page_language
 from sundog.control.operation_table import TEXT, TEXT_MAPPING, BadRequest, RequestField, parse_field
@@ -119,6 +119,8 @@ def _plan_cluster(fields: RequestBody) -> Answer:
 
 
 def _import_clusterpro(fields: RequestBody) -> Answer:
+    from sundog.console.builder.wizards import clusterpro_upload  # the importer is optional
+
     return clusterpro_upload.convert_upload(parse_field("name", TEXT, fields), _parse_content(fields))
 
 

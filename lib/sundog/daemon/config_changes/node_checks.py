@@ -34,6 +34,7 @@ from sundog.kinds import STOPPING_PREFIX
 from sundog.messages import join, msg
 from sundog.peer_requests import PeerClient
 from sundog.resource import RESOURCES
+from sundog.resource.parts._needed_facets import list_missing_facets
 from sundog.resource.parts.config_change_checks import PlannedResource, describe_adoption
 from sundog.resource.parts.platform_limits import describe_host_limits
 from sundog.resource.parts.preflight import GroupCheck
@@ -123,7 +124,7 @@ async def check_local_node(daemon: NodeCheckContext, source: str, files: Mapping
         if findings:
             _add_findings(result, group.name, readiness.without_repeats(findings), group.name in active)
     result["unfit"].sort()
-    result["warnings"] += await in_thread(daemon.loop, partial(_alert_warnings, new))
+    result["warnings"] += await in_thread(daemon.loop, partial(_list_prerequisite_warnings, new, daemon.name))
     result["warnings"] += await in_thread(daemon.loop, partial(check_fence_files, new, daemon.name))
     result["errors"] += await in_thread(daemon.loop, partial(_coordinator_start_errors, old, new))
     return result
@@ -358,16 +359,17 @@ def _leftovers(cluster: Cluster) -> dict[str, str]:
     }
 
 
-def _alert_warnings(new: Cluster) -> list[str]:
-    """Return the missing prerequisites of the alerts.
+def _list_prerequisite_warnings(new: Cluster, node: str) -> list[str]:
+    """Return the missing prerequisites of the alerts, and the missing optional parts.
 
-    They are only warnings, because no group needs an alert to run.
+    They are only warnings, because no group needs an alert to run, and a resource reports its own needs.
     """
-    return [
+    of_alerts = [
         msg("alert {name}: {text}", name=name, text=text)
         for name, config in new.alerts.items()
         for text in alert.lacks(config.type, config.params)
     ]
+    return [*of_alerts, *map(str, list_missing_facets(new, node))]
 
 
 def _unchecked_result(reason: str) -> NodeCheckResult:

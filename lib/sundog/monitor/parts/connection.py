@@ -11,6 +11,7 @@ import time
 from contextlib import suppress
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
+from sundog._missing_facet import MissingFacet
 from sundog.messages import join, msg, strerror
 from sundog.monitor.parts import name_lookup, zone_shell
 from sundog.monitor.parts._tls_contexts import choose_context
@@ -549,9 +550,12 @@ class ServerConnection:
         self._line = sock
         self.heard = True
         self._buffer = b""
-        from sundog.monitor.parts.certificate_expiry import read_expiry
-
         self.call._certificate = sock.getpeercert(True) or b""
+        try:
+            from sundog.monitor.parts.certificate_expiry import read_expiry
+        except MissingFacet as error:
+            self.call.warn(str(error))
+            return
         expires_at = read_expiry(self.call._certificate)
         if expires_at is not None and expires_at - time.time() < EXPIRY_WARNING_S:
             date = time.strftime("%Y-%m-%d", time.gmtime(expires_at))

@@ -15,6 +15,7 @@ def find_missing_prerequisites(cluster: Cluster) -> list[str]:
     """Return the prerequisites that this host is missing to be a node of `cluster`."""
     from sundog.errors import ConfigProblem
     from sundog.net.key_files import load_key, require_trusted_owner
+    from sundog.resource.parts._needed_facets import list_missing_facets
     from sundog.solaris.ipmitool import missing_prerequisites
 
     problems = []
@@ -37,6 +38,7 @@ def find_missing_prerequisites(cluster: Cluster) -> list[str]:
         problems += check_resources_and_monitors(cluster, name)
     if cluster.protection.watchdog:
         problems += missing_prerequisites(cluster.protection.watchdog)
+    problems += [str(one) for one in list_missing_facets(cluster, name) if str(one) not in problems]
     return problems + check_fence_devices(cluster, name) + check_alerts_and_remote_clusters(cluster)
 
 

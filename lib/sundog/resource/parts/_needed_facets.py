@@ -1,0 +1,48 @@
+"""Finds the optional parts of the package that a configuration needs, and that this host lacks."""
+
+from typing import Any, Iterator
+
+from sundog import _facets
+from sundog._missing_facet import MissingFacet
+from sundog.config.model import Cluster, SerialLink, ZooKeeperHolder
+from sundog.kinds import ALERTS, FENCES, MONITORS, Family
+from sundog.resource import RESOURCES
+
+
+def list_missing_facets(cluster: Cluster, node: str = "") -> list[MissingFacet]:
+    """Omit the groups that cannot run on `node`, if one is given. This reads the root disk."""
+    off = set(filter(_facets.is_off, _facets.FACETS))
+    needed = set(_list_needed(cluster, node)) if off else set()
+    return [MissingFacet(facet) for facet in sorted(needed & off)]
+
+
+def _list_needed(cluster: Cluster, node: str) -> Iterator[str]:
+    groups = [group for group in cluster.groups.values() if not node or node in group.nodes]
+    for resource in (one for group in groups for one in group.resources):
+        yield from _list_for_type(RESOURCES, resource.type)
+    for monitor in (*cluster.monitors, *(one for group in groups for one in group.monitors)):
+        yield from _list_for_type(MONITORS, monitor.type)
+        for params in (monitor.params, *monitor.site_params.values()):
+            if _uses_tls(params):
+                yield _facets.find_missing("sundog.monitor.parts.certificate_expiry")
+            if list_for_keys := MONITORS.hook(monitor.type, "_list_facets"):
+                yield from list_for_keys(params)
+    for alert in cluster.alerts.values():
+        yield from _list_for_type(ALERTS, alert.type)
+    for level in (one for levels in cluster.fence.values() for one in levels):
+        yield from _list_for_type(FENCES, level.type)
+    if any(isinstance(link, SerialLink) and (not node or node in link.devices) for link in cluster.links.values()):
+        yield _facets.SERIAL
+    if any(isinstance(holder, ZooKeeperHolder) for holder in cluster.holders.values()):
+        yield _facets.ZOOKEEPER
+
+
+def _list_for_type(family: Family, name: str) -> Iterator[str]:
+    if name in family.names():  # a type whose file is gone is reported elsewhere
+        yield from map(_facets.find_missing, family.hook(name, "NEEDS") or ())
+
+
+def _uses_tls(params: Any) -> bool:
+    if hasattr(params, "url"):
+        return str(params.url).lower().startswith("https:")
+    return getattr(params, "tls", getattr(params, "certificate", None)) is not None
