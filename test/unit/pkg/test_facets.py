@@ -165,7 +165,7 @@ def test_a_node_misses_only_the_parts_that_its_groups_need(all_off: Path, monito
     ("old", "new", "facet"),
     [
         ("groups:", f"alerts: {{traps: {ALERTS.module('snmp').EXAMPLE}}}\ngroups:", "snmp"),
-        ("links: {", "links: {tty: {type: serial, devices: {n1: /dev/term/b, n2: /dev/term/b}}, ", "serial"),
+        ("links: {", "links: {tty: {type: serial, nodes: [n1, n2], device: /dev/cua/a}, ", "serial"),
         ("quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}", ZOOKEEPER, "zookeeper"),
     ],
 )
