@@ -194,7 +194,7 @@ def test_the_readme_leads_from_a_checkout_to_a_failover_and_an_upgrade(
 ) -> None:
     (installation,) = blocks(README, "Install on two hosts")
     if not has_facets:
-        installation += blocks(INSTALL, "Leave out optional parts")[0].strip() + "  # on each host\n"
+        installation += re.search(r"`(pkg change-facet .*?)`", INSTALL)[1] + "  # on each host\n"
     for heading in ("Create the cluster", "Add the second node", "Start the cluster"):
         installation += blocks(TUTORIAL, heading)[0]
     zone, preparation = blocks(TUTORIAL, "Create the pool and the zone")
