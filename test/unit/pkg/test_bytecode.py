@@ -1,6 +1,7 @@
 """Byte code of the installed library is never stale, is compiled only if missing, and is removed completely."""
 
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -95,6 +96,35 @@ def test_the_newest_python_with_byte_code_is_chosen(tmp_path: Path, installed, c
         (tmp_path / f"lib/sundog/__pycache__/launch.cpython-3{minor}.pyc").touch()
     text = (TOP / "pkg/python").read_text().replace("/usr/bin", str(tmp_path)).replace("/usr/lib/sundog", str(tmp_path))
     assert subprocess.check_output(["/bin/sh", "-c", text], text=True) == f"{chosen}\n"
+
+
+@pytest.mark.parametrize(
+    ("seen", "is_working", "is_kept"),
+    [("", True, False), ("older", True, False), ("newer", True, True), ("", False, True)],
+    ids=["boot", "upgrade", "the daemons keep running", "the compiler fails"],
+)
+def test_the_byte_code_of_a_former_python_is_removed(tmp_path: Path, seen: str, is_working: bool, is_kept: bool):
+    cache = tmp_path / "lib/sundog/__pycache__"
+    cache.mkdir(parents=True)
+    fault = "" if is_working else 'case "$*" in *" compile "*) exit 1 ;; esac'
+    files = {
+        "lib/sundog/launch.py": "",
+        "lib/sundog/bytecode.py": Path(bytecode.__file__).read_text(encoding="utf-8"),
+        "lib/sundog/__pycache__/launch.cpython-37.pyc": "",
+        "lib/sundog/__pycache__/launch.cpython-38.pyc": "",
+        "bytecode": "cpython-37",
+        "release": "newer",
+        "python": "#!/bin/sh",
+        f"python3.{sys.version_info.minor}": f'#!/bin/sh\n{fault}\nexec {sys.executable} "$@"',
+        **({"sundog.release": seen} if seen else {}),
+    }
+    for name, text in files.items():
+        (tmp_path / name).write_text(text, encoding="utf-8")
+        (tmp_path / name).chmod(0o755)
+    script = re.sub("/usr/lib/sundog|/usr/bin|/var/run", str(tmp_path), (TOP / "pkg/bin/sundog-upgrade").read_text())
+    subprocess.run(["/bin/sh", "-c", script, "sundog-upgrade", "start"], check=True)
+    tags = {path.name.split(".")[1] for path in cache.iterdir()}
+    assert tags == {"cpython-37", *[TAG] * is_working, *["cpython-38"] * is_kept}
 
 
 @pytest.mark.skipif(sys.version_info < (3, 11), reason="earlier Pythons write one entry for each line")
