@@ -92,10 +92,13 @@ def with_facets(action: Action, facets: Iterable[str]) -> Action:
 
 
 def facet_files(facets: Iterable[str]) -> Iterator[Item]:
-    """Yield the files that show a host which facets are on."""
+    """Yield the links that show a host which facets are on.
+
+    pkg installs files in no order, but links after them, and removes links first. So a part that is on is complete.
+    """
     for facet in facets:
-        action = with_facets(file_action(f"usr/lib/sundog/facets/{facet}"), [facet])
-        yield action._replace(pairs=action.pairs + FACET_ACTUATORS.get(facet, RESTART)), b""
+        pairs = (("path", f"usr/lib/sundog/facets/{facet}"), ("target", "../release"))
+        yield with_facets(Action("link", "", pairs + FACET_ACTUATORS.get(facet, RESTART)), [facet]), b""
 
 
 def lay_out_clusterpro(source: Source, release: Release, proto: Path) -> list[Action]:

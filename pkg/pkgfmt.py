@@ -6,7 +6,8 @@ from typing import Iterable, Iterator, NamedTuple
 
 ORDER = {"set": 1, "user": 3, "license": 4, "depend": 5}
 #: The key attribute of each kind of action, which is written first.
-KEYS = {"set": "name", "license": "license", "depend": "fmri", "file": "path", "dir": "path", "user": "username"}
+KEYS = {"set": "name", "license": "license", "depend": "fmri", "user": "username"}
+KEYS.update(dict.fromkeys(("file", "dir", "link"), "path"))
 RANKS = {"path": 0, "owner": 1, "group": 2, "mode": 3}
 SET_FIRST = ("pkg.fmri", "pkg.summary", "pkg.description")
 BREAK = " \\\n    "

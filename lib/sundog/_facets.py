@@ -79,7 +79,7 @@ FACETS = {
 ALWAYS = """sundog.console.__init__ sundog.console.builder.__init__ sundog.console.builder.drafts
 sundog.console.builder.wizards"""
 
-#: /usr/lib/sundog, if this is the IPS package. Each facet delivers a file of its name into facets/ there.
+#: /usr/lib/sundog, if this is the IPS package. Each facet delivers a link of its name into facets/ there.
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 

@@ -15,6 +15,8 @@ from sunlab.ips.manifest import Action, Manifest, PkgError
 
 #: The gid of illumos's group noaccess, which Debian lacks.
 NOACCESS = 60002
+#: In the order of installation (actions/generic.py).
+_KINDS = ("user", "dir", "file", "link")
 _STATE = "state/lab.json"
 
 
@@ -73,11 +75,9 @@ class Installation:
     ) -> list[tuple[str, Path]]:
         """Install or replace some packages and remove others. Return each salvaged directory with its new location."""
         difference = self.difference(install, remove)
-        for action in difference.removed:
+        for action in sorted(difference.removed, key=_rank, reverse=True):
             self._remove(action)
-        for action in sorted(
-            [*difference.added, *(new for _, new in difference.updated)], key=lambda one: one.kind != "user"
-        ):
+        for action in sorted([*difference.added, *(new for _, new in difference.updated)], key=_rank):
             self._install(action, payload)
         for name in remove:
             del self.packages[name]
@@ -192,6 +192,10 @@ class Installation:
         self._write_accounts([*lines, ":".join(fields)])
 
 
+def _rank(action: Action) -> int:
+    return _KINDS.index(action.kind)
+
+
 def _gid(group: str) -> int:
     return NOACCESS if group == "noaccess" else grp.getgrnam(group).gr_gid
 
@@ -201,5 +205,5 @@ def _by_key(manifests: Iterable[Manifest], facets: Mapping[str, bool]) -> dict[t
         action.key: action
         for manifest in manifests
         for action in manifest.actions
-        if action.kind in ("file", "dir", "link", "user") and is_allowed(action, facets)
+        if action.kind in _KINDS and is_allowed(action, facets)
     }

@@ -13,8 +13,11 @@ import pytest
 from sundog import _facets
 from sundog.config.load import validate_file
 from sundog.kinds import ALERTS, MONITORS
+from sundog.net.serial_port import open_port
 from sundog.resource import parameters
 from sundog.resource.parts._needed_facets import list_missing_facets
+from sunlab.ips.installation import Installation
+from sunlab.ips.manifest import Manifest
 
 TOP = Path(__file__).parents[3]
 LIB = TOP / "lib"
@@ -182,6 +185,32 @@ def test_a_driver_is_missing_although_this_process_has_loaded_it(all_off: Path) 
     assert "pkg change-facet sundog.driver.dns=true" in problem.remedy
     (all_off / "facets/sundog.driver.dns").touch()
     assert MONITORS.lacking("dns") == []
+
+
+def test_a_part_is_off_until_pkg_has_installed_all_its_files(all_off: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A daemon would keep a half-installed library for ever, as a package without content."""
+    monkeypatch.syspath_prepend(TOP / "pkg")
+    import layout
+    import pkgfmt
+
+    monkeypatch.setattr(_facets, "TOP", str(all_off / "usr/lib/sundog"))
+    (all_off / "usr/lib/sundog").mkdir(parents=True)
+    (all_off / "usr/lib/sundog/release").touch()
+    actions = [action for action, _ in layout.facet_files([_facets.SERIAL])]
+    actions.append(layout.file_action(f"{layout.LIBRARY}/serial/__init__.py"))
+    manifest = Manifest.parse("\n".join(["set name=pkg.fmri value=pkg:/thing@1.0", *map(pkgfmt.line, actions)]))
+
+    def fetch(_: str) -> bytes:
+        assert _facets.is_off(_facets.SERIAL)
+        return b""
+
+    Installation(all_off).change([manifest], [], fetch)
+    assert not _facets.is_off(_facets.SERIAL)
+
+
+def test_a_serial_link_does_not_use_a_library_whose_part_is_off(all_off: Path) -> None:
+    with pytest.raises(ImportError, match=f"{_facets.SERIAL}=true"):
+        open_port(str(all_off / "tty"), 9600)
 
 
 @pytest.fixture(scope="module")
