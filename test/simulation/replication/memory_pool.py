@@ -154,7 +154,8 @@ class MemoryPool:
             dict(dataset.properties),
             dataset.is_volume,
             f"{self.owner_of(dataset.origin).name}@{dataset.origin.name}" if dataset.origin else dataset.hidden_origin,
-            written(dataset.content),
+            # A new clone gets an empty intent log (dsl_dataset_zero_zil), and `confirm_writes` needs a snapshot.
+            written(dataset.content if dataset.snapshots or not dataset.origin else None),
             dataset.is_mounted,
             dataset.key_root.name if dataset.key_root else None,
             dataset.partial,

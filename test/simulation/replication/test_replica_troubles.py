@@ -244,7 +244,7 @@ def test_a_crash_after_any_step_of_keeping_leaves_one_kept_tree(platform):
             break
 
 
-@pytest.mark.parametrize(("platform", "is_clone"), [("solaris", False), ("illumos", False), ("illumos", True)])
+@pytest.mark.parametrize("is_clone", [False, True])
 def test_a_dataset_that_a_user_creates_in_a_staged_tree_is_kept(shop, is_clone):
     pool = shop.first.pool
     pool.write(DB)

@@ -43,8 +43,11 @@ def has_own_writes(dataset: Dataset, modified: Collection[str]) -> bool:
 
 
 def _is_staged(dataset: Dataset) -> bool:
-    """Tell whether a dataset without snapshots is Sundog's own, such as a clone that a crash has left unpromoted."""
-    is_staged_clone = STAGED_TREE_MARK in dataset.name and dataset.origin is not None and not dataset.written
+    """Tell whether a dataset without snapshots is Sundog's own, such as a clone that a crash has left unpromoted.
+
+    That clone inherits `readonly` from the store. `written` proves nothing: it counts a new clone's intent log.
+    """
+    is_staged_clone = STAGED_TREE_MARK in dataset.name and bool(dataset.origin) and "readonly" not in dataset.properties
     return is_staged_clone or leaf_of(dataset.name).startswith(STAGING_PREFIX)
 
 
