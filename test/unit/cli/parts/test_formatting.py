@@ -61,3 +61,7 @@ def test_colours_need_only_click(monkeypatch: pytest.MonkeyPatch, style: str, co
     assert coloured("", style) == ""
     monkeypatch.setenv("NO_COLOR", "1")
     assert coloured("db", style) == "db"
+
+
+def test_a_style_that_only_rich_knew_is_no_error() -> None:
+    assert "db" in coloured("db", "underline red")
