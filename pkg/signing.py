@@ -4,10 +4,14 @@ pkgsign also signs with a key that is not the certificate's, or with an expired 
 refuse the package.
 """
 
+import re
 import subprocess
 import sys
 from pathlib import Path
 from typing import NamedTuple, Sequence
+
+#: pkg refuses any other key usage, and any other critical extension (pkg5, client/publisher.py).
+_SUPPORTED = {"Digital Signature", "Certificate Sign", "CRL Sign", "X509v3 Key Usage", "X509v3 Basic Constraints"}
 
 
 class Signer(NamedTuple):
@@ -32,7 +36,7 @@ def find_problem(signer: Signer) -> str:
     if not modulus:
         return f"{signer.key} is not a readable RSA key in PEM format without a passphrase; pkgsign takes no other"
     for path in (signer.certificate, *signer.chain):
-        if not _openssl("x509", "-in", path, "-noout", "-subject"):
+        if b"BEGIN CERTIFICATE" not in path.read_bytes() or not _openssl("x509", "-in", path, "-noout", "-subject"):
             return f"{path} is not a readable certificate in PEM format"
         if path.read_bytes().count(b"BEGIN CERTIFICATE") > 1:
             return f"{path} has several certificates, and pkgsign reads only the first; give each other with --chain"
@@ -40,9 +44,15 @@ def find_problem(signer: Signer) -> str:
             return f"{path} has expired, or is not valid yet; see 'openssl x509 -noout -dates -in {path}'"
     if _openssl("x509", "-in", signer.certificate, "-noout", "-modulus") != modulus:
         return f"{signer.certificate} is not the certificate of the key {signer.key}"
-    usage = _openssl("x509", "-in", signer.certificate, "-noout", "-text").partition("X509v3 Key Usage:")[2]
-    if usage and "Digital Signature" not in usage.splitlines()[1]:
-        return f"{signer.certificate} may not sign code; use a certificate whose key usage includes digitalSignature"
+    for number, path in enumerate((signer.certificate, *signer.chain)):
+        needed = "Certificate Sign" if number else "Digital Signature"
+        text = _openssl("x509", "-in", path, "-noout", "-text")
+        usages = [usage for line in re.findall(r"X509v3 Key Usage:.*\n *(.*)", text) for usage in line.split(", ")]
+        unsupported = {*usages, *re.findall(r"(?m)^ *(.+): critical$", text)} - _SUPPORTED
+        if unsupported:
+            return f"pkg refuses {path}, because it has {', '.join(sorted(unsupported))}; have it issued without that"
+        if usages and needed not in usages:
+            return f"{path} lacks the key usage {needed}"
     return ""
 
 

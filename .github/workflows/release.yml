@@ -42,11 +42,13 @@ jobs:
           [ -z "$KEY" ] || printf '%s\n' "$KEY" > build/signing/key
           [ -z "$CERTIFICATE" ] || printf '%s\n' "$CERTIFICATE" > build/signing/certificate
           [ -z "$CHAIN" ] || printf '%s\n' "$CHAIN" > build/signing/chain
-      - uses: vmactions/omnios-vm@v1
+      # This action can read the key and change the package, so it is pinned, and takes no image from a cache.
+      - uses: vmactions/omnios-vm@027e3ec08fed6fb740ab5f300c2605f9de02997a  # v1.3.4
         env:
           TAG: ${{ github.ref_name }}
         with:
           release: r151054
+          disable-cache: true
           usesh: true
           envs: TAG
           prepare: command -v git || pkg install developer/versioning/git
@@ -66,6 +68,7 @@ jobs:
       - uses: actions/upload-pages-artifact@v4
         with:
           path: build/release/origin
+          retention-days: 30  # once the release exists, only its failed jobs can run again
 
   files:
     name: Attach the archive to the release

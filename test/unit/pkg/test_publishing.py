@@ -3,12 +3,14 @@
 import hashlib
 import importlib
 import os
+import re
 import subprocess
 from datetime import datetime
 from pathlib import Path
 from typing import Any
 
 import pytest
+import yaml
 
 TOP = Path(__file__).parents[3]
 #: Stand-ins for the tools of IPS. The repository lists what was done to it, and the archive is a copy of that list.
@@ -47,18 +49,21 @@ def keys(tmp_path_factory: pytest.TempPathFactory) -> Path:
         pem = private.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, encryption)
         (folder / name).write_bytes(pem)
     subject, issuer = (x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, name)]) for name in ("signer", "ca"))
-    for name, first, last, signs in (
-        ("good", 2000, 2200, True),
-        ("expired", 2000, 2001, True),
-        ("future", 2199, 2200, True),
-        ("authority", 2000, 2200, False),
+    signs = x509.KeyUsage(True, False, False, False, False, False, False, False, False)
+    for name, first, last, usage in (
+        ("good", 2000, 2200, signs),
+        ("expired", 2000, 2001, signs),
+        ("future", 2199, 2200, signs),
+        ("authority", 2000, 2200, x509.KeyUsage(False, False, False, False, False, True, True, False, False)),
+        ("enciphers", 2000, 2200, x509.KeyUsage(True, False, True, False, False, False, False, False, False)),
+        ("extended", 2000, 2200, x509.ExtendedKeyUsage([x509.ExtendedKeyUsageOID.CODE_SIGNING])),
     ):
-        usage = x509.KeyUsage(signs, False, False, False, False, not signs, False, False, False)
         builder = x509.CertificateBuilder(
             issuer, subject, key.public_key(), 1, datetime(first, 1, 1), datetime(last, 1, 1)
         )
         certificate = builder.add_extension(usage, critical=True).sign(key, hashes.SHA256())
         (folder / name).write_bytes(certificate.public_bytes(serialization.Encoding.PEM))
+    (folder / "der").write_bytes(certificate.public_bytes(serialization.Encoding.DER))
     (folder / "bundle").write_bytes((folder / "good").read_bytes() + (folder / "authority").read_bytes())
     return folder
 
@@ -73,10 +78,15 @@ def keys(tmp_path_factory: pytest.TempPathFactory) -> Path:
         ("--key locked-key --certificate good", "without a passphrase"),
         ("--key other-key --certificate good", "not the certificate of the key"),
         ("--key key --certificate key", "key is not a readable certificate"),
+        ("--key key --certificate der", "der is not a readable certificate"),
         ("--key key --certificate bundle", "several certificates"),
         ("--key key --certificate expired", "has expired"),
         ("--key key --certificate future", "not valid yet"),
-        ("--key key --certificate authority", "may not sign code"),
+        ("--key key --certificate authority", "authority lacks the key usage Digital Signature"),
+        ("--key key --certificate good --chain good", "good lacks the key usage Certificate Sign"),
+        ("--key key --certificate enciphers", "enciphers, because .* Key Encipherment"),
+        ("--key key --certificate extended", "extended, because .* Extended Key Usage"),
+        ("--key key --certificate good --chain extended", "extended, because .* Extended Key Usage"),
         ("--key key --certificate good --chain expired", "expired has expired"),
         ("--key key", "^2$"),
         ("--chain authority", "^2$"),
@@ -159,3 +169,10 @@ def test_a_release_has_checksums_and_every_version_at_the_urls_that_pkg_requests
         f"{hashlib.sha256((release / 'files' / name).read_bytes()).hexdigest()}  {name}"
         for name in ("2.p5p", "carried.txt")
     ]
+
+
+def test_no_tag_name_and_no_moved_tag_of_an_action_can_run_code_beside_the_signing_key() -> None:
+    jobs = yaml.safe_load((TOP / ".github/workflows/release.yml").read_text())["jobs"]
+    for step in (step for job in jobs.values() for step in job["steps"]):
+        assert "${{" not in f"{step.get('run')} {step.get('with')}"
+        assert "uses" not in step or re.fullmatch(r"actions/.*|.*@[0-9a-f]{40}", step["uses"])
