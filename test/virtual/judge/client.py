@@ -40,7 +40,7 @@ class TrueOutage:
     is_ended_by_start: bool = False  # otherwise only the next check can tell that it is over
     revealed_at: float = math.inf  # when a check confirmed it, or the group was no longer started
     starts: list = field(default_factory=list)  # a Sighting for each time that the application began to start
-    failed_starts: int = 0
+    failed_starts: list = field(default_factory=list)  # the node of each; SMF counts only those of its own host
     is_owner_lost: bool = False  # a node that ran or started the group was off or paused meanwhile
     #: A check failed for the second time, a start failed for good, or the owner had been off for the timeout.
     confirmation: Optional[Sighting] = None
@@ -187,8 +187,8 @@ class Client:
             start(variables)
         except SundogError:
             if outage:
-                outage.failed_starts += 1
-                if outage.failed_starts >= _START_ATTEMPTS:
+                outage.failed_starts.append(machine.name)
+                if outage.failed_starts.count(machine.name) >= _START_ATTEMPTS:
                     self._confirm(group, machine.name)
             raise
         self._unproven_starts[machine.name, group, REQUESTING_CHECKS[group]] = self.cluster.scheduler.now
