@@ -23,6 +23,7 @@ BENCHMARKS = {
     "many-zones": "test/bench/many_zones.py",
     "idle": "test/bench/idle.py --timeout 1s",
     "memory": "test/bench/memory.py",
+    "footprint": "test/bench/footprint.py",
     "idle-floor": "test/bench/idle_floor.py",
     "hang": "test/bench/database_load.py --minutes 2 --hangs all postmaster",
     "scale": "test/bench/scale.py --nodes 32 --rounds 2 --simulated 0",

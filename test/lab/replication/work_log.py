@@ -1,7 +1,6 @@
 """Records the commands that this process runs, and the messages that it sends to replication services."""
 
 import json
-import time
 
 from sundog.replication.transport.channel import PeerChannel
 from sundog.system.run import RunningCommand
@@ -17,10 +16,9 @@ def record_work(path):
             log.write(json.dumps(sizes) + "\n")
 
     def communicate_and_record(self, deadline):
-        began = time.monotonic()
         timed_out = communicate(self, deadline)
         output = sum(len(part) for parts in self.output.values() for part in parts)
-        append(commands=1, arguments=len(" ".join(self.argv)), output=output, argv=self.argv, seconds=time.monotonic() - began)
+        append(commands=1, arguments=len(" ".join(self.argv)), output=output)
         return timed_out
 
     def record_and_send(self, message):
