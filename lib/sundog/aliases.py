@@ -91,19 +91,19 @@ def _import(path: str) -> "ModuleType":
 def _create_module(spec: "ModuleSpec") -> "ModuleType":
     """Create an empty module that resolves its old names through the table (PEP 562)."""
     module = type(sys)(spec.name)
-
-    def find_old_name(name: str) -> object:
-        if name == "__all__":
-            return _list_public_names(module)
-        if not name.startswith("__") and sys._getframe(1).f_globals.get("__name__") not in _PROBING_MODULES:
-            new = read_table().get(f"{spec.name}:{name}")
-            if new:
-                path, _, new_name = new.rpartition(":")
-                return getattr(_import(path) if path else module, new_name)
-        raise AttributeError(f"module {spec.name!r} has no attribute {name!r}")
-
-    vars(module)["__getattr__"] = find_old_name
+    vars(module)["__getattr__"] = _find_old_name.__get__(module)  # a bound method is smaller than a closure
     return module
+
+
+def _find_old_name(module: "ModuleType", name: str) -> object:
+    if name == "__all__":
+        return _list_public_names(module)
+    if not name.startswith("__") and sys._getframe(1).f_globals.get("__name__") not in _PROBING_MODULES:
+        new = read_table().get(f"{module.__name__}:{name}")
+        if new:
+            path, _, new_name = new.rpartition(":")
+            return getattr(_import(path) if path else module, new_name)
+    raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
 
 
 def _list_public_names(module: "ModuleType") -> list[str]:

@@ -28,6 +28,7 @@ _CHECKED_HASH = (0b11).to_bytes(4, "little")
 #: The first byte of an entry of a line table, without its length.
 _NO_COLUMNS = 0x80 | 13 << 3
 _NO_LOCATION = 0x80 | 15 << 3
+_COMPREHENSIONS = ("<genexpr>", "<listcomp>", "<setcomp>", "<dictcomp>")
 USAGE = "usage: bytecode.py compile|remove LIBRARY [DELIVERED_TAG…]"
 
 
@@ -35,12 +36,16 @@ def _build_header(text: bytes) -> bytes:
     return importlib.util.MAGIC_NUMBER + _CHECKED_HASH + importlib.util.source_hash(text)
 
 
-def _remove_documentation(node: ast.AST) -> None:
-    """Remove the docstrings and annotations of modules and of functions without a decorator.
+def _is_plain(decorator: ast.expr) -> bool:
+    return isinstance(decorator, ast.Name) and decorator.id in ("property", "classmethod", "staticmethod")
 
-    A decorator may read them, as click does. Those of classes define the schemas and the message formats.
+
+def _remove_documentation(node: ast.AST) -> None:
+    """Remove the docstrings and annotations of modules and of functions with only plain decorators.
+
+    Another decorator may read them, as click does. Those of classes define the schemas and the message formats.
     """
-    if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) and not node.decorator_list:
+    if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) and all(map(_is_plain, node.decorator_list)):
         _remove_docstring(node)
         node.returns = None
         for parameter in ast.iter_child_nodes(node.args):
@@ -66,6 +71,8 @@ def _list_line_runs(code: Any) -> list[tuple[Optional[int], int]]:
 def _merge_line_entries(code: Any) -> Any:
     """Return the code with one entry of its line table for up to eight code units, where Python 3.11 writes one for
     each instruction. That saves a tenth of the byte code. The format is that of CPython's Objects/locations.md.
+
+    Comprehensions also lose their qualified names, which no traceback shows.
     """
     runs = _list_line_runs(code)
     table = bytearray()
@@ -82,7 +89,11 @@ def _merge_line_entries(code: Any) -> Any:
                 previous = line
     constants = tuple(_merge_line_entries(one) if isinstance(one, CodeType) else one for one in code.co_consts)
     is_leaf = not any(isinstance(one, CodeType) for one in constants)  # its tuple may be shared with other functions
-    merged = code.replace(co_linetable=bytes(table), co_consts=code.co_consts if is_leaf else constants)
+    merged = code.replace(
+        co_linetable=bytes(table),
+        co_consts=code.co_consts if is_leaf else constants,
+        co_qualname=code.co_name if code.co_name in _COMPREHENSIONS else code.co_qualname,
+    )
     return merged if _list_line_runs(merged) == runs else code
 
 

@@ -1,10 +1,13 @@
 """Each daemon loads only what it uses, because every module costs memory on every node and time at every start."""
 
+import socket
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+
+from sundog.system import spawner
 
 pytestmark = pytest.mark.slow
 
@@ -29,7 +32,11 @@ UNWANTED = {
         "_hashlib ssl yaml asyncio subprocess dataclasses inspect sundog.config.model"
     ),
     "sundog.resource.parts.exec_legacy": "_hashlib",
-    "sundog.resource.parts.exec_program_checks": "sundog.resource.parts.stop_blockers sundog.solaris.zone",
+    "sundog.resource.parts.exec_program_checks": (
+        "sundog.resource.parts.stop_blockers sundog.solaris.zone sundog.solaris.storage.zpool"
+    ),
+    "sundog.service_managers.smf": "sundog.resource.service",
+    "sundog.daemon.operations.alert_list_and_test": "sundog.alertd.messages sundog.incident.render",
     "sundog.alertd.main sundog.alert.mail": (
         "_hashlib ssl smtplib email asyncio subprocess sundog.core.node sundog.config.schema sundog.resource"
     ),
@@ -38,6 +45,22 @@ UNWANTED = {
     ),
     "sundog.cli.main sundog.cli.status sundog.cli.group": "yaml ssl asyncio sundog.config.model",
 }
+_IDLE_TYPES = "sundog.resource.exec sundog.resource.floating_ip sundog.monitor.tcp"
+#: The modules of an idle owner's large processes, and the kB of Sundog's source that they may load. A kB takes about
+#: 4 kB of memory. Before you raise a limit, run `test/bench/footprint.py memory`.
+SOURCE_LIMITS_KB = {
+    f"sundog.daemon.main sundog.service_managers.smf sundog.alert.mail {_IDLE_TYPES}": 5200,
+    f"sundog.monitord.loop sundog.resource.parts.exec_program_checks {_IDLE_TYPES}": 540,
+    "sundog.alertd.main sundog.alert.mail": 800,
+}
+SOURCE_PROGRAM = """
+import os
+for name in sys.argv[1:]:
+    __import__(name)
+if "sundog.daemon.operations" in sys.modules:
+    sys.modules["sundog.daemon.operations"].load_handlers()
+print(sum(os.path.getsize(module.__file__) for name, module in sys.modules.items() if name.startswith("sundog.")))
+"""
 
 
 def run_python(program, *arguments):
@@ -54,6 +77,30 @@ def test_process_does_not_load_what_it_does_not_use(modules):
     )
     assert set(modules.split()) <= set(loaded)
     assert set(UNWANTED[modules].split()) & set(loaded) == set()
+
+
+@pytest.mark.parametrize("modules", SOURCE_LIMITS_KB, ids=lambda modules: modules.split()[0])
+def test_idle_process_loads_no_more_source_than_its_limit(modules):
+    (size,) = run_python(SOURCE_PROGRAM, *modules.split())
+    assert int(size) // 1000 <= SOURCE_LIMITS_KB[modules]
+
+
+def test_coordinator_loads_no_compression_library_for_shutil():
+    program = (
+        "from sundog.daemon import start; start.enter_realtime_class = str; "
+        "sys.modules['sundog.daemon.main'] = fake = type(sys)('fake'); fake.main = len; "
+        "start.main([]); import tempfile; print(*sys.modules)"
+    )
+    assert {"bz2", "lzma"}.isdisjoint(run_python(program))
+
+
+def test_spawner_is_imported_and_so_runs_from_byte_code():
+    ours, theirs = socket.socketpair()
+    ours.close()
+    with theirs:
+        command = [spawner.COMMAND[0], "-X", "importtime", *spawner.COMMAND[1:]]
+        done = subprocess.run(command, stdin=theirs, capture_output=True, text=True, check=True)
+    assert "spawner_main" in done.stderr.split()
 
 
 def test_check_of_an_address_does_not_load_the_tables_for_host_names():

@@ -7,7 +7,6 @@ sent it.
 import os
 from typing import Any, Iterable, Optional
 
-from sundog.alertd.messages import digest
 from sundog.alertd.queue import AlertQueue
 from sundog.alertd.state_files import MALFORMED, read_object, write_object
 
@@ -41,6 +40,8 @@ class Receipts:
 
 def delivered_state(receipts: ReceiptTable, incident: str, alert: str) -> Optional[str]:
     """Return the state of the incident that another node has delivered through this alert, if any."""
+    from sundog.alertd.messages import digest  # alertd has loaded it; the coordinator only reads receipts
+
     receipt = receipts.get(incident)
     if receipt is None or not _is_receipt(receipt) or alert not in receipt["alerts"] or alert in receipt["waiting"]:
         return None

@@ -3,7 +3,7 @@
 import gc
 import os
 import sys
-from typing import Optional
+from typing import Any, Optional
 
 from sundog.system.realtime import enter_realtime_class
 
@@ -32,6 +32,15 @@ exit status:
 """
 
 
+def _import_shutil_without_archives() -> None:
+    """shutil loads these libraries, if they exist, only for its archives. The coordinator uses none of those."""
+    hidden: dict[str, Any] = {name: None for name in ("bz2", "lzma", "compression.zstd") if name not in sys.modules}
+    sys.modules.update(hidden)
+    __import__("shutil")
+    for name in hidden:
+        del sys.modules[name]
+
+
 def main(arguments: Optional[list[str]] = None) -> int:
     args = sys.argv[1:] if arguments is None else arguments
     if "--witness" in args:
@@ -44,6 +53,7 @@ def main(arguments: Optional[list[str]] = None) -> int:
     if os.path.exists(STARTED_BEFORE):
         enter_realtime_class()  # the lease runs during a restart, and imports take seconds on a busy host
     gc.disable()  # imports create many objects and no garbage
+    _import_shutil_without_archives()
     from sundog.daemon.main import main as coordinator
 
     gc.freeze()

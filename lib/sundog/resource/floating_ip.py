@@ -394,12 +394,13 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
 
 def link_problems(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
     """Check that the interface exists, or that the start can create it on a datalink or on a VNIC of the group."""
+    if params.interface is None:
+        return []
     from sundog.resource.parts import zone_requirements
     from sundog.solaris.net import dladm
 
     if (
-        params.interface is None
-        or zone_requirements.link_key(params.interface) in known
+        zone_requirements.link_key(params.interface) in known
         or params.interface in ipadm.list_interfaces(host.run)
         or params.interface in dladm.list_datalinks(host.run)
     ):

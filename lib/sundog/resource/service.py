@@ -19,6 +19,7 @@ from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
 from sundog.platforms.processes import StoppedProcesses, as_all_stopped, send_signal
 from sundog.solaris import process_contracts, smf, suspension_hold_files
+from sundog.solaris._shared_services import STARTED_BY_OTHER_TYPES
 from sundog.solaris.host import Host
 from sundog.solaris.smf_dependencies import DependencyGraph
 from sundog.solaris.zone import service_control, zones
@@ -42,13 +43,6 @@ _REPEATED_STARTS_S = 10.0
 POLL_INTERVALS_S = (0.02, 0.05, 0.1, 0.2)
 RUNNING_STATES = (smf.ONLINE, smf.DEGRADED)
 SERVICE_INSTANCES = "svc:/system/sundog/resource/service:*"
-#: Shares and iSCSI targets enable these on any host that they run on, and never disable them.
-STARTED_BY_OTHER_TYPES = (
-    "svc:/network/nfs/server:default",
-    "svc:/network/smb/server:default",
-    "svc:/system/stmf:default",
-    "svc:/network/iscsi/target:default",
-)
 _NOT_CHECKED = "not-checked"
 
 

@@ -12,8 +12,8 @@ from sundog.config.model import Cluster, Group, Resource
 from sundog.errors import SundogError
 from sundog.platforms.service_manager import RESTART_COMMAND, STOP_COMMAND, ServiceManager, StartRecord, UnitLog
 from sundog.resource.parts import host_dependencies, smf_sync
-from sundog.resource.service import STARTED_BY_OTHER_TYPES
 from sundog.solaris import smf, smf_log, smf_operator_rights
+from sundog.solaris._shared_services import STARTED_BY_OTHER_TYPES
 from sundog.solaris.process_contracts import continue_stopped
 from sundog.solaris.smf_dependencies import DependencyGraph
 from sundog.solaris.smf_query_cache import SmfQueryCache

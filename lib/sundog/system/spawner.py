@@ -26,7 +26,7 @@ from sundog.system import process, spawn, spawner_main
 from sundog.system.log import log
 from sundog.system.realtime import child_spawn_options
 
-COMMAND = (sys.executable, "-IS", spawner_main.__file__)
+COMMAND = (sys.executable, "-ISB", os.path.join(os.path.dirname(__file__), "_run_spawner_main.py"))
 #: A thread that waits for the spawner sends it SIGCONT at this interval.
 CONTINUE_INTERVAL_S = 0.5
 #: The spawner is killed after this many intervals without a reply. Intervals are counted instead of time, because the

@@ -12,7 +12,7 @@ with five descriptors: a setup socket, a status socket, and the command's input,
 Numbers are four bytes. The spawner itself never waits for a child or a disk: fork(2) returns before exec(2) begins.
 
 After a package upgrade a running daemon of the previous release may start this file: the protocol may only be extended.
-It runs as a script and imports only built-in modules, which keeps the process small and its forks cheap.
+It runs outside the package and imports only built-in modules, which keeps the process small and its forks cheap.
 """
 
 import _signal  # type: ignore[import-not-found]

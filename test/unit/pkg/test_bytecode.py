@@ -73,6 +73,15 @@ def test_only_unread_documentation_is_omitted(library: Path, module: str, kept: 
     assert "line 13, in check" in done.stderr and "AssertionError" in done.stderr
 
 
+def test_a_property_loses_its_documentation_and_a_comprehension_its_qualified_name(library: Path) -> None:
+    source = "class A:\n @property\n def b(self) -> object:\n  'B.'\n  return (c for c in ())\n"
+    (library / "sundog/sample.py").write_text(source)
+    bytecode.compile_library(library)
+    program = "from sundog.sample import A; print(A.b.__doc__, A.b.fget.__annotations__, A().b.__qualname__)"
+    output = subprocess.check_output([sys.executable, "-ESB", "-c", program], cwd=library, text=True)
+    assert output.split() == ["None", "{}", "A.b.<locals>." * (sys.version_info < (3, 11)) + "<genexpr>"]
+
+
 def test_only_byte_code_that_belongs_to_no_package_is_removed(library: Path) -> None:
     bytecode.compile_library(library)
     for name in ("thing.cpython-38.pyc", f"gone.{TAG}.pyc", f"thing.{TAG}.pyc.1234"):

@@ -8,6 +8,7 @@ from typing import Mapping
 from sundog import runtime
 from sundog.control.operation_table import BadRequest
 from sundog.daemon.operations import Answer, ClientCall, SharedCall
+from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.incident import journal_entries, journal_order
 from sundog.incident.downtime_totals import compute_percent
@@ -64,7 +65,9 @@ async def read_journal(
         )
     reply = await _gather_entries(call, lines, choice, after, here, cursors)
     if advice:
-        reply["entries"] = [journal_entries.with_remedy(entry) for entry in reply["entries"]]
+        # The first call imports the catalogue of codes, and a hung disk must not block the event loop.
+        advised = map(journal_entries.with_remedy, reply["entries"])
+        reply["entries"] = await in_thread(call.daemon.loop, lambda: list(advised))
     return reply
 
 

@@ -5,7 +5,7 @@ from typing import Sequence
 from sundog import platforms
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab
-from sundog.solaris.storage.pool_disk_cache import is_below
+from sundog.solaris.storage.path_sets import list_enclosing
 
 LOCAL_FSTYPES = ("ufs", "tmpfs", "dev", "devfs")
 
@@ -26,7 +26,8 @@ def local_paths(host: Host, paths: Sequence[str]) -> list[str]:
 
     def containing_mount(path: str) -> tuple[str, str, str]:
         """Return the mount point, type and pool of the file system that contains the path."""
-        ancestors = [mount for mount in mounts if mount.place == "/" or is_below(path, mount.place)]
+        enclosing = list_enclosing(path)
+        ancestors = [mount for mount in mounts if mount.place == "/" or mount.place.rstrip("/") in enclosing]
         top = max(reversed(ancestors), key=lambda mount: len(mount.place), default=mnttab.Mount("", "/", ""))
         return top.place, top.kind, top.source.partition("/")[0] if top.kind == "zfs" else ""
 
