@@ -1,9 +1,9 @@
-"""The error that names an optional part which this host lacks (_facets.py)."""
+"""The error that names optional parts which this host lacks (_facets.py)."""
 
 import os
 
 from sundog.errors import ConfigProblem
-from sundog.messages import msg
+from sundog.messages import msg, msg_plural
 
 
 class MissingFacet(ConfigProblem, ModuleNotFoundError):
@@ -11,12 +11,18 @@ class MissingFacet(ConfigProblem, ModuleNotFoundError):
 
     code = "part-missing"
 
-    def __init__(self, facet: str) -> None:
-        super().__init__(
-            msg("the optional part {facet} is not installed on {host}", facet=facet, host=os.uname().nodename),
-            msg(
-                "to add it, run '{command}' there, with '-I -g FILE' before the name if Sundog came from a file",
-                command=f"pkg change-facet {facet}=true",
-            ),
-            fields={"facet": facet},
+    def __init__(self, *facets: str) -> None:
+        what = msg_plural(
+            "the optional part {names} is not installed on {host}",
+            "the optional parts {names} are not installed on {host}",
+            len(facets),
+            names=", ".join(facets),
+            host=os.uname().nodename,
         )
+        super().__init__(what, advise_adding(*facets), fields={"facet": facets[0]})
+
+
+def advise_adding(*facets: str) -> str:
+    """The command is that for an installation from a file, as in docs/install.md. pkg keeps no copy of the file."""
+    command = " ".join(["pkg change-facet -I -g /path/to/sundog-VERSION.p5p", *(f"{one}=true" for one in facets)])
+    return msg("run '{command}' there, without -g and the file if Sundog came from a repository", command=command)

@@ -6,6 +6,7 @@ from typing import Optional, Sequence, Sized
 import click
 
 from sundog import _facets
+from sundog._missing_facet import advise_adding
 from sundog.cli.parts import completion
 from sundog.cli.parts.command_context import BAD, EXITS, Session, json_option, pass_session
 from sundog.config.fault_tolerance import describe_fault_tolerance, voters
@@ -138,7 +139,9 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
 def _describe_facets() -> list[str]:
     """Name all optional parts that this host lacks, whether or not the configuration needs them."""
     names = ", ".join(filter(_facets.is_off, _facets.FACETS))
-    text = msg("this host lacks the optional parts {names}; 'pkg change-facet NAME=true' adds one", names=names)
+    text = msg(
+        "this host lacks the optional parts {names}; to add one, {advice}", names=names, advice=advise_adding("NAME")
+    )
     return [text] if names else []
 
 

@@ -389,8 +389,7 @@ class Readiness:
                 by_resource.setdefault((name, one.resource), []).append(kinds.Problem(one.text, one.remedy))
         of_standby = [describe_standby_warning(*key, self.name, problems) for key, problems in by_resource.items()]
         of_package = [
-            Problem("check-warning", one.fields["facet"], self.name, one.what, one.remedy)
-            for one in self._missing_facets
+            Problem("check-warning", "optional-parts", self.name, one.what, one.remedy) for one in self._missing_facets
         ]
         return [*of_standby, *of_package, *self.of_owner.list_problems()]
 

@@ -12,16 +12,20 @@ import pytest
 
 from sundog import _facets
 from sundog.config.load import validate_file
+from sundog.daemon.config_changes.node_checks import _list_prerequisite_warnings
 from sundog.kinds import ALERTS, MONITORS
 from sundog.net.serial_port import open_port
 from sundog.resource import parameters
 from sundog.resource.parts._needed_facets import list_missing_facets
+from sundog.support.host.prerequisites import find_missing_prerequisites
 from sunlab.ips.installation import Installation
 from sunlab.ips.manifest import Manifest
 
 TOP = Path(__file__).parents[3]
 LIB = TOP / "lib"
 DRIVERS = "sundog.driver."
+#: The manual installs from a file, and pkg then finds a part only in that file.
+ADD = "pkg change-facet -I -g /path/to/sundog-VERSION.p5p"
 #: Each module that imports an optional part inside a function, the facets, and what names a missing one beforehand.
 LATE_IMPORTS = {
     "alert.snmp": "driver.snmp",  # NEEDS
@@ -53,6 +57,7 @@ groups:
     monitors:
       check: %s
 """
+SECOND_MONITOR = "      names: {type: dns, host: 10.0.0.9, name: www.example.com}\n"
 
 
 def list_imports(node: ast.AST, is_late: bool = False) -> Iterator[tuple[str, bool]]:
@@ -179,10 +184,30 @@ def test_every_node_needs_the_drivers_of_the_cluster(all_off: Path, old: str, ne
     assert [one.fields["facet"] for one in list_missing_facets(reading.cluster, "n2")] == [DRIVERS + facet]
 
 
+def read_cluster_that_needs_three_drivers(folder: Path) -> Any:
+    text = CLUSTER.replace("groups:", "alerts: {traps: {type: snmp, server: 10.0.0.9}}\ngroups:")
+    (folder / "cluster.yaml").write_text(text % "{type: smb, host: 10.0.0.9, user: monitor}" + SECOND_MONITOR)
+    return validate_file(str(folder / "cluster.yaml"), parameters()).cluster
+
+
+def test_one_command_adds_all_the_parts_that_a_node_needs(all_off: Path) -> None:
+    """The status shows only five problems of a kind, so one problem for each part would hide some."""
+    (missing,) = list_missing_facets(read_cluster_that_needs_three_drivers(all_off), "n1")
+    assert f"'{ADD} sundog.driver.dns=true sundog.driver.smb=true sundog.driver.snmp=true'" in missing.remedy
+
+
+def test_apply_and_the_host_check_name_each_part_once(all_off: Path) -> None:
+    cluster = read_cluster_that_needs_three_drivers(all_off)
+    of_group = [str(one) for one in MONITORS.lacking("dns")]
+    text = " ".join([*of_group, *_list_prerequisite_warnings(cluster, "n1", of_group)])
+    assert [text.count(f"{DRIVERS}{name}=true") for name in ("dns", "smb", "snmp")] == [1, 1, 1]
+    assert " ".join(find_missing_prerequisites(cluster)).count(f"{DRIVERS}snmp=true") == 1
+
+
 def test_a_driver_is_missing_although_this_process_has_loaded_it(all_off: Path) -> None:
     __import__("dns")
     (problem,) = MONITORS.lacking("dns")
-    assert "pkg change-facet sundog.driver.dns=true" in problem.remedy
+    assert f"{ADD} sundog.driver.dns=true" in problem.remedy
     (all_off / "facets/sundog.driver.dns").touch()
     assert MONITORS.lacking("dns") == []
 
@@ -246,7 +271,7 @@ def launch(launcher: Path, line: str, **variables: str) -> Any:
 )
 def test_a_program_names_its_missing_part(smallest: Path, line: str, facet: str, status: int) -> None:
     result = launch(smallest, line)
-    assert f"pkg change-facet sundog.{facet}=true" in result.stdout + result.stderr
+    assert f"{ADD} sundog.{facet}=true" in result.stdout + result.stderr
     assert (result.returncode, "Traceback" in result.stderr) == (status, False)
 
 
@@ -264,5 +289,6 @@ def test_help_completion_and_suggestions_need_no_optional_part(smallest: Path) -
 def test_check_names_a_needed_driver_and_all_missing_parts(smallest: Path, tmp_path: Path) -> None:
     (tmp_path / "cluster.yaml").write_text(CLUSTER % MONITORS.module("mysql").EXAMPLE)
     result = launch(smallest, f"cli.main check --offline {tmp_path}/cluster.yaml")
-    assert "pkg change-facet sundog.driver.mysql=true" in result.stdout, result.stderr
+    assert f"{ADD} sundog.driver.mysql=true" in result.stdout, result.stderr
+    assert f"{ADD} NAME=true" in result.stdout
     assert all(facet in result.stdout for facet in _facets.FACETS)

@@ -124,7 +124,8 @@ async def check_local_node(daemon: NodeCheckContext, source: str, files: Mapping
         if findings:
             _add_findings(result, group.name, readiness.without_repeats(findings), group.name in active)
     result["unfit"].sort()
-    result["warnings"] += await in_thread(daemon.loop, partial(_list_prerequisite_warnings, new, daemon.name))
+    reported = result["errors"] + result["warnings"]
+    result["warnings"] += await in_thread(daemon.loop, partial(_list_prerequisite_warnings, new, daemon.name, reported))
     result["warnings"] += await in_thread(daemon.loop, partial(check_fence_files, new, daemon.name))
     result["errors"] += await in_thread(daemon.loop, partial(_coordinator_start_errors, old, new))
     return result
@@ -359,8 +360,8 @@ def _leftovers(cluster: Cluster) -> dict[str, str]:
     }
 
 
-def _list_prerequisite_warnings(new: Cluster, node: str) -> list[str]:
-    """Return the missing prerequisites of the alerts, and the missing optional parts.
+def _list_prerequisite_warnings(new: Cluster, node: str, reported: Sequence[str]) -> list[str]:
+    """Return the missing prerequisites of the alerts, and the missing optional parts that are not reported yet.
 
     They are only warnings, because no group needs an alert to run, and a resource reports its own needs.
     """
@@ -369,7 +370,7 @@ def _list_prerequisite_warnings(new: Cluster, node: str) -> list[str]:
         for name, config in new.alerts.items()
         for text in alert.lacks(config.type, config.params)
     ]
-    return [*of_alerts, *map(str, list_missing_facets(new, node))]
+    return [*of_alerts, *map(str, list_missing_facets(new, node, [*reported, *of_alerts]))]
 
 
 def _unchecked_result(reason: str) -> NodeCheckResult:

@@ -1,6 +1,6 @@
 """Finds the optional parts of the package that a configuration needs, and that this host lacks."""
 
-from typing import Any, Iterator
+from typing import Any, Iterator, Sequence
 
 from sundog import _facets
 from sundog._missing_facet import MissingFacet
@@ -9,11 +9,14 @@ from sundog.kinds import ALERTS, FENCES, MONITORS, Family
 from sundog.resource import RESOURCES
 
 
-def list_missing_facets(cluster: Cluster, node: str = "") -> list[MissingFacet]:
-    """Omit the groups that cannot run on `node`, if one is given. This reads the root disk."""
-    off = set(filter(_facets.is_off, _facets.FACETS))
-    needed = set(_list_needed(cluster, node)) if off else set()
-    return [MissingFacet(facet) for facet in sorted(needed & off)]
+def list_missing_facets(cluster: Cluster, node: str = "", reported: Sequence[str] = ()) -> list[MissingFacet]:
+    """Return one error for all of them, or none. This reads the root disk.
+
+    Omit the groups that cannot run on `node`, if one is given, and the parts that a text in `reported` names.
+    """
+    off = {facet for facet in _facets.FACETS if _facets.is_off(facet) and facet not in " ".join(reported)}
+    missing = sorted(off.intersection(_list_needed(cluster, node))) if off else []
+    return [MissingFacet(*missing)] if missing else []
 
 
 def _list_needed(cluster: Cluster, node: str) -> Iterator[str]:

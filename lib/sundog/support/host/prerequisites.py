@@ -38,8 +38,8 @@ def find_missing_prerequisites(cluster: Cluster) -> list[str]:
         problems += check_resources_and_monitors(cluster, name)
     if cluster.protection.watchdog:
         problems += missing_prerequisites(cluster.protection.watchdog)
-    problems += [str(one) for one in list_missing_facets(cluster, name) if str(one) not in problems]
-    return problems + check_fence_devices(cluster, name) + check_alerts_and_remote_clusters(cluster)
+    problems += check_fence_devices(cluster, name) + check_alerts_and_remote_clusters(cluster)
+    return [*problems, *map(str, list_missing_facets(cluster, name, problems))]
 
 
 def check_alerts_and_remote_clusters(cluster: Cluster) -> list[str]:
