@@ -689,7 +689,7 @@ class CheckScheduler:
         if health.state == UNCHECKED:
             return
         availability = item.availability
-        is_in_doubt = availability.tries_used > 0 and availability.confirmed is None
+        is_in_doubt = health.next_check == CONFIRM or (availability.tries_used > 0 and availability.confirmed is None)
         if health.state == GOOD and is_in_doubt and (item.reported is None or item.reported.state != GOOD):
             return  # the coordinator would take a good result as the end of an outage
         state = health.state
