@@ -191,6 +191,10 @@ class GroupComparison:
         pairs = zip(outages, outages[1:])
         brief_s = sum(s for early, late in pairs if (s := late.began_at - early.ended_at) <= RESOLUTION_S)
         down_s = sum(one.seconds - self._find_offline_s(one)[0] + _PRECISION_S for one in outages)
+        if any(words[0] == "apply" and "/cache-" in words[1] for words, *_ in self._faults.commands):
+            down_s += (
+                len(outages) * _PRECISION_S
+            )  # the added resource stops first and starts last, unseen by the client
         down_s += sum(_RETURN_NOTICED_S - RESOLUTION_S for one in outages if one.is_of_network)
         delays = (
             self._client.absent[one.next_node].seconds_within(one.ended_at, one.ended_at + _POLL_S) for one in outages
