@@ -38,10 +38,12 @@ UNWANTED = {
     "sundog.service_managers.smf": "sundog.resource.service",
     "sundog.daemon.operations.alert_list_and_test": "sundog.alertd.messages sundog.incident.render",
     "sundog.alertd.main sundog.alert.mail": (
-        "_hashlib ssl smtplib email asyncio subprocess sundog.core.node sundog.config.schema sundog.resource"
+        "_hashlib ssl smtplib email asyncio subprocess sundog.core.node sundog.config.schema sundog.resource "
+        "sundog.codes"
     ),
     "sundog.daemon.main": (
-        "click difflib email http.client sundog.resource.zone sundog.monitor.http sundog.fence.redfish"
+        "click difflib email http.client sundog.resource.zone sundog.monitor.http sundog.fence.redfish "
+        "sundog.resource.parts.zone_file"
     ),
     "sundog.cli.main sundog.cli.status sundog.cli.group": "yaml ssl asyncio sundog.config.model",
 }
@@ -49,9 +51,9 @@ _IDLE_TYPES = "sundog.resource.exec sundog.resource.floating_ip sundog.monitor.t
 #: The modules of an idle owner's large processes, and the kB of Sundog's source that they may load. A kB takes about
 #: 4 kB of memory. Before you raise a limit, run `test/bench/footprint.py memory`.
 SOURCE_LIMITS_KB = {
-    f"sundog.daemon.main sundog.service_managers.smf sundog.alert.mail {_IDLE_TYPES}": 5200,
+    f"sundog.daemon.main sundog.service_managers.smf sundog.alert.mail {_IDLE_TYPES}": 5180,
     f"sundog.monitord.loop sundog.resource.parts.exec_program_checks {_IDLE_TYPES}": 540,
-    "sundog.alertd.main sundog.alert.mail": 800,
+    "sundog.alertd.main sundog.alert.mail": 755,
 }
 SOURCE_PROGRAM = """
 import os

@@ -21,8 +21,6 @@ BYTES = {"K": 1 << 10, "M": 1 << 20, "G": 1 << 30, "T": 1 << 40, "P": 1 << 50}
 POOL_WORDS = ("mirror", "raidz", "draid", "spare")
 ROOT_POOL = "rpool"
 
-F = TypeVar("F", bound="Field")
-
 
 class BadValue(ConfigProblem):
     """A value does not have the required type. `what` begins with the value, and `remedy` shows a valid one."""
@@ -62,7 +60,7 @@ class Field(str):
     values_since: ClassVar[Mapping[str, int]] = {}
 
     @classmethod
-    def parse(cls: type[F], text: str) -> F:
+    def parse(cls: "type[F]", text: str) -> "F":
         """Return `text` as a value of this type. Raises BadValue."""
         reason = cls.objection(text)
         if reason and name_full_width(text) and cls.objection(to_half_width(text)) != reason:
@@ -118,6 +116,10 @@ class Field(str):
         The value's resource must depend on the resource that owns such an object.
         """
         return ()
+
+
+# A bound in quotes would set up Python's compiler, which takes 0.2 MB in monitord.
+F = TypeVar("F", bound=Field)
 
 
 class Name(Field):

@@ -56,6 +56,7 @@ def main(arguments: Optional[list[str]] = None) -> int:
     _import_shutil_without_archives()
     from sundog.daemon.main import main as coordinator
 
+    sys.path_importer_cache.clear()  # the listings of about a hundred directories
     gc.freeze()
     gc.enable()
     return coordinator(args)

@@ -3,7 +3,6 @@
 from datetime import datetime
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
-from sundog.codes.remedies import find_remedy
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.durations import format_downtime
@@ -339,6 +338,12 @@ def next_steps(incident: Incident, present: Sequence[str] = ()) -> list[str]:
     return list(dict.fromkeys(steps))
 
 
+def _find_remedy(code: str, *group: str) -> str:
+    from sundog.codes.remedies import find_remedy  # an idle alertd does not need the catalogue of codes
+
+    return find_remedy(code, *group)
+
+
 def _iter_journal_remedies(incident: Incident) -> Iterator[str]:
     see_health = msg("see 'sundog health'")
     if any(entry.get("manager") for entry in incident.entries):
@@ -346,18 +351,18 @@ def _iter_journal_remedies(incident: Incident) -> Iterator[str]:
         yield from () if incident.asked else (see_health,)
         return
     if incident.finding and (incident.finding.warning or not incident.ended):
-        yield find_remedy(str(incident.entries[0]["code"])) or see_health
+        yield _find_remedy(str(incident.entries[0]["code"])) or see_health
     if incident.leaderless:
-        yield msg("see 'sundog status'") if incident.silent_sites else find_remedy("NO-LEADER")
+        yield msg("see 'sundog status'") if incident.silent_sites else _find_remedy("NO-LEADER")
     for outcome in incident.groups:
         if outcome.state == WAITS:
             yield msg("make sure that {node} is powered off, then run 'sundog fence confirm {node}'", node=outcome.node)
         elif outcome.state == ILL and outcome.code != "GROUP-ILL":
             yield see_health
         elif outcome.state not in (SERVES, OFF, STARTING, STOPPING) and outcome.code != entry_fields.QUORUM_LOST:
-            yield find_remedy(outcome.code, outcome.group) or see_health
+            yield _find_remedy(outcome.code, outcome.group) or see_health
     if not incident.asked and any(not lost.back and not lost.cut_off_leader for lost in incident.nodes):
-        yield find_remedy(entry_fields.SITE_TAKEOVER if incident.takeover else "NODE-DOWN")
+        yield _find_remedy(entry_fields.SITE_TAKEOVER if incident.takeover else "NODE-DOWN")
 
 
 def _iter_steps_of_history(incident: Incident) -> Iterator[str]:
@@ -368,14 +373,14 @@ def _iter_steps_of_history(incident: Incident) -> Iterator[str]:
             "check the data of {group}, because each copy may have accepted writes", group=incident.double_run.group
         )
     if any(one.lost_writes and not (incident.takeover and one.double_runs) for one in incident.groups):
-        yield find_remedy("REPLICA-TAKEOVER")
+        yield _find_remedy("REPLICA-TAKEOVER")
     if incident.asked:
         return
     first = {entry.get("group"): entry.get("fields", {}) for entry in reversed(incident.entries)}
     if any(one.state not in (SERVES, OFF) and "config_version" in first.get(one.group, {}) for one in incident.groups):
         yield msg("if the change caused this and is still active, undo it with 'sundog rollback'")
     if any(lost.cut_off_leader and not lost.back for lost in incident.nodes):
-        yield find_remedy("STILL-HEARD")
+        yield _find_remedy("STILL-HEARD")
 
 
 def as_json(incident: Incident, causes: Sequence[Mapping[str, Any]] = ()) -> dict[str, Any]:

@@ -44,7 +44,7 @@ class Host:
         return self
 
     @contextmanager
-    def prefetching(self, *queries: Query) -> Iterator["Host"]:
+    def prefetching(self, *queries: Query) -> "Iterator[Host]":
         """Start the first command of each query now, and yield a host that uses their results (system/prefetch.py)."""
         prefetcher = Prefetcher() if self.run is run else self.run
         if not isinstance(prefetcher, Prefetcher):  # a timeout multiplier, or a test's fake

@@ -13,8 +13,6 @@ from sundog.core.cause import codes
 from sundog.errors import ConfigProblem
 from sundog.kinds import MONITORS
 from sundog.resource import RESOURCES, by_hook
-from sundog.resource.parts import zone_file
-from sundog.solaris.zone.brands import get_brand
 
 
 def find_inspection(cluster: Cluster, group: str, cause: codes.Cause, owner: str) -> Optional[tuple[str, str]]:
@@ -42,10 +40,18 @@ def find_inspection(cluster: Cluster, group: str, cause: codes.Cause, owner: str
     is_zone = resource.recovery_role == "container" and cause.code != codes.FAILED
     if zone and owner and (is_zone or service == ""):
         text = cluster.files.get(getattr(resource.params, "config", ""), "")
-        has_smf = get_brand(zone_file.global_properties(text).get("brand", "")).smf
+        has_smf = not text or _has_smf(text)
         return owner, f"zlogin {zone} svcs -xv" if has_smf else f"zlogin -C {zone}"
     commands = platforms.current().commands
     return cause.node, commands.explain(service) if service else commands.show_resource_log(group, resource.name)
+
+
+def _has_smf(zone_text: str) -> bool:
+    # Only a zone has such a file, and its type has loaded these modules.
+    from sundog.resource.parts import zone_file
+    from sundog.solaris.zone.brands import get_brand
+
+    return get_brand(zone_file.global_properties(zone_text).get("brand", "")).smf
 
 
 def _find_template(part: Union[Resource, Monitor]) -> str:

@@ -101,7 +101,7 @@ def run_check(host: Host, check: GroupCheck, files: Mapping[str, str] = {}) -> l
 
 def _check_owner(host: Host, check: GroupCheck, files: Mapping[str, str]) -> list[Finding]:
     """Check a running group for its next start. A finding is a warning, or says that a check had no result."""
-    from sundog.resource.parts import _manual_mounts, _unmanaged_zones
+    from sundog.resource.parts import _unmanaged_zones
 
     group = check.group
     try:
@@ -112,6 +112,8 @@ def _check_owner(host: Host, check: GroupCheck, files: Mapping[str, str]) -> lis
                 return [readiness.not_checked(loss)]
         findings = _call_hooks(host, check._replace(only=_omit_in_halted_zones(host, check.resources)), files)
         if _unmanaged_zones.has_storage(group) and platforms.current() is not platforms.LINUX:
+            from sundog.resource.parts import _manual_mounts
+
             findings += _unmanaged_zones.find_unmanaged(host.run, group, check.all_groups)
             findings += _manual_mounts.find_manual_mounts(host.run, group, check.all_groups, files)
     except Exception as error:  # noqa: BLE001 (as below)
