@@ -161,7 +161,7 @@ def main() -> int:
     print(f"{'figure':<44}{'0.4.0':>8}{'today':>8}{'goal':>8}")
     for row in rows:
         verdict = "met" if row.today <= row.goal else "MISSED"
-        print(f"{row.figure:<44}{row.baseline:8.2f}{row.today:8.2f}{row.goal:8}  {verdict:<8}{row.note}".rstrip())
+        print(f"{row.figure:<44}{row.baseline:8.3f}{row.today:8.3f}{row.goal:8}  {verdict:<8}{row.note}".rstrip())
     return 0 if all(row.today <= row.goal for row in rows) else 1
 
 
