@@ -96,7 +96,8 @@ class ServiceMeter:
             self._doubted_at = self._proven_at if has_stalled else now
         if self._runs_since and assessment.stoppage and stopped_at is not None:
             self._close(now, False, checks)
-        has_served = self.state == SERVES or (self.state == RUNS and not self._serial)  # or it was adopted
+        is_adopted = self.state == RUNS and not self._serial
+        has_served = self.state == SERVES or (is_adopted and not assessment.failures)
         findings = [] if stopped_at is None else list(self.findings.list_new(assessment, checks, has_served))
         if stopped_at is not None and findings and self.state in (RUNS, SERVES):
             self._open(now, stopped_at, runs, bool(assessment.failures))
