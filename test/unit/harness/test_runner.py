@@ -162,7 +162,14 @@ def test_without_root_the_default_tier_installs_nothing_and_says_what_it_left_ou
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "path, purpose",
-    [("unit/test_text.py", "unit"), ("lab/tasks/test_readme.py", "smoke"), ("lab/machines/test_bmc.py", "test")],
+    [
+        ("unit/test_text.py", "unit"),
+        (
+            "lab/tasks/test_readme.py::test_the_readme_leads_from_a_checkout_to_a_failover_and_an_upgrade[whole]",
+            "smoke",
+        ),
+        ("lab/machines/test_bmc.py", "test"),
+    ],
 )
 def test_selected_tests_ask_only_for_their_own_packages(tmp_path, path, purpose):
     needs = tmp_path / "needs"

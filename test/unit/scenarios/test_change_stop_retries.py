@@ -41,8 +41,9 @@ def test_node_takes_the_configuration_when_the_stop_works_again(tmp_path):
         await fail_change(cluster)
         cluster["n1"].resource("web", "app").stop_error = ""
         await cluster.until(lambda: has_new_configuration(cluster), 30)
-        await cluster.until(lambda: cluster["n1"].resource("web", "app").has_started)
-        assert cluster.owner("web") == "n1" and not cluster["n1"].resets
+        await cluster.until(lambda: cluster.owner("web"), 5)
+        assert cluster.owner("web") == "n1" and cluster["n1"].resource("web", "app").has_started
+        assert not cluster["n1"].resets
 
     run_cluster(tmp_path, SOURCE, scene)
 
