@@ -76,9 +76,13 @@ def fetch_nodes(context: click.Context) -> dict[str, NodeStatus]:
     return status["nodes"] if status else {}
 
 
+def _create_control(context: click.Context) -> Control:
+    return Control(str(context.find_root().params.get("control") or CONTROL), TIMEOUT_S, message_ids=True)
+
+
 def _fetch_status(context: click.Context) -> Optional[ClusterStatus]:
     try:
-        return Control(str(context.find_root().params.get("control") or CONTROL), TIMEOUT_S, message_ids=True).status()
+        return _create_control(context).status()
     except SundogError:
         return None
 
