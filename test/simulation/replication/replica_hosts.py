@@ -24,6 +24,7 @@ from sundog.replication.planning import (
     takeover,
 )
 from sundog.replication.planning.inventory import PoolInventory
+from sundog.replication.planning.names import ROUND_SNAPSHOT
 from sundog.replication.zfs import solaris_encryption
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
 
@@ -311,8 +312,17 @@ class ReplicaHosts:
             check(not staged, "converges", staged)
             for dataset in host.pool.subtree(ROOT):
                 if dataset.origin and dataset.content.family not in self.unrelated:
-                    origin = self.source.pool.dataset(dataset.name).origin
-                    check(origin and origin.guid == dataset.origin.guid, "converges", f"the origin of {dataset.name}")
+                    check(self._has_same_origin(host, dataset), "converges", f"the origin of {dataset.name}")
+
+    def _has_same_origin(self, host, dataset):
+        """A dataset that has gone on without a round's snapshot can only branch off earlier, from the same dataset."""
+        wanted = self.source.pool.dataset(dataset.name).origin
+        if wanted is None or wanted.guid == dataset.origin.guid:
+            return wanted is not None
+        owner = host.pool.dataset(self.source.pool.owner_of(wanted).name)
+        guids = [each.guid for each in owner.snapshots]
+        is_earlier = wanted.guid in guids and dataset.origin in owner.snapshots[: guids.index(wanted.guid)]
+        return is_earlier and bool(ROUND_SNAPSHOT.fullmatch(wanted.name))
 
 
 def without_unlisted_origins(pool, step):

@@ -763,3 +763,22 @@ def test_without_written_a_round_is_pruned_from_all_datasets_at_once():
     pruned = shop.steps_of(shop.first, DestroySnapshots)[-1].snapshots
     assert len(pruned) == len(shop.first.pool.subtree(ROOT))
     assert len({name.partition("@")[2] for name in pruned}) == 1
+
+
+def test_a_promoted_clone_is_no_clone_on_a_standby_that_has_pruned_its_origin(shop):
+    pool = shop.first.pool
+    pool.snapshot(f"{DB}@daily")
+    pool.write(DB)
+    shop.sync()
+    origin = own_snapshots(shop.first, DB)[-1]
+    pool.write(DB)
+    finish(shop.take_round())
+    finish(shop.send_round(shop.second))
+    shop.second.pool.destroy_snapshots([origin])
+    pool.clone(origin, f"{ROOT}/new")
+    pool.promote(f"{ROOT}/new")
+    shop.sync()
+    assert shop.second.pool.dataset(f"{ROOT}/new").origin is None
+    assert shop.second.pool.dataset(DB).origin is shop.second.pool.locate(f"{ROOT}/new@daily")[1]
+    shop.sync_and_compare()
+    assert shop.full_copies() == []

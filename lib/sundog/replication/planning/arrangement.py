@@ -178,7 +178,8 @@ def _find_misplaced_origins(
 
     Promotions change which dataset owns a snapshot, but never which snapshot precedes which. So the owners are chosen
     from that order alone, and each promotion comes closer to them. Each holder claims the snapshots back to its
-    recorded origin. What is left goes to the first holder that descends from it.
+    recorded origin. What is left goes to a holder that descends from it, and first to one that is no clone on the
+    source: a clone may not reach its origin here, if this host had pruned that snapshot before it became an origin.
     """
     if all(each.origin is None for each in holders.values()):
         return []
@@ -198,8 +199,9 @@ def _find_misplaced_origins(
         claims.update(dict.fromkeys(chain, name))
         return True
 
-    anchored = {each.name for each in record.datasets if each.origin is not None and claim(each.name, each.origin)}
-    for name in sorted(holders, key=lambda name: name in anchored):
+    origins = {each.name: each.origin for each in record.datasets if each.origin is not None}
+    anchored = {name for name, origin in origins.items() if claim(name, origin)}
+    for name in sorted(holders, key=lambda name: (name in origins, name in anchored)):
         claim(name, None)
     return [each for name, each in holders.items() if each.origin is not None and claims.get(each.origin) == name]
 
