@@ -6,6 +6,7 @@ from sundog import resource
 from sundog.config.load import parse
 from sundog.core.cause import codes
 from sundog.kinds import MONITORS
+from sundog.messages import join, msg
 from sundog.resource.parts._inspections import find_inspection
 
 SOURCE = """
@@ -49,6 +50,23 @@ def test_the_command_for_a_failure_on_n1(monkeypatch, code, name, monitor, owner
     monkeypatch.setenv("SUNDOG_PLATFORM", "solaris")
     cluster = parse(SOURCE, name="cluster.yaml", types=resource.parameters(), files=FILES)
     assert find_inspection(cluster, "erp", codes.Cause(code, "n1", resource=name, monitor=monitor), owner) == expected
+
+
+@pytest.mark.parametrize(
+    ("services", "operands"),
+    [
+        ("svc:/site/a:default, svc:/site/b,c:one", " svc:/site/a:default svc:/site/b,c:one"),
+        ("svc:/site/a:default, svc:/site/b:def...", " svc:/site/a:default"),  # a long result is shortened
+        ("svc:/site/a:default;reboot", ""),
+    ],
+)
+def test_the_command_for_a_zone_names_its_failed_services(monkeypatch, services, operands):
+    monkeypatch.setenv("SUNDOG_PLATFORM", "solaris")
+    cluster = parse(SOURCE, name="cluster.yaml", types=resource.parameters(), files=FILES)
+    result = msg("in maintenance: {services}", services=services)
+    detail = join("; ", ["no answer", msg("monitor: {result}", result=result)])
+    cause = codes.Cause(codes.UNHEALTHY, "n1", resource="box", monitor="smf", detail=detail)
+    assert find_inspection(cluster, "erp", cause, "n1") == ("n1", f"zlogin erp1 svcs -xv{operands}")
 
 
 @pytest.mark.parametrize("family", [resource.RESOURCES, MONITORS])

@@ -127,7 +127,7 @@ def test_the_mail_names_the_failed_service_of_a_zone_and_the_command_that_explai
         await cluster.until(lambda: cluster.mailbox, 90)
         message = cluster.mailbox[-1].message
         assert "in maintenance in zone erp1: svc:/site/erp:default" in " ".join(message.text.split())
-        assert "zlogin erp1 svcs -xv" in message.facts["todo"][0]
+        assert "run 'zlogin erp1 svcs -xv svc:/site/erp:default'" in message.facts["todo"][0]
 
     play(tmp_path, inject, check)
 

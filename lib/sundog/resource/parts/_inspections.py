@@ -4,15 +4,22 @@ A type names its command in INSPECT. A command with parameters needs the resourc
 Any other is about the host on which the failure happened.
 """
 
+import re
 import shlex
-from typing import Optional, Union
+from typing import Iterator, Optional, Union
 
 from sundog import platforms
 from sundog.config.model import Cluster, Monitor, Resource
 from sundog.core.cause import codes
 from sundog.errors import ConfigProblem
 from sundog.kinds import MONITORS
+from sundog.messages import Message
 from sundog.resource import RESOURCES, by_hook
+
+#: The arguments in which a check's result names the services that have failed.
+_SERVICE_ARGUMENTS = ("service", "services")
+#: A zone chooses its services' names, so a command takes only those that mean nothing to a shell, and are not cut.
+_PLAIN_FMRI = re.compile(r"svc:/[\w/.,:-]{0,99}\w", re.ASCII)
 
 
 def find_inspection(cluster: Cluster, group: str, cause: codes.Cause, owner: str) -> Optional[tuple[str, str]]:
@@ -40,10 +47,21 @@ def find_inspection(cluster: Cluster, group: str, cause: codes.Cause, owner: str
     is_zone = resource.recovery_role == "container" and cause.code != codes.FAILED
     if zone and owner and (is_zone or service == ""):
         text = cluster.files.get(getattr(resource.params, "config", ""), "")
-        has_smf = not text or _has_smf(text)
-        return owner, f"zlogin {zone} svcs -xv" if has_smf else f"zlogin -C {zone}"
+        if text and not _has_smf(text):
+            return owner, f"zlogin -C {zone}"
+        return owner, " ".join([f"zlogin {zone} svcs -xv", *dict.fromkeys(_list_failed_services(cause.detail))])
     commands = platforms.current().commands
     return cause.node, commands.explain(service) if service else commands.show_resource_log(group, resource.name)
+
+
+def _list_failed_services(result: object) -> Iterator[str]:
+    """Yield the FMRIs among the arguments of a message. A plain text, as from an earlier release, has none."""
+    if not isinstance(result, Message):
+        return
+    for part in (*result.parts, *result.arguments.values()):
+        yield from _list_failed_services(part)
+    for name in _SERVICE_ARGUMENTS:
+        yield from filter(_PLAIN_FMRI.fullmatch, str(result.arguments.get(name, "")).split(", "))
 
 
 def _has_smf(zone_text: str) -> bool:
