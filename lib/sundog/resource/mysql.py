@@ -35,6 +35,7 @@ from sundog.resource.parts.application.server import (
     StopStage,
 )
 from sundog.resource.parts.application.server_log import explain_from_output, quote_line
+from sundog.system._untrusted import Listing
 
 TITLE = "MySQL or MariaDB server"
 DRILL_ROLE = "database"
@@ -51,6 +52,9 @@ CANNOT_CONNECT = 2002
 #: The files in which a server records the version of its data. MySQL 8.0 has none.
 VERSION_FILES = ("mysql_upgrade_info", "mariadb_upgrade_info", "mysql_upgrade_history")
 _IGNORED_FILE = re.compile(r"World-writable config file '(.*)' is ignored")
+_REFUSED_OPTION = re.compile(r"\[ERROR\].*?(unknown (?:variable|option) '(?:--)?([^=']+)|Error while setting value .*)")
+_OPTION_PREFIX = re.compile("^(?:skip_|disable_|enable_)?(?:plugin_)?")
+_LIST_NAMES = "show global variables; show plugins"
 _INCLUDE = re.compile(r"(?m)^[ \t]*!include(?:dir)?[ \t]+(/.*\S)")
 #: Prints those of the files, and of the option files in the directories, that exist and cannot be read.
 _FIND_UNREADABLE = 'for p; do for f in "$p" "$p"/*.cnf; do [ ! -e "$f" ] || [ -r "$f" ] || echo "$f"; done; done'
@@ -253,6 +257,32 @@ class MySQLServer(Application):
         )
         return {name.replace("_", "-").removeprefix("loose-"): value for name, _, value in pairs}
 
+    def _test_configuration(self, setup: ServerSetup) -> None:
+        """Let the program parse its options. It is not given the data, so it lacks the plugins installed there."""
+        options = [*self.read_settings(setup)["options"], f"--datadir={self.user_directory}", "--skip-log-bin"]
+        if setup.installation.product == "MariaDB":
+            options += [f"--loose-aria-log-dir-path={self.user_directory}", "--help", "--verbose"]
+        elif setup.installation.numbers >= (8, 0, 16):
+            options.append("--validate-config")
+        else:
+            return
+        output = self.shell.script('"$@" 2>&1 >/dev/null', setup.installation.program, *options, user=setup.user).out
+        for error, name in (match.groups() for match in _REFUSED_OPTION.finditer(output)):
+            if name is None or self._lacks_option(setup, name):
+                failure = msg("{title} refuses its configuration", title=self.title)
+                raise explain_from_output(self, failure, f"[ERROR] {error}'" if name else error)
+
+    def _lacks_option(self, setup: ServerSetup, option: str) -> bool:
+        """Return whether the running server has no such variable or plugin. A failed login proves nothing."""
+        name = _OPTION_PREFIX.sub("", option.replace("-", "_"))
+        result = self.shell.run(Listing(self._build_query(setup, _LIST_NAMES)), setup.user)
+        return result.ok and not re.search(rf"(?im)^{re.escape(name)}\s", result.out)
+
+    def _build_query(self, setup: ServerSetup, query: str) -> list[str]:
+        socket = setup.settings["socket"]
+        login = ["--no-defaults", "--protocol=socket", f"--socket={socket}", f"--user={setup.user.name}"]
+        return [setup.settings["client"], *login, "-NBe", query]
+
     def _require_readable_includes(self, setup: ServerSetup, config: str) -> None:
         """The server skips such a file without a word. Under mysqld_safe it has read its options as root."""
         included = _INCLUDE.findall(read_for_start(self.shell, setup.user, config))
@@ -292,8 +322,7 @@ class MySQLServer(Application):
 
     def ask(self, setup: ServerSetup, timeout_s: float) -> ServerReply:
         socket = setup.settings["socket"]
-        login = ["--no-defaults", "--protocol=socket", f"--socket={socket}", f"--user={setup.user.name}"]
-        result = self.shell.attempt([setup.settings["client"], *login, "-NBe", QUERY], setup.user, timeout_s)
+        result = self.shell.attempt(self._build_query(setup, QUERY), setup.user, timeout_s)
         if result.timed_out:
             return ServerReply(ReplyKind.SILENT, msg("no response"))
         if result.ok:

@@ -275,3 +275,26 @@ def test_typo_that_would_fail_the_next_start_is_a_warning_until_it_is_corrected(
     assert "next start" in warning(server) and file.name in warning(server)
     file.write_text(f"{text}\n# corrected\n")
     assert warning(server) == "" and server.main_pid() == main_pid
+
+
+def test_misspelt_option_of_mysql_is_a_warning_until_it_is_corrected(in_group):
+    server = in_group("mysql")
+    server.start()
+    main_pid = server.main_pid()
+    text = server.config.read_text()
+    for line, quoted in [("report_pasword=hunter2", "report_pasword"), ("skip-nothing",) * 2, ("sql_mode=lax", "lax")]:
+        server.config.write_text(f"{text}{line}\n")
+        assert "next start" in warning(server) and quoted in warning(server) and "hunter2" not in warning(server)
+    server.config.write_text(f"{text}loose-of_another_version=1\n")
+    assert warning(server) == "" and server.main_pid() == main_pid
+
+
+def test_options_of_a_plugin_that_the_database_has_installed_are_not_misspelt(in_group, monkeypatch):
+    server = in_group("mysql")
+    server.start()
+    # The packages of the tests have no plugin, so the server only says that it has one.
+    monkeypatch.setattr(server.type, "_LIST_NAMES", "select 'SERVER_AUDIT' union select 'server_audit_logging'")
+    server.configure("server-audit=FORCE\nserver_audit_logging\nskip-server-audit-logging\nplugin-server-audit=ON")
+    assert warning(server) == ""
+    server.configure("server_audit_loging=ON")
+    assert "server_audit_loging" in warning(server)
