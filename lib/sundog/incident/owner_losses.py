@@ -35,6 +35,7 @@ class OwnerLosses:
         self._rebooted_s: dict[str, float] = {}  # owner -> the least age of its new boot when it found a leader
         self._reports: list[_Report] = []
         self._left: set[str] = set()  # the nodes that have shut down
+        self._reset: set[str] = set()  # the nodes that have last joined without a shutdown before
         self._clocks: dict[str, float] = {}  # clock ID -> its first change of the ledger
 
     def add_entry(self, at: float, entry: Entry) -> None:
@@ -43,6 +44,7 @@ class OwnerLosses:
         if code == "NODE-LEAVES":
             self._left.add(node)
         elif code in ("JOINED", "ADOPTED"):
+            (self._reset.discard if node in self._left else self._reset.add)(node)
             self._left.discard(node)
         if "rebooted_s" in entry:
             self._rebooted_s[node] = entry["rebooted_s"]
@@ -77,8 +79,8 @@ class OwnerLosses:
         ]
 
     def has_failed(self, node: str) -> bool:
-        """Return whether the node is down without a shutdown."""
-        return node in self._down and node not in self._left
+        """Return whether a lost owner has gone down without a shutdown. It may have joined again since."""
+        return (node in self._down or node in self._reset) and node not in self._left
 
     def is_last_to_leave(self, shutdown: Entry) -> bool:
         return self._left.issuperset(entry_fields.names_in(shutdown, "members"))

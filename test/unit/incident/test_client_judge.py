@@ -335,3 +335,22 @@ def test_client_notices_a_wrong_figure_on_which_all_outputs_agree(tmp_path, monk
     describe = MeteredOutages._describe
     monkeypatch.setattr(MeteredOutages, "_describe", lambda *given: describe(*given)._replace(**change))
     expect_violation(tmp_path, script, kind)
+
+
+@pytest.mark.parametrize("verb", ["offline", "move", "restart"])
+@pytest.mark.parametrize("victims", [("n1",), ("n1", "n2")], ids="+".join)
+def test_owner_that_reboots_before_it_has_followed_an_order_is_sent(tmp_path, verb, victims):
+    async def scene(sequence):
+        cluster = sequence.cluster
+        cluster["n1"].resource("web", "app").stop_s = 3
+        command = asyncio.ensure_future(run_command(sequence, f"group {verb} web"))
+        await asyncio.sleep(1)
+        for name in victims:
+            cluster[name].reboot_s = 1
+            cluster[name].reset()
+        await command
+        await asyncio.sleep(25)
+        assert any("web" in mail.message.subject for mail in cluster.mailbox)
+        await run_command(sequence, "group online web")
+
+    JudgedSequence(TWO_NODES, scene).run(tmp_path)
