@@ -6,7 +6,7 @@ import pytest
 
 from sundog.monitord.health_state import GOOD, ProbeResult
 from sundog.unavailability import Unavailability
-from virtual import two_sites
+from virtual import threads, two_sites
 from virtual.alerts import ALERTS
 from virtual.availability.service import SHAPES, Service
 from virtual.cluster import run_cluster
@@ -211,5 +211,21 @@ def test_slow_planned_work_is_no_outage(tmp_path):
         former.shut_down(is_reboot=True)
         await asyncio.sleep(170)
         assert not [mail.message.subject for mail in mailbox if mail.message.level == "critical"]
+
+    run_with_alerts(tmp_path, "witness", scene)
+
+
+@pytest.mark.parametrize("method", ["during_stop", pytest.param("during_start", marks=pytest.mark.full)])
+def test_planned_work_that_keeps_a_group_down_for_five_minutes_is_sent(tmp_path, method):
+    async def scene(service, mailbox):
+        for machine in service.machines:
+            for name in ("data", "app"):
+                setattr(machine.resource("db", name), method, lambda: threads.sleep(170))
+        await service.owner.sundog("group", "move", "db", "--no-wait")
+        await asyncio.sleep(290)
+        assert not mailbox
+        message = await await_mail(service.cluster)
+        assert message.level == "critical" and "db" in message.subject
+        await await_all_resolved(service.cluster)
 
     run_with_alerts(tmp_path, "witness", scene)
