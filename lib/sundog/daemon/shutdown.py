@@ -92,6 +92,7 @@ class Shutdown:
         self.daemon.start_task(self._notice_power_off())
         await self.daemon.execution.shutting_down.wait()
         self._set_deadline()
+        self.daemon.execution._force_stops()
         self.daemon.start_task(self._keep_host_off())
         self.daemon.start_task(self._hurry_before_reset())
         await self._hand_over()

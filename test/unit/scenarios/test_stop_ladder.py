@@ -167,3 +167,40 @@ def test_planned_move_ends_no_holder_that_appears_during_it(play):
         assert pool.holders == [SEND] and count_stops(owner, "data") and not owner.resets
 
     play(scene)
+
+
+async def begin_move_that_is_aborted(cluster, owner):
+    """Begin a switchover whose first stop of the pool fails after 5 s. The group then needs 5 s to start again."""
+    pool = owner.resource("web", "data")
+    pool.holders = [SEND]
+    pool.stop_s = 5
+    owner.smf.holders = lambda group, name: []  # only the stop itself finds it
+    owner.resource("web", "db").start_s = 5
+    await cluster["n2"].sundog("group", "move", "web", "--no-wait")
+    await cluster.until(lambda: count_stops(owner, "data"))
+
+
+@pytest.mark.parametrize("delay_s", [0, 4.9, 5.2, 7])
+def test_shutdown_finishes_a_stop_that_would_be_aborted(play, delay_s):
+    async def scene(cluster, owner):
+        await begin_move_that_is_aborted(cluster, owner)
+        await asyncio.sleep(delay_s)
+        owner.shut_down(is_reboot=True)
+        await cluster.until(lambda: cluster.is_online("web", "n2"), 30)
+        assert not owner.resets
+        assert delay_s > 5 or "GROUP-KEPT" not in owner.codes()
+
+    play(scene)
+
+
+def test_group_that_an_operator_disables_while_it_starts_after_an_aborted_stop_goes_offline(play):
+    async def scene(cluster, owner):
+        await begin_move_that_is_aborted(cluster, owner)
+        await asyncio.sleep(8)
+        owner.resource("web", "data").holders = []
+        owner.smf.stop([owner.smf.find_unit("web")])
+        await cluster.until(lambda: "web" not in owner.active_groups(), 30)
+        await asyncio.sleep(10)
+        assert owner.run.node.ledger.groups["web"].state == "offline"
+
+    play(scene)

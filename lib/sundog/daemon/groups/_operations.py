@@ -260,6 +260,14 @@ class Stop(Operation):
         units.begin_order(self.scope, {} if result.ok else units.outcomes.leftovers())  # the stop may be retried
         return [events.Deactivated(units.group.name, self.epoch, result.ok, result.reason)]
 
+    def _poll_start(self, step: StartStep, now: float) -> Progress:
+        """End the start if the group's unit is disabled. The core orders no other stop before it knows of the abort."""
+        progress = super()._poll_start(step, now)
+        if not self._units.is_disable_reported:
+            return progress
+        self._units.is_disable_reported = False  # the next poll reports it for the active group
+        return StartResult(False)
+
     def _report_early(self) -> list[GroupAction]:
         return [events.Deactivated(self._units.group.name, self.epoch, False, self._stop_failure, aborted=True)]
 

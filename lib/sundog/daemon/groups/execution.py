@@ -79,6 +79,11 @@ _COMMANDS_POLL_S = 0.01
 _SHUTDOWN_QUERY_TIMEOUT_S = 10.0  # a method waits 15 s for a reply
 
 
+def _order_shutdown(track: GroupStateMachine) -> Deactivate:
+    reason = msg("the coordinator is stopped on this node")
+    return Deactivate(track.group.name, track.epoch, reason, cause=codes.Cause(codes.SHUTDOWN))
+
+
 class GroupHost(StopQueries, StopForces, ReadinessQueries):
     """What the executor and the checks of a change need from the host. Each call blocks and may raise SundogError."""
 
@@ -290,7 +295,8 @@ class GroupExecutor:
         if order.group in self._confirming:
             self._confirming.pop(order.group).cancel()
         self.variables.record_stop(order.group, order.cause.code)
-        self.requests.stop(order.group, track.deactivate(order.epoch, order.graceful), track.may_start_at_boot)
+        is_graceful = order.graceful and not self.shutting_down.is_set()
+        self.requests.stop(order.group, track.deactivate(order.epoch, is_graceful), track.may_start_at_boot)
         self.snapshots.publish(order.group)
         self._begin_stop_checks(track)
 
@@ -506,11 +512,17 @@ class GroupExecutor:
 
     async def stop_all(self) -> None:
         """Stop every group that is active here without consulting the leader, and wait until none is active."""
-        for name, track in self.tracks.items():
+        self._force_stops()
+        for track in self.tracks.values():
             if track.phase not in (IDLE, DEACTIVATING):
-                reason = msg("the coordinator is stopped on this node")
-                self.deactivate(Deactivate(name, track.epoch, reason, cause=codes.Cause(codes.SHUTDOWN)))
+                self.deactivate(_order_shutdown(track))
         await self.wait_until(lambda: not self.active())
+
+    def _force_stops(self) -> None:
+        """Finish each graceful stop by force, even if it is being aborted: a shutdown must start nothing again."""
+        for track in self.tracks.values():
+            if track._has_graceful_stop:
+                self._stop(track, _order_shutdown(track))
 
     async def wait_until(self, condition: Callable[[], bool]) -> None:
         """Wait until `condition` is true. It is tested whenever a group makes progress."""

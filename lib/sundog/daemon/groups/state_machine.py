@@ -134,6 +134,11 @@ class GroupStateMachine(PartialGroup):
         return self._was_graceful and self.phase == DEACTIVATING
 
     @property
+    def _has_graceful_stop(self) -> bool:
+        """Whether a graceful stop is in progress, or the start with which it is aborted."""
+        return self._was_graceful and isinstance(self._operation, Stop)
+
+    @property
     def was_graceful(self) -> bool:
         return self._was_graceful
 
