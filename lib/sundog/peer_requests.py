@@ -221,6 +221,15 @@ class PeerClient:
         theirs = heartbeat_links.lan_endpoints(cluster, node) if node in cluster.nodes else {}
         return dict(endpoint for link, endpoint in theirs.items() if link in own)
 
+    async def _answers_on(self, node: str, link: str, within_s: float) -> bool:
+        """Return whether a request to the node gets its reply over this link."""
+        cluster = self.cluster()
+        if node in cluster.nodes and (endpoint := heartbeat_links.lan_endpoints(cluster, node).get(link)):
+            with contextlib.suppress(Unreachable):
+                await exchange(node, [endpoint], self._key, _path_health.ECHO, within_s)
+                return True
+        return False
+
     async def _test_while_lossy(self, node: str, address: str) -> None:
         try:
             while port := self._list_ports(node).get(address):

@@ -21,6 +21,8 @@ from sundog.net.echo import EchoSockets
 
 #: A ping counts as missed after this time, until a late reply arrives.
 REPLY_WAIT_S = 0.4
+#: A firewall is suspected after two rounds without any reply, which is before the silence is reported.
+_FILTER_AFTER_S = 4.5
 
 
 def _key(subnet: str, neighbour: Neighbour) -> str:
@@ -97,6 +99,20 @@ class ContactTracker:
         for key, neighbour in self._unanswered.items():
             self._ping(key, neighbour)
         await asyncio.sleep(REPLY_WAIT_S)
+
+    def _find_heard_node(self, subnet: str, network: ClientNetwork) -> Optional[Neighbour]:
+        """Return a node whose heartbeats arrive, although it has stopped answering pings when all neighbours did."""
+        neighbours = {_key(subnet, one): one for one in network.neighbours}
+        pinged = [key for key in neighbours if key in self._replies and key in self._responders]
+        latest_at = max((self._replies[key].last_at for key in pinged), default=NEVER)
+        if latest_at > self._daemon.loop.time() - _FILTER_AFTER_S:
+            return None
+        heard = (key for key in pinged if key in self._heartbeats and not self._heartbeats[key].is_missing)
+        latest = (key for key in heard if self._replies[key].last_at > latest_at - _FILTER_AFTER_S)
+        return next((neighbours[key] for key in latest), None)
+
+    def _forget_responders(self, subnet: str, network: ClientNetwork) -> None:
+        self._responders -= {_key(subnet, one) for one in network.neighbours}
 
     def _ping(self, key: str, neighbour: Neighbour) -> bool:
         """Send an echo request, and return whether there is a socket for it."""

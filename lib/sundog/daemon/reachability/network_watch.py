@@ -157,8 +157,21 @@ class NetworkWatch:
                 is_changed = is_changed or hops != earlier
             if is_changed:
                 self._networks = find_client_networks(cluster, daemon.name, hops)
+            for subnet, network in self._networks.items():
+                await self._detect_filter(subnet, network)
             await self._tracker.save_responders()
             await sleep_aligned(ROUND_INTERVAL_S)
+
+    async def _detect_filter(self, subnet: str, network: ClientNetwork) -> None:
+        """Stop expecting replies to pings if they fail while a request passes. The next reply undoes that."""
+        tracker = self._tracker
+        peer = tracker._find_heard_node(subnet, network)
+        if peer is None or not await self._daemon.peers._answers_on(peer.node, peer.link, ROUND_INTERVAL_S):
+            return
+        await tracker._ping_again()  # the network may just have returned
+        if tracker._find_heard_node(subnet, network) is not None:
+            tracker._forget_responders(subnet, network)
+            self._log_error_once(subnet, msg("a firewall drops the pings in {network}", network=subnet))
 
     async def _follow_links(self) -> None:
         while True:

@@ -9,6 +9,7 @@ from sundog.monitord.health_state import BAD, ProbeResult
 from sundog.platforms.addresses import NextHop
 from virtual.cluster import VirtualCluster, run_cluster
 from virtual.process import Host
+from virtual.sockets import PingSocket
 from virtual.two_sites import SiteCluster
 
 pytestmark = pytest.mark.slow
@@ -136,6 +137,40 @@ def test_owner_that_receives_but_cannot_send_gives_up_without_a_router(play):
         await public.until_on("n2")
 
     play(scene, TRIO, silence_router)
+
+
+def drop_pings(monkeypatch, is_dropped):
+    arrive = PingSocket._arrive
+
+    def filter_ping(socket, datagram, address):
+        if not is_dropped(socket.host.name, address[0]):
+            arrive(socket, datagram, address)
+
+    monkeypatch.setattr(PingSocket, "_arrive", filter_ping)
+
+
+def test_firewall_that_begins_to_drop_pings_moves_nothing_and_hides_no_cut(play, monkeypatch):
+    async def scene(cluster, public):
+        drop_pings(monkeypatch, lambda sender, address: sender == "n1")
+        await public.check_untouched()
+        assert [code for code in cluster["n1"].codes() if code.startswith("NETWORK")] == ["NETWORK-UNCHECKED"]
+        cluster["n1"].kill()
+        await public.check_untouched()
+        public.cut("n1")
+        await public.until_on("n2")
+
+    play(scene, TRIO)
+
+
+@pytest.mark.full
+def test_node_that_has_long_dropped_pings_does_not_explain_a_silent_router(play, monkeypatch):
+    async def scene(cluster, public):
+        drop_pings(monkeypatch, lambda sender, address: address == "192.0.2.2")
+        await public.check_untouched()
+        cluster.partition(["n1"], ["router"])
+        await public.until_on("n2")
+
+    play(scene)
 
 
 def test_group_skips_a_standby_that_loses_the_network_a_little_later(play):
