@@ -15,6 +15,8 @@ class VirtualPackages:
         self.next = "omnios"
         self.once = ""  # boots the next time, in place of `next`
         self.is_temporary = False  # pkg's property temp-be-activation
+        self.reboots_fast = False  # which bypasses the boot loader, and so `once`
+        self._overrides = None  # the property group config_ovr of boot-config, which lasts until the next boot
         self.update_s = 8.0
         self.update_error = ""
         self.reaches_servers = True
@@ -29,16 +31,33 @@ class VirtualPackages:
 
     def boot(self):
         """Return whether the host comes up."""
-        self.current, self.once = self.once or self.next, ""
+        # libscf reads both properties or none (highlevel.c, scf_getset_boot_config_ovr).
+        is_overridden = self._overrides == {"fastreboot_default": "false", "fastreboot_onpanic": "false"}
+        self._overrides = None
+        if self.reboots_fast and not is_overridden:
+            self.current = self.next
+        else:
+            self.current, self.once = self.once or self.next, ""
         return self.version not in self.unbootable
 
     def run(self, argv, *, timeout_s, over=bool, **options):
         program = argv[0].rpartition("/")[2]
-        status, out, err = {"pkg": self._pkg, "beadm": self._beadm, "zfs": self._zfs}[program](argv[1:], over)
+        programs = {"pkg": self._pkg, "beadm": self._beadm, "zfs": self._zfs, "svccfg": self._svccfg}
+        status, out, err = programs[program](argv[1:], over)
         return CommandResult(tuple(argv), status, out, err, status < 0, 0.0)
 
     def _zfs(self, arguments, over):
         return 0, f"rpool/ROOT/{self.current}\n" if arguments[-1] == "/" else f"{self.state_dataset}\n", ""
+
+    def _svccfg(self, arguments, over):
+        assert arguments[:2] == ["-s", "svc:/system/boot-config:default"]
+        if arguments[2:] == ["addpg", "config_ovr", "application", "P"] and self._overrides is None:
+            self._overrides = {}
+        elif arguments[2] == "setprop" and arguments[4:6] == ["=", "boolean:"] and self._overrides is not None:
+            self._overrides[arguments[3].removeprefix("config_ovr/")] = arguments[6]
+        else:
+            return 1, "", "svccfg: refused"
+        return 0, "", ""
 
     def _beadm(self, arguments, over):
         if arguments[0] == "activate":

@@ -5,6 +5,7 @@ from typing import NamedTuple, Sequence
 
 from sundog.errors import SundogError
 from sundog.messages import msg
+from sundog.solaris.smf import SVCCFG
 from sundog.system.run import CommandFailed, Run
 from sundog.text import clean
 
@@ -26,6 +27,11 @@ class BootEnvironments(NamedTuple):
 
 def read_boot_environments(run: Run) -> BootEnvironments:
     """Raises SundogError."""
+    names = _read_names_by_flag(run)
+    return BootEnvironments(names["N"], names.get("T") or names.get("R") or names["N"])
+
+
+def _read_names_by_flag(run: Run) -> dict[str, str]:
     result = run([BEADM, "list", "-H"], timeout_s=_BEADM_TIMEOUT_S)
     # The third field has the flags: N is active now, R at every boot, and T at the next boot only.
     rows = [line.split(";") for line in result.out.splitlines()]
@@ -34,7 +40,7 @@ def read_boot_environments(run: Run) -> BootEnvironments:
         raise CommandFailed(result)
     if "N" not in names:
         raise SundogError(msg("the host does not run from a boot environment"), msg("see 'beadm list'"))
-    return BootEnvironments(names["N"], names.get("T") or names.get("R") or names["N"])
+    return names
 
 
 def refresh_catalogs(run: Run) -> None:
@@ -61,7 +67,20 @@ def update(run: Run, pkg_args: Sequence[str]) -> bool:
         return False
     if read_boot_environments(run).next in before:  # pkg exits with 0 even if the activation fails
         raise SundogError(msg("pkg has not activated a new boot environment"), msg("see 'beadm list'"))
+    if "T" in _read_names_by_flag(run):
+        _prevent_fast_reboot(run)
     return True
+
+
+def _prevent_fast_reboot(run: Run) -> None:
+    """Send the next reboot through the boot loader, which alone knows of a temporary activation.
+
+    stmsboot(8) does the same. The property group may exist already, and the reboot shows any other failure.
+    """
+    svccfg = [SVCCFG, "-s", "svc:/system/boot-config:default"]
+    run([*svccfg, "addpg", "config_ovr", "application", "P"], timeout_s=_BEADM_TIMEOUT_S)
+    for name in ("fastreboot_default", "fastreboot_onpanic"):
+        run([*svccfg, "setprop", f"config_ovr/{name}", "=", "boolean:", "false"], timeout_s=_BEADM_TIMEOUT_S)
 
 
 def confirm_update(run: Run, previous: str) -> None:

@@ -235,10 +235,12 @@ def test_node_does_not_reboot_into_an_update_that_was_withdrawn(tmp_path):
     play(tmp_path, PAIR, scene)
 
 
-def test_temporary_activation_is_kept_only_if_the_node_returns(tmp_path):
+@pytest.mark.parametrize("reboots_fast", [False, True])
+def test_temporary_activation_is_kept_only_if_the_node_returns(tmp_path, reboots_fast):
     async def scene(cluster):
         first, second = cluster["n2"].smf.packages, cluster["n1"].smf.packages
         first.is_temporary = second.is_temporary = True
+        first.reboots_fast = second.reboots_fast = reboots_fast
         second.unbootable.add(2)
         await start(cluster, "--timeout", "2m")
         await finish(cluster, "failed")
