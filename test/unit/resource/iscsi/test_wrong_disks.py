@@ -173,6 +173,17 @@ def test_clone_under_a_target_that_starts_first_leaves_the_guid_to_its_origin(he
     assert here.luns() == {0: "a"}
 
 
+def test_listed_clone_of_another_targets_volume_is_refused_and_leaves_the_guid_to_its_origin(here):
+    here.create("vms/a", lun="0")
+    here.start(TREE)
+    here.volumes["tank/clone"] = {**here.volumes["tank/vms/a"], LUN: "9"}
+    here.boot("n2")
+    with pytest.raises(ConfigProblem, match="tank/clone"):
+        here.start(listed("clone")._replace(target=f"{IQN}-clones"))
+    here.start(TREE)
+    assert here.luns() == {0: "vms/a"}
+
+
 def test_no_other_target_of_the_pool_imports_while_a_clone_holds_the_guid(here, monkeypatch):
     start_with(here, listed("a"), "a")
     here.volumes["tank/vms/clone"] = {**here.volumes["tank/a"], LUN: "9"}
