@@ -44,7 +44,7 @@ BENCHMARKS = {
     "busy": "test/bench/watch.py --busy 300",
     "replica-soak": "test/bench/replica_soak.py",
     **{f"leader-{ms}": f"-m simulation.leader_deaths 1500 {ms / 1000}" for ms in (50, 100)},
-    "chaos": "test/lab/chaos.py --minutes 3 --seed 1",
+    "chaos": "test/lab/chaos.py --minutes 3 --seed 1 --idle-hosts",
 }
 
 

@@ -15,7 +15,7 @@ TIMEOUT_S = 120
 #: Shell scripts for a group's owner. $top is its dataset, and $n is a new number. A fault can end one at any point.
 OWNER_CHORES = {
     "rotate snapshots": """zfs snapshot -r $top@hourly-$n
-        for old in $(zfs list -H -t snapshot -o name | grep -E "^$top@(hourly|auto)-" | grep -v -e "-$n\\$"); do
+        for old in $(zfs list -H -t snapshot -o name | grep -E "^$top@(hourly|auto)-" | sed "/-$n\\$/d"); do
             retry zfs destroy -r $old
         done""",
     "send a backup": """zfs snapshot $top@backup-$n; zfs hold backup $top@backup-$n
@@ -33,7 +33,7 @@ HOST_CHORES = {
     "take automatic snapshots": """zfs list -H -o name,com.sun:auto-snapshot | while read name is_chosen; do
             [ $is_chosen != true ] || zfs snapshot $name@auto-$n
         done""",
-    "scrub": "for pool in $(zpool list -H -o name); do retry zpool scrub $pool; done",
+    "scrub": "for pool in $(zpool list -H -o name | sed '/^no pools/d'); do retry zpool scrub $pool; done",
     "rotate the journal": "[ ! -f /var/sundog/journal ] || mv /var/sundog/journal /var/tmp/journal.$n",
     "truncate service logs": "for log in /var/svc/log/*sundog*; do cat $log >> /var/tmp/logs; : > $log; done",
     "loosen permissions": "chmod -R go+rX /etc/sundog",

@@ -1,12 +1,12 @@
 """Chaos test: run a cluster under random faults, and check from outside that it stays safe.
 
-usage: python test/lab/chaos.py [--minutes 30] [--seed N] [--storm SECONDS] [--out FOLDER]
+usage: python test/lab/chaos.py [--minutes 30] [--seed N] [--storm SECONDS] [--out FOLDER] [--idle-hosts]
 
 Run it as root. Storms of faults alternate with calm periods. The faults are power cuts, freezes, one-way or two-way
 cuts of one or both networks, hanging or slow disks, and killed daemons. In a calm period all faults are undone, and
 every group must come online on exactly one node within a time limit. Throughout the run, clients write numbered records
 to the two groups with pools. A group that is active on two nodes is a violation, and so is an acknowledged write that
-is missing at the end.
+is missing at the end. Ordinary administration (lab/administration.py) goes on all the time, except with --idle-hosts.
 
 A host that has a group's pool is frozen only for less than the timeout. After a longer freeze it could write between
 its resume and its reset, a risk that `sundog check` reports for pools without a fence device.
@@ -32,6 +32,7 @@ from typing import Any, Callable, Optional
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
 
+from lab.administration import Administrator  # noqa: E402
 from lab.chaos_site import (  # noqa: E402
     DAEMONS,
     FAULTY,
@@ -67,6 +68,7 @@ class Report:
     minutes: float = 0.0
     faults: dict[str, int] = field(default_factory=dict)
     storms: int = 0
+    chores: dict[str, int] = field(default_factory=dict)  # completed in the background
     # Seconds from the end of each storm until all groups were online.
     calm_s: list[float] = field(default_factory=list)
     looks: int = 0
@@ -85,6 +87,7 @@ class Report:
             f"double activations {len(self.doubles)} in {self.looks} samples; {self.activations} activations; "
             f"{len(self.thawed)} thawed beside the new owner until their reset, at most {slowest:.3f} s",
             f"acknowledged writes {self.acknowledged}, lost {sum(map(len, self.lost.values()))}",
+            f"chores completed in the background: {sum(self.chores.values())}",
             f"healed to all groups online: at most {max(self.calm_s, default=0.0):.1f} s",
             *(f"VIOLATION: {text}" for text in self.violations),
         ]
@@ -221,8 +224,13 @@ class Chaos:
     def say(self, text: str) -> None:
         self.events.append((time.time(), "chaos", text))
 
-    def run(self, minutes: float) -> Report:
+    def run(self, minutes: float, has_chores: bool = True) -> Report:
         boot_cluster(self.lab)
+        pools = {group.name: group.mount.lstrip("/") for group in POOL_GROUPS}
+        administrator = Administrator(Site(self.lab, NODES), pools, self.report.seed)
+        self.report.chores = administrator.completed
+        if has_chores:
+            administrator.do_each_once()
         watch = subprocess.Popen(
             [sys.executable, "-m", "lab.chaos_watch", self.lab.spec.lab, str(self.watched)],
             env={"PYTHONPATH": f"{TOP}/lib:{TOP}/test", "PATH": "/usr/sbin:/usr/bin"},
@@ -246,12 +254,13 @@ class Chaos:
         began = time.monotonic()
         try:
             shop.wait_for("answers", lambda: self.polls.exists() and bool(poll_results.read(self.polls)), 30)
-            while time.monotonic() - began < 60 * minutes and not self.report.violations:
-                Storm(self.lab, self.dice, self.say, self.report.faults).blow(
-                    min(self.storm_s, max(5.0, 60 * minutes - (time.monotonic() - began)))
-                )
-                self.report.storms += 1
-                self.calm()
+            with administrator.working() if has_chores else contextlib.nullcontext():
+                while time.monotonic() - began < 60 * minutes and not self.report.violations:
+                    Storm(self.lab, self.dice, self.say, self.report.faults).blow(
+                        min(self.storm_s, max(5.0, 60 * minutes - (time.monotonic() - began)))
+                    )
+                    self.report.storms += 1
+                    self.calm()
         finally:
             self.report.minutes = (time.monotonic() - began) / 60
             for process in (client, watch):
@@ -374,12 +383,12 @@ class Chaos:
         )
 
 
-def run(folder: Path, minutes: float, seed: int, storm_s: float) -> Report:
+def run(folder: Path, minutes: float, seed: int, storm_s: float, has_chores: bool = True) -> Report:
     """Run the chaos test in a new lab. Return the report, and leave the evidence in `folder`."""
     with Lab.up(write_lab_files(folder)) as lab:
         chaos = Chaos(lab, folder, seed, storm_s)
         try:
-            report = chaos.run(minutes)
+            report = chaos.run(minutes, has_chores)
         except (shop.DemoFailed, LabError, OSError, RuntimeError, subprocess.SubprocessError) as problem:
             report = chaos.report
             report.violations.append(f"the run was aborted: {type(problem).__name__}: {problem}")
@@ -395,12 +404,13 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1_000_000))
     parser.add_argument("--storm", type=float, default=60, metavar="SECONDS", help="duration of each storm")
     parser.add_argument("--out", type=Path, metavar="FOLDER")
+    parser.add_argument("--idle-hosts", action="store_true", help="do no administration in the background")
     options = parser.parse_args()
     folder = options.out or Path(tempfile.mkdtemp(prefix="sundog-chaos-"))
     folder.mkdir(parents=True, exist_ok=True)
     sys.stdout.write(f"seed {options.seed}; {folder}\n")
     sys.stdout.flush()
-    report = run(folder, options.minutes, options.seed, options.storm)
+    report = run(folder, options.minutes, options.seed, options.storm, not options.idle_hosts)
     sys.stdout.write("\n".join(report.lines()) + "\n")
     return 1 if report.violations else 0
 

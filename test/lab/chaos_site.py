@@ -132,8 +132,8 @@ def owners(lab: Lab, ask: str) -> dict[str, str]:
 def journal(lab: Lab, node: str) -> list[dict[str, Any]]:
     """Return the node's journal entries. The files are read from outside, so the node may be off."""
     entries = []
-    for name in ("journal.1", "journal"):
-        path = lab.path(node, f"/var/sundog/{name}")
+    rotated = sorted(lab.path(node, "/var/tmp").glob("journal.*"), key=lambda path: int(path.suffix[1:]))  # by a chore
+    for path in (*rotated, *(lab.path(node, f"/var/sundog/{name}") for name in ("journal.1", "journal"))):
         if path.exists():
             for line in path.read_text(encoding="utf-8", errors="replace").splitlines():
                 try:
