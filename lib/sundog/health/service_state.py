@@ -181,9 +181,17 @@ def _read_transition(group: str, entry: GroupEntry, evidence: Evidence) -> Servi
 
 
 def _recall_failure(failure: codes.Cause, entry: GroupEntry) -> ServiceState:
-    earlier = msg("it has not served since this failure: {failure}", failure=render_cause(failure))
-    reason = join("; ", filter(None, (entry.reason, earlier)))
+    if entry.is_unhealthy:  # the ledger has a newer failure, to which `_read_online_group` adds the other causes
+        reason = render_cause(entry.cause)
+    else:
+        reason = join("; ", filter(None, (entry.reason, _describe_open_failure(failure))))
     return ServiceState(FAILED, _LABELS[FAILED], codes.RECOVERY_UNVERIFIED, reason, resource=failure.resource)
+
+
+def _describe_open_failure(failure: codes.Cause) -> str:
+    if failure.code == codes.RESOURCE_FAILED and not failure.detail:  # an owner reports only the name of the check
+        return msg("it has not served since {check} failed", check=failure.monitor or failure.resource)
+    return msg("it has not served since this failure: {failure}", failure=render_cause(failure))
 
 
 def _is_planned(entry: GroupEntry, ledger: Ledger) -> bool:

@@ -1,7 +1,8 @@
 """Lasting faults of one application meet other troubles. Each test counts what the healthy applications lose."""
 
 import json
-from asyncio import sleep
+import re
+from asyncio import ensure_future, sleep
 
 import pytest
 
@@ -275,3 +276,20 @@ def test_replicated_group_fails_over_without_its_failed_application(tmp_path):
         assert runs == ["start", "start"] and cluster["n2"].resource("db", "shop").has_started
 
     run_on_sites(tmp_path, scene, SOURCE.replace("max_loss: 30s}", f"max_loss: 30s}}, {servers}"))
+
+
+def test_move_of_a_group_with_a_failed_zone_states_the_failure_once(tmp_path):
+    async def scene(estate):
+        estate.break_resource("web.wiki", NO_START)
+        await sleep(60)
+        n1 = estate.cluster["n1"]
+        move = ensure_future(n1.sundog("group", "move", "web", "--node", "n3"))
+        reasons = set()
+        while not move.done():
+            reasons.add((await n1.status())["groups"]["web"]["service"]["reason"])
+            await sleep(0.1)
+        assert move.result().status == 0
+        for text in (*reasons, move.result().out):
+            assert text.count("no failover") <= 1 and not re.search(r": *(;|,|$)", text), text
+
+    play(tmp_path, ZONES, scene, size=3)
