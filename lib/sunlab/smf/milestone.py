@@ -159,6 +159,8 @@ def apply_boot_milestone(startd: "Startd") -> None:
         requested = resolve_milestone(startd.milestone)
         if requested is None:
             startd.write_console(f'svc.startd: ignoring unknown milestone "{startd.milestone}"')
+        elif restarter is not None:  # without the scheme (startd.c, read_startd_config)
+            record_milestone(startd.repository, restarter, requested.removeprefix("svc:/"))
         milestone = requested or milestone
     if milestone == "all":
         return

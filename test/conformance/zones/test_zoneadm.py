@@ -368,6 +368,14 @@ def test_s_boots_to_single_user(host: Target, zone: Zone) -> None:
     assert host.do(f"zlogin {zone.name} svcs -Ho state milestone/multi-user").strip() == "disabled"
 
 
+@illumos
+@row("ZONEADM-BOOTARGS-06", "startd.c, read_startd_config; graph.c, set_initial_milestone")
+def test_boot_milestone_is_recorded_without_its_scheme(host: Target, zone: Zone) -> None:
+    zone.adm("boot -- -s")
+    query = f"svcprop -z {zone.name} -c -p options_ovr/milestone svc:/system/svc/restarter:default"
+    host.until(f'[ "`{query}`" = milestone/single-user:default ]')
+
+
 @both
 @row("ZONEADM-BOOTARGS-02", "zoneadm(8), boot -- -m milestone=")
 def test_m_selects_the_milestone_for_one_boot(host: Target, zone: Zone) -> None:

@@ -65,7 +65,10 @@ def test_a_query_that_fails_leaves_the_result(check):
     assert check(fail) == "refused"
 
 
-@pytest.mark.parametrize(("milestone", "state"), [("svc:/milestone/single-user:default", UNKNOWN), ("none", BAD)])
+@pytest.mark.parametrize(
+    ("milestone", "state"),
+    [("svc:/milestone/single-user:default", UNKNOWN), ("milestone/single-user:default", UNKNOWN), ("none", BAD)],
+)
 def test_only_single_user_mode_excuses_a_bad_result(check, milestone, state):
     listing = "disabled       svc:/milestone/multi-user:default\n"
     check(lambda argv: (0, listing if "state,fmri" in argv else milestone), becomes=state)

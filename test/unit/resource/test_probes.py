@@ -328,6 +328,8 @@ def test_zone_taken_below_multi_user_is_unhealthy() -> None:
     )
     state = zone.probe(here, ZONE)
     assert state.condition is ONLINE and state.unavailable is not None
+    script.answers["svcprop"] = (0, "milestone/single-user:default\n", "")  # after `reboot -- -s`
+    assert zone.probe(here, ZONE) == state
     script.answers["svcprop"] = (0, "none\n", "")  # a shutdown that does not end
     assert zone.probe(here, ZONE).condition is FAILED
     # A zone whose configuration sets a lower milestone is healthy.

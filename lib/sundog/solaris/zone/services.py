@@ -51,7 +51,9 @@ def temporary_milestone(run: Run, zone: str) -> str:
     is unknown.
     """
     result = query(run, zone, SVCPROP, ["-c", "-p", "options_ovr/milestone", RESTARTER])
-    return result.out.strip() if result.ok else ""
+    milestone = result.out.strip() if result.ok else ""
+    # The boot arguments -s and -m leave the FMRI without its scheme (startd.c, read_startd_config).
+    return f"svc:/{milestone}" if milestone.startswith("milestone/") else milestone
 
 
 def is_responding(run: Run, zone: str) -> Optional[bool]:

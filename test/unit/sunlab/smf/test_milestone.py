@@ -1,6 +1,9 @@
 """The order in which a change of milestone disables the instances outside it."""
 
-from sunlab.smf.milestone import find_leaves
+from types import SimpleNamespace
+
+from sunlab.smf.configd.repository import Repository
+from sunlab.smf.milestone import apply_boot_milestone, find_leaves
 from sunlab.smf.restarter.instance_spec import InstanceSpec
 from unit.sunlab.smf.startd_harness import StartdHarness, fmri, needs
 
@@ -47,3 +50,10 @@ def test_slow_stop_of_a_dependent_is_waited_for() -> None:
     assert find_leaves(world.machine.graph, {fmri("first")}) == []
     world.finish_method()
     assert find_leaves(world.machine.graph, {fmri("first")}) == [fmri("first")]
+
+
+def test_boot_argument_is_recorded_as_the_temporary_milestone() -> None:
+    repository = Repository()
+    restarter = repository.add_instance("system/svc/restarter", "default")
+    apply_boot_milestone(SimpleNamespace(repository=repository, milestone="single-user"))
+    assert restarter.groups["options_ovr"].props["milestone"].values == ("milestone/single-user:default",)
