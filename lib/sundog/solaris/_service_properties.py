@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import zlib
 
 from sundog.solaris import smf
@@ -14,6 +15,8 @@ _NOT_SETTINGS = ("restarter", "general", "manifestfiles", "dependents", "tm_", "
 #: An operator adds this property to a group that differs on purpose.
 LOCAL_MARK = "sundog_local"
 _UNCOMPARED = "-"
+#: A value may have several lines. svcprop escapes their ends, and also each backslash (quote_for_shell).
+_PROPERTY = re.compile(r"(?:\\.|[^\n])+", re.DOTALL)
 #: For each service, the repository's modification time at the last call of `has_changed`.
 _seen: dict[str, float] = {}
 
@@ -30,14 +33,13 @@ def describe_properties(run: Run, fmri: str) -> str:
     """Return a word GROUP=CHECKSUM for each property group. Raises CommandFailed.
 
     A checksum has only one byte, because a property may be a password. Other packages add dependencies to a service,
-    so those are left out.
+    so those are left out. With a snapshot's name, svcprop omits the non-persistent groups, such as inetd's state.
     """
-    result = run([smf.SVCPROP, fmri], timeout_s=host_speed.scale(smf.COMMAND_TIMEOUT_S))
+    result = run([smf.SVCPROP, "-s", "running", fmri], timeout_s=host_speed.scale(smf.COMMAND_TIMEOUT_S))
     if not result.ok:
         raise CommandFailed(result)
     groups: dict[str, dict[str, str]] = {}
-    # A value may have several lines, and none of them must be taken for a name.
-    for line in sorted(result.out.replace("\\\n", " ").split("\n")):
+    for line in sorted(_PROPERTY.findall(result.out)):
         group, _, name = line.partition(" ")[0].partition("/")
         if name and not group.startswith(_NOT_SETTINGS):
             groups.setdefault(group, {})[name] = line

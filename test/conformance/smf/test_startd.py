@@ -133,6 +133,16 @@ def test_an_instance_that_has_been_online_has_the_snapshot_start(host: Target, s
     assert {"initial", "last-import", "running", "start"} <= set(listed)
 
 
+@illumos
+@row("STARTD-SNAPSHOT-02", "svcprop.c, process_ent; graph.c, configure_vertex")
+def test_a_named_snapshot_is_listed_without_the_nonpersistent_groups(host: Target, service: Make) -> None:
+    name = service(daemon() + group("config", word="old"))
+    host.reaches(name, "online")
+    assert "restarter/state " in host.do(f"svcprop {fmri(name)}")
+    listed = host.do(f"svcprop -s running {fmri(name)}")
+    assert "config/word astring old\n" in listed and "restarter/state " not in listed
+
+
 @both
 @row("STARTD-REFRESH-01", "svcprop(1), -c; svcadm(8), refresh")
 def test_a_changed_property_counts_after_a_refresh(host: Target, service: Make) -> None:

@@ -36,3 +36,19 @@ def test_only_settings_are_compared(standby, count):
 
 def test_record_has_no_part_of_a_value():
     assert "secret" not in str(service.known(host_with("config/key astring secret\\\nsecret/secret\n"), PARAMS))
+
+
+def test_state_that_a_delegated_restarter_keeps_is_not_compared():
+    """inetd has a non-persistent group (repval.c), which svcprop lists unless a snapshot is named (process_ent)."""
+
+    def host_in(state):
+        line = f"inetd_state/cur_state integer {state}\n"
+        return Host(lambda argv, timeout_s: host_with(PORT + line * ("-s" not in argv)).run(argv, timeout_s=timeout_s))
+
+    assert service.standby_warnings(host_in(5), PARAMS, service.known(host_in(1), PARAMS)) == []
+
+
+def test_value_that_ends_with_a_backslash_does_not_swallow_the_next_property():
+    separator = "config/separator astring \\\\\n"
+    known = service.known(host_with(separator + START + PORT), PARAMS)
+    assert service.standby_warnings(host_with(separator + PORT + START), PARAMS, known) == []
