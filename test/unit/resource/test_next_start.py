@@ -406,6 +406,8 @@ def test_quota_that_the_next_start_would_lower_is_reported(configured, present, 
     [
         ("tank/files", "sec=sys,rw", None, []),
         ("tank/files", "anon=0,sec=sys,root=b,rw=a", "rw=a,root=b,anon=root", []),
+        ("tank/files", "sec=sys,rw=a:b", "rw=a,rw=b", []),  # libshare_nfs.c, add_security_prop
+        ("tank/files", "sec=sys,ro=a", "ro,ro=a", []),
         ("tank/files", "sec=sys,rw=a:b", "rw=a", ["share-edited"]),
         ("tank/files", "sec=sys,ro", None, ["share-edited"]),
         ("tank/more", "rw", None, ["share-unmanaged"]),

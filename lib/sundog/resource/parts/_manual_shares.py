@@ -39,10 +39,14 @@ def find_manual_shares(run: Run, group: Group, all_groups: Sequence[Group]) -> I
 
 
 def _list_access(options: str) -> set[tuple[str, str]]:
-    """Return the access lists. sharetab has the other options in a spelling of its own, and adds the default."""
+    """Return the entries of the access lists. sharetab has the other options in a spelling of its own.
+
+    It also adds the default, and merges a repeated option, in which a list replaces "*" (add_security_prop).
+    """
     pairs = (option.partition("=") for option in options.split(","))
-    lists = {(name, clients or "*") for name, _, clients in pairs if name in ("rw", "ro", "root", "none")}
-    return lists - {("rw", "*")}
+    lists = [(name, clients or "*") for name, _, clients in pairs if name in ("rw", "ro", "root", "none")]
+    entries = {(name, client) for name, clients in lists for client in clients.split(":")}
+    return entries - {("rw", "*")} - {(name, "*") for name, client in entries if client != "*"}
 
 
 def _find_unmanaged(run: Run, group: Group, listed: Sequence[shares.Share]) -> Iterator[Finding]:
