@@ -133,8 +133,8 @@ def keep(host: Host, params: Params) -> None:
 
 
 def _exceeds(present: str, wanted: int) -> bool:
-    """Compare two quotas, of which 0 is the largest."""
-    return bool(wanted) and not (present.isdecimal() and 0 < int(present) <= wanted)
+    """A present quota of 0 means none, which exceeds any other."""
+    return not (present.isdecimal() and 0 < int(present) <= wanted)
 
 
 def wanted_properties(params: Params, current: Mapping[str, str]) -> dict[str, str]:
