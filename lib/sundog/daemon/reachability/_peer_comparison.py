@@ -39,7 +39,19 @@ class PeerComparison:
             if members:
                 node = next((name for name in members if name > node), members[0])
                 contacts = (await self._ask_while_heard(node)).get("contacts", {})
+                if self._runs_oneshot(node):
+                    contacts = {}
                 self._routers[node] = {subnet: _list_routers(rows) for subnet, rows in contacts.items()}
+
+    def _runs_oneshot(self, node: str) -> bool:
+        """Return whether the node runs a one-shot command, which may have added a route that moves with its group."""
+        entries = self._daemon.node.ledger.groups
+        return any(
+            getattr(one.params, "oneshot", None) == "true" and not getattr(one.params, "zone", None)
+            for name, group in self._daemon.cluster.groups.items()
+            if name in entries and entries[name].owner == node
+            for one in group.resources
+        )
 
     async def _ask_while_heard(self, node: str) -> Answer:
         """Return the node's contacts. Its silence is a finding for as long as its heartbeats arrive."""

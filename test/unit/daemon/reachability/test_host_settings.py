@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from sundog.platforms.addresses import NextHop
-from unit.daemon.reachability.test_network_evidence import list_harm, list_problems
+from unit.daemon.reachability.test_network_evidence import PAIR, list_harm, list_problems
 from unit.daemon.reachability.test_network_evidence import play as play
 from virtual.cabling import BOTH
 from virtual.process import Host
@@ -47,6 +47,16 @@ def test_nodes_may_use_different_routers(play):
         assert not await list_problems(cluster)
 
     play(scene)
+
+
+def test_route_that_moves_with_a_group_is_not_missed_on_its_standby(play):
+    async def scene(cluster, cabling):
+        set_routers(cluster["n2"])
+        await asyncio.sleep(100)
+        assert not await list_problems(cluster)
+
+    route = "      route: {type: exec, oneshot: true, start: /opt/route add, stop: /opt/route delete}\n"
+    play(scene, PAIR.replace("  web:\n", route + "  web:\n"))
 
 
 def test_firewall_that_passes_only_heartbeats_is_reported(play):
