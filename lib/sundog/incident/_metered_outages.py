@@ -184,9 +184,8 @@ class MeteredOutages(GroupOutages):
         if self._has_owner and self.open and not (self._last and self._last.state == STOPPED):
             if "heard_s" in step.entry:
                 self._count_loss(step)
-                self.open.is_planned &= not (
-                    cause == codes.OFFLINE_REQUESTED and self.losses.has_failed(self.open.node)
-                )
+                if cause == codes.OFFLINE_REQUESTED and self.losses._has_crashed(self.open.node):
+                    self.open.is_planned = False
             elif self._last or not self._is_starting or is_unexplained:  # otherwise its start has failed
                 self._count(Evidence.UNSEEN, step.at)
             self.open.is_only_silent = False

@@ -79,7 +79,11 @@ class OwnerLosses:
         ]
 
     def has_failed(self, node: str) -> bool:
-        """Return whether a lost owner has gone down without a shutdown. It may have joined again since."""
+        """Return whether the node is down without a shutdown."""
+        return node in self._down and node not in self._left
+
+    def _has_crashed(self, node: str) -> bool:
+        """Like `has_failed`, for a lost owner that may have joined again since."""
         return (node in self._down or node in self._reset) and node not in self._left
 
     def is_last_to_leave(self, shutdown: Entry) -> bool:
