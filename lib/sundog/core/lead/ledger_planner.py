@@ -282,6 +282,7 @@ def node_availability(view: LeaderView, ledger: Ledger) -> group_placement.NodeC
         for name, entry in ledger.groups.items()
         if entry.replica is not None and entry.state == OFFLINE
     }
+    last_admitted_at = max(view._admitted_at.values(), default=0.0)
     return group_placement.NodeConditions(
         {**down, **emptied},
         unfit,
@@ -304,6 +305,7 @@ def node_availability(view: LeaderView, ledger: Ledger) -> group_placement.NodeC
             <= view.now - view.peers.heard_since(node, ledger.members[node].boot_id)
             < _REPORT_TIMEOUTS * timeout_s
         ),
+        _last_arrivals=tuple(node for node, at in view._admitted_at.items() if at >= last_admitted_at - timeout_s),
     )
 
 
@@ -373,6 +375,7 @@ def _admit_nodes(view: LeaderView, draft: PlanDraft) -> None:
                 draft.ledger = forgotten_copies.without_copies_of(node, draft.ledger)
                 draft.ledger = voter_changes.with_distrusted(draft.ledger, {node: draft.ledger.voters.get(node, "")})
             draft.ledger = draft.ledger.with_member(node, Member(beat.boot_id, beat.incarnation, beat.hostid))
+            view._admitted_at[node] = view.now
             owned = {
                 group: entry
                 for group, entry in draft.ledger.groups.items()

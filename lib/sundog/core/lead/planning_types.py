@@ -72,6 +72,7 @@ class LeaderView:
     long_leased_at: float = float("inf")  # like `led_at`, for long leases only
     site_wait: SiteWait = field(default_factory=SiteWait)
     abandoned: tuple[Abandonment, ...] = ()  # the abandoned generations that this node has heard of
+    _admitted_at: dict[str, float] = field(default_factory=dict)  # of the nodes that have joined under this leader
 
     def formats_by_node(self) -> dict[str, int]:
         """Return the newest ledger format that each node has announced in its heartbeats."""

@@ -46,6 +46,7 @@ class NodeConditions:
     lost_networks: cut_off_nodes.LostNetworks = field(default_factory=dict)
     is_switchover: bool = False  # the group under consideration could as well stay where it is
     tries_unchecked: bool = True  # a forecast promises nothing of a node that could not be checked
+    _last_arrivals: tuple[str, ...] = ()  # the node that has joined last, and those that joined at about that time
 
     def __post_init__(self) -> None:
         # A program for an earlier release passes the encoded entries.
