@@ -29,6 +29,13 @@ _REPEAT_BEATS = 2.5
 _LINKED_BEATS = 2.5
 #: A member counts as relayed after this fraction of the timeout, so that a short fault changes no ledger.
 _RELAYED_FRACTION = 0.5
+#: An owner with less than this fraction of the timeout left of its lease exchanges notes at a faster pace.
+_HURRY_FRACTION = 0.5
+_HURRIED_BEATS = 0.25
+#: The leader answers a note after this many intervals.
+_ANSWER_BEATS = 0.01
+#: The other node counts as running for this many intervals after a new note of it was read.
+_RUNNING_BEATS = 1.5
 #: A note has at most this many gaps of each contact, so that it fits its slot.
 _MAX_GAPS = 8
 
@@ -175,6 +182,18 @@ class DiskRelay:
         state.peers._relayed_node = node
 
     # ---- writing
+
+    def _find_next_write_at(self, now: float, effects: Iterable[Effect]) -> float:
+        """Return when this node must write its next note, if that cannot wait for the next interval (claim 122)."""
+        state = self._state
+        if not self._is_relaying or now >= self._read_at + _RUNNING_BEATS * state.timing.beat_s:
+            return inf
+        if state.leadership is not None:
+            # A heartbeat needs a probe with a later send time, and its grant needs another note.
+            has_granted = any(isinstance(one, Send) and isinstance(one.body, Grant) for one in effects)
+            return now + _ANSWER_BEATS * state.timing.beat_s if has_granted or self._relayed_at == now else inf
+        is_short = not state.following.has_lease(now + _HURRY_FRACTION * state.timing.timeout_s)
+        return now + _HURRIED_BEATS * state.timing.beat_s if is_short and state.agent.active else inf
 
     def attach_notes(self, now: float, effects: list[Effect]) -> None:
         """Add this node's note, with the frames among these effects, to each write to a quorum device among them.

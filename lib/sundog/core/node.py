@@ -271,6 +271,7 @@ class Node:
         effects = self._out.copy()
         self._out.clear()
         self.disk_relay.attach_notes(now, effects)
+        self._heartbeats.next_at = min(self._heartbeats.next_at, self.disk_relay._find_next_write_at(now, effects))
         voting = self.voting
         if (
             voting.blocks is not self._stored.blocks
@@ -371,8 +372,6 @@ class Node:
                 self._peers.record_disk_heartbeat(now, DISK_LINK_PREFIX + event.device, node)
         for frame in self.disk_relay.read_notes(now, event.device, event.blocks or ()):
             self._hearing.on_frame_received(now, frame)
-            if isinstance(frame.body, Heartbeat) and self.voting.is_leading(now):
-                self.voting.run_interval(now)  # a grant needs a later probe, and should be in the next interval's note
 
     def on_operator_disabled(self, now: float, event: events.OperatorDisabled) -> None:
         # The operator has stopped only the group's own unit, which starts again if the group is in use.

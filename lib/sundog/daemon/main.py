@@ -68,6 +68,7 @@ from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.protection.log_transfer_before_reset import FinalLog
 from sundog.daemon.protection.reset_reason import ResetReasonRecorder
+from sundog.daemon.quorum._leader_contacts_file import ContactsFile, load_contacts
 from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
 from sundog.daemon.quorum.pinger import Pinger
@@ -191,6 +192,9 @@ class DaemonRun:
         self.racks = QuorumDeviceRegistry(os.path.join(paths.var, "holders"))
         self.cluster = replace(self.cluster.at_node(self.name), retired=self.racks.devices)
         self.node = Node(self.cluster, self.name, self.boot, stored, measure_ledger)
+        contacts_path = os.path.join(paths.run, "leader-contacts")
+        self.node.voting._inherit_contacts(load_contacts(contacts_path))
+        self._contacts_file = ContactsFile(contacts_path)
         self.journal = AuditedJournal(os.path.join(paths.var, "journal"), log_line)
         self.manager_pool = runtime.current().create_pool(_MANAGER_THREADS, "manager")
         self.slow_pool = runtime.current().create_pool(1, "slow")
@@ -390,6 +394,7 @@ class DaemonRun:
         paths = self.paths
         cluster = self.cluster
         daemon = Daemon(loop, self.node, cluster, self.name, self.boot, self.store, self.journal, self._terminate)
+        daemon.event_loop._before_effects = lambda: self._contacts_file.save(self.node.voting._list_contacts())
         self.readiness = Readiness(daemon, self.host, self.identity, self.slow_pool)
         daemon.readiness = self.readiness
         self.shutdown = Shutdown(daemon, self.host, self.readiness, self.manager_pool, self.begun)

@@ -20,6 +20,7 @@ from sundog.core.messages.effects import Effect
 from sundog.core.messages.events import Boot, Event
 from sundog.core.messages.requests import AttachNode, LeaderRequest
 from sundog.core.node import Node
+from sundog.core.vote._leader_contacts import LeaderContacts
 
 if TYPE_CHECKING:
     from simulation.world import World
@@ -38,6 +39,7 @@ class Machine(SimulatedHost):
         super().__init__(world, key, name, hostid, clock)
         self.run = 0  # unique for each run of a coordinator
         self.node: Optional[Node] = None
+        self._contacts: Optional[LeaderContacts] = None  # as the last coordinator has left them in /var/run
         self.rechecker = Rechecker(self)
         self.stalled = False
         self.fetching: Optional[effects.FetchConfig] = None  # the last order
@@ -130,6 +132,7 @@ class Machine(SimulatedHost):
             Boot(self.boot_id, self.incarnation, self.hostid, self.distrusted),
             self.stored,
         )
+        self.node.voting._inherit_contacts(self._contacts)
         self._tick_due = self._wake = float("inf")
         self.disturbed_at = self.world.now
         self.timing = self.leased_by = cluster.timing
@@ -150,6 +153,7 @@ class Machine(SimulatedHost):
         if self.node is None:
             return
         self.world.note(self.key, "daemon ends")
+        self._contacts = self.node.voting._list_contacts()
         self.node, self.stalled, self.disturbed_at = None, False, self.world.now
         self._effects.clear()
         self._deferred_calls.clear()

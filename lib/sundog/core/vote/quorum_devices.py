@@ -7,12 +7,13 @@ module means any quorum device.
 """
 
 from dataclasses import dataclass, field
-from typing import Container, Iterable, Optional
+from typing import Container, Iterable, Mapping, Optional
 
 from sundog.config.model import Timing
 from sundog.core.messages.effects import WriteDisk
 from sundog.core.messages.frames import NO_BALLOT, Ballot, Block
 from sundog.core.vote import leader_time_limits, voters
+from sundog.core.vote._leader_contacts import Sighting
 
 
 @dataclass
@@ -34,6 +35,7 @@ class DeviceViews:
         self.by_name = {name: DeviceView() for name in names}
         self._pending: dict[str, tuple[float, int, Optional[tuple[Ballot, Ballot, int]]]] = {}  # awaiting a reply
         self._me = me
+        self._sightings: Mapping[str, Sighting] = {}  # by device; until its first read, from an earlier run
         self.retime(timing)
 
     def retime(self, configured: Timing) -> None:
@@ -85,8 +87,22 @@ class DeviceViews:
             disk.last_blocks[writer] = block
         if written:
             self._update_timing(disk)
+        self._update_sighting(name, disk)
         disk.read_at = now
         return moved
+
+    def _update_sighting(self, name: str, disk: DeviceView) -> None:
+        """Record since when the leader's counter has stood still, which an earlier run may have begun to watch."""
+        leader = self._leader_block(name)
+        if leader is None:
+            return
+        known = self._sightings.get(name)
+        if known and (known.store_id, known.writer, known.led) == (disk.store_id, leader.writer, leader.led):
+            if disk.read_at is None:
+                disk.led_at[leader.writer] = known.at
+        else:
+            sighting = Sighting(disk.store_id, leader.writer, leader.led, disk.led_at[leader.writer])
+            self._sightings = {**self._sightings, name: sighting}
 
     def highest_ballot(self, name: str) -> Ballot:
         """Return the highest ballot that another writer has begun on this device."""

@@ -24,6 +24,7 @@ from sundog.core.messages.effects import Effect, Send, VoteState, WriteDisk
 from sundog.core.messages.events import Boot, DiskReplied
 from sundog.core.messages.frames import Ballot, Block, Blocks, Write
 from sundog.core.vote import device_polling, election_staggering, leader_time_limits, paxos, voters
+from sundog.core.vote._leader_contacts import LeaderContacts
 from sundog.core.vote.acceptor import Acceptor
 from sundog.core.vote.lost_vote_store_detection import StoreIds
 from sundog.core.vote.paxos import IDLE, PREPARING, WRITING, PaxosWriter, Promise, SentWrite
@@ -41,6 +42,7 @@ class Voting:
     ) -> None:
         self.name = name
         self.run = (name, boot.boot_id)
+        self._boot = boot
         self._out = out
         self._timing = cluster.timing
         self._configured = cluster
@@ -64,6 +66,7 @@ class Voting:
         )  # the latest that this node has heard of
         self.blocks = stored.blocks
         self._acceptor: Optional[Acceptor] = None
+        self._promised_at = inf  # when an earlier run last acknowledged a leader, if that is known
         self._refused: set[str] = set()
         self._overtaken = False  # a voter that refused us has promised a higher ballot
         self._turn = election_staggering.CandidacyTimer(cluster.timing)
@@ -97,9 +100,23 @@ class Voting:
         """Begin to act as a voter at the first step. Later calls do nothing."""
         self.arbiter.start(now)
         if self._acceptor is None:
-            self._acceptor = Acceptor(now, self.blocks, self._configured.timing, self.store_id)
+            self._acceptor = Acceptor(min(now, self._promised_at), self.blocks, self._configured.timing, self.store_id)
             self._turn.ready_at = now  # a node without a vote also waits from its own start
             self.roll.log_distrust()
+
+    def _inherit_contacts(self, contacts: Optional[LeaderContacts]) -> None:
+        """Continue the waits of the previous run, instead of beginning them again. Call this before the first step."""
+        if contacts is not None and contacts.is_from_previous_run(self._boot, self.store_id):
+            self._promised_at = contacts.acknowledged_at
+            self.disks._sightings = contacts.sightings
+
+    def _list_contacts(self) -> Optional[LeaderContacts]:
+        """Return the record for the next run, or None before the first step."""
+        if self._acceptor is None:
+            return None
+        boot = self._boot
+        acknowledged_at = self._acceptor._acknowledged_at
+        return LeaderContacts(boot.boot_id, boot.incarnation, self.store_id, acknowledged_at, self.disks._sightings)
 
     def configure(self, configured: Cluster, paced: Cluster) -> None:
         """Switch to a configuration. `paced` is the same configuration with the timing that is currently active."""
@@ -415,11 +432,13 @@ class Voting:
         self._refused.add(voter)
         self._overtaken = self._overtaken or above > writer.ballot
         lost = not voters.can_reach_quorum(self.electorate(), self._refused)
+        # A candidate only reads a device that has a leader, so that leader would get no notes from it.
+        is_partner_back = self._has_note and for_s > 0 and voter in self.disks.by_name
         # In phase 2 the other voters may still choose the ledger. If two candidates yielded to each other, neither
         # would be elected.
         if lost and above > writer.ballot and for_s <= 0 and writer.phase == WRITING:
             self._begin_ballot(now)
-        elif lost or (self._overtaken and writer.phase == PREPARING):
+        elif lost or (writer.phase == PREPARING and (self._overtaken or is_partner_back)):
             self._abandon_ballot(now, for_s)
 
     def _detect_lost_write(self, voter: str, body: Blocks) -> None:
