@@ -325,7 +325,7 @@ class Daemon(LocalNode):
 
     async def quorum(self) -> QuorumStatus:
         status = await build_quorum_status(self)
-        status["todo"] = self.assess_health()._list_remedies(lambda one: one.code == "no-quorum")
+        status["todo"] = self.board._list_quorum_remedies()
         return status
 
     async def links(self) -> LinkMatrix:

@@ -140,6 +140,12 @@ class HealthAggregator:
         nodes = self._daemon.cluster.nodes
         return {name: item.report.system_uuid for name, item in self._reports.items() if name in nodes}
 
+    def _list_quorum_remedies(self) -> list[str]:
+        """Return the next steps for a node without quorum. Any other node is spared the assessment."""
+        if core_evidence.has_quorum(self._daemon.node, self._clock()):
+            return []
+        return self.assess()._list_remedies(lambda one: one.code == "no-quorum")
+
     def assess(self) -> Assessment:
         """Assess the cluster's health from this node's current state and the reports of the other nodes."""
         daemon = self._daemon

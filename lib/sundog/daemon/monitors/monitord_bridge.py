@@ -450,6 +450,10 @@ class HealthTracker:
         self._results.revision += 1
         self.on_result(group)
 
+    def _follow_silence(self, find_silence_s: Callable[[tuple[str, str]], float]) -> None:
+        """Date failures by this function, which says for how long a resource's network has been silent."""
+        self._results._find_silence_s = find_silence_s
+
     def set_network_faults(self, faults: Mapping[tuple[str, str], NetworkFault]) -> None:
         """Replace the faults that daemon/reachability has found, by group and resource."""
         for group, resource in self._results.replace_network_faults(faults):

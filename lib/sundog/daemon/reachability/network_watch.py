@@ -91,7 +91,7 @@ class NetworkWatch:
 
     def start(self) -> None:
         if not self._daemon.cluster.single:
-            self._daemon.health_tracker._results._find_silence_s = self._find_silence_s
+            self._daemon.health_tracker._follow_silence(self._find_silence_s)
             # These are separate tasks, so that neither a slow command nor a silent node delays the pings.
             for work in (self._follow_routes, self._follow_links, self._keep_in_touch, self._judge_periodically):
                 self._daemon.start_task(work())
