@@ -203,6 +203,7 @@ class Daemon(LocalNode):
             self, execution, self.health_tracker, self.history_recorder, self.defects, lambda: self.deadline.enforced_at
         )
         rollout.link_states = lambda peer: self.node.link_states(self.loop.time(), peer)
+        rollout._list_added_endpoints = lan._list_added_endpoints
         self._unknown_groups = UnknownGroups(self.node, execution)
         self._connect_event_loop()
 

@@ -133,7 +133,7 @@ def test_ping_targets_vote_after_a_restart_until_their_removal_is_complete(tmp_p
     run_without_standby(tmp_path, PING, scene)
 
 
-def test_standby_votes_with_a_node_that_was_added_in_its_absence(tmp_path):
+def test_standby_gets_votes_and_configuration_from_a_node_that_was_added_in_its_absence(tmp_path):
     async def scene(cluster):
         assert (await apply(cluster, "", 3))["ok"]
         cluster.add_machine("n3", build_source(cluster, "", 3)).boot()
@@ -143,6 +143,7 @@ def test_standby_votes_with_a_node_that_was_added_in_its_absence(tmp_path):
         cluster.device("disk1").error = "no such device"
         cluster["n2"].boot()
         await await_takeover(cluster)
+        await cluster.until(lambda: cluster["n2"].run.node.cluster.digest == cluster["n3"].run.node.cluster.digest)
 
     run_without_standby(tmp_path, devices("disk1"), scene)
 

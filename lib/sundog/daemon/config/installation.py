@@ -2,6 +2,7 @@
 
 import os
 import threading
+from typing import Sequence
 
 from sundog.config.diff import ConfigDiff
 from sundog.config.install import PREVIOUS_SUBDIR, install
@@ -44,16 +45,22 @@ class ConfigInstaller:
             self._bundles.install(bundle)
         return True
 
-    async def get_bundle(self, active: Cluster, order: FetchConfig) -> Bundle:
-        """Return the bundle that `order` names. Raises FetchFailed."""
+    async def get_bundle(self, active: Cluster, order: FetchConfig, _added: Sequence[tuple[str, int]] = ()) -> Bundle:
+        """Return the bundle that `order` names. Raises FetchFailed.
+
+        `_added` has the addresses of the nodes that `active` lacks, because they were added while this node was down.
+        """
         stored = self._bundles.get(order.digest)
         if stored is not None:
             return stored
         sources = [order.source] + [name for name in active.nodes if name not in (order.source, self._name)]
         last_error = FetchFailed(msg("no node has configuration {digest}", digest=order.digest[:12]))
-        for node in sources:
+        attempts = [self._peer_addresses(active, node) for node in sources]
+        if _added:
+            attempts.insert(len(attempts) if order.source in active.nodes else 0, list(_added))
+        for addresses in attempts:
             try:
-                return await fetch_bundle(self._peer_addresses(active, node), self._key, order.digest)
+                return await fetch_bundle(addresses, self._key, order.digest)
             except FetchFailed as error:
                 last_error = error
         raise last_error
