@@ -123,6 +123,7 @@ def test_a_late_reading_does_not_apply_to_the_next_boot() -> None:
     world.power_off("n1").run(0.4 * L).boot("n1")
     world.devices["n1"].reads_s = 0.05
     world.devices["n1"].failing = True
+    world.run(until=lambda: world.online("web") == "n2").ask("move", "web", "n1")
     world.run(until=lambda: world.online("web") == "n1")
     for _ in range(6):
         interrupt(world, 0.6 * L)
