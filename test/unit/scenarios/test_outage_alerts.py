@@ -229,3 +229,20 @@ def test_planned_work_that_keeps_a_group_down_for_five_minutes_is_sent(tmp_path,
         await await_all_resolved(service.cluster)
 
     run_with_alerts(tmp_path, "witness", scene)
+
+
+def test_orderly_stop_without_quorum_is_no_failure(tmp_path):
+    async def scene(service, mailbox):
+        cluster = service.cluster
+        owner = service.owner
+        service.standbys[0].shut_down()
+        await cluster.until(lambda: not service.standbys[0].is_on, 60)
+        await asyncio.sleep(3)
+        cluster.device("w1").error = "it is off"
+        await asyncio.sleep(1)
+        owner.shut_down()
+        await cluster.until(lambda: not owner.is_on, 60)
+        assert not owner.resets and "RESOURCE-ILL" not in owner.codes()
+        assert {mail.message.key for mail in mailbox} <= {"no-quorum/cluster/shop"}
+
+    run_with_alerts(tmp_path, "witness", scene)

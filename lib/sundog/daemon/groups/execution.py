@@ -76,6 +76,8 @@ _FAILURE_POLL_S = 1.0
 #: A request waits at most this long for a poll that shows earlier commands to the service manager.
 _COMMANDS_S = 2.0
 _COMMANDS_POLL_S = 0.01
+#: In a shutdown, a leader orders the stop within this time. Its order gives the outage its cause.
+_ORDER_ARRIVES_S = 1.0
 _SHUTDOWN_QUERY_TIMEOUT_S = 10.0  # a method waits 15 s for a reply
 
 
@@ -635,11 +637,17 @@ class GroupExecutor:
                     self.loop.call_later(GIVE_UP_AFTER_S, self._repeat_unheard_disable, track)
                 return
             self.shutting_down.set()
+            self.loop.call_later(_ORDER_ARRIVES_S, self._follow_host_stop, track)
         except SundogError as error:
             self.log("SVCS-FAILED", "error", str(error))
         finally:
             self._examined_commands -= 1
         track.forget_operator_disable()
+
+    def _follow_host_stop(self, track: GroupStateMachine) -> None:
+        """Show the group as stopping, so that its checks end. The host does not wait for a leader's order."""
+        track._is_stopped_by_host = True
+        self.snapshots.publish(track.group.name)
 
     async def pass_on_commands(self, group: str) -> None:
         """Pass on an operator's command for the group's unit, ahead of a request that has come after it."""

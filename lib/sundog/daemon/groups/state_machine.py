@@ -58,6 +58,7 @@ class GroupStateMachine(PartialGroup):
         self._enabled_again_at = float("-inf")  # by an operator who had disabled the group's unit
         self.is_wanted = False  # the ledger wants the group online
         self.may_start_at_boot = False  # an operator has started the group's unit, perhaps permanently
+        self._is_stopped_by_host = False  # the host's shutdown stops the units, with or without an order
         self._rest(IDLE)
 
     # ---- the current operation
@@ -176,7 +177,7 @@ class GroupStateMachine(PartialGroup):
             group=self.group,
             checked_group=self.checked_group,
             names=self.names,
-            phase=self.phase,
+            phase=DEACTIVATING if self._is_stopped_by_host and self.phase == ACTIVE else self.phase,
             states=dict(self.states),
             restarting=self.restarting_resources,
             late_starts={
