@@ -12,6 +12,7 @@ A type may also have:
 * `conflict(keys)`, which returns the error in a combination of keys;
 * `hint(params, cluster)`, which returns a setting that its receiver needs;
 * `keeps_alerts_open(params)`, if its receiver needs the end of each alert;
+* `forgets_alerts(params)`, if its receiver loses the open alerts when it restarts, so that they must be repeated;
 * `runs_command(params)`, if `send` may start a process;
 * `LONGEST_SEND_S`, if `send` may take longer than usual;
 * `SHOWS_STATE`, if it gets the cluster's state instead of incidents.

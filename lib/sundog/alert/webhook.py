@@ -78,6 +78,10 @@ def keeps_alerts_open(params: Params) -> bool:
     return params.format in ("pagerduty", "alertmanager")
 
 
+def forgets_alerts(params: Params) -> bool:
+    return params.format == "alertmanager"
+
+
 def hint(params: Params, cluster: str) -> str:
     return (
         msg("Teams accepts a request before its workflow runs, so look for the card")

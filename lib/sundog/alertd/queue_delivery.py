@@ -15,6 +15,7 @@ from sundog.alertd.sender_election import SenderElection
 from sundog.alertd.sender_thread import LONGEST_PAUSE_S, PAUSES_S, SenderThread, SendResult, log_line, retry_delay
 from sundog.config.model import Alert
 from sundog.durations import format_duration
+from sundog.kinds import ALERTS
 
 #: An incident's message that is undelivered for this long is dropped, unless it closes an alert.
 MAX_AGE_S = 3 * 86400.0
@@ -27,7 +28,7 @@ _BATCH = 20
 _RECHECK_AFTER_S = 30.0
 #: A message that has waited this long says so. Elections and the turns of other nodes take less.
 _DELAYED_S = 120.0
-#: Alertmanager forgets its alerts when it restarts, so it gets the open ones again at this interval.
+#: A receiver that forgets its alerts when it restarts gets the open ones again at this interval.
 _REPEAT_S = 60.0
 
 
@@ -270,9 +271,10 @@ class AlertChannel:
         )
 
     def _repeat(self, list_open: Callable[[], list[DueMessage]], now: float) -> None:
-        """Send the open alerts to an Alertmanager again. They are not queued, so that none arrives after its end."""
+        """Repeat the open alerts to a forgetful receiver. They are not queued, so that none arrives after its end."""
         is_idle = not (self.outlet.is_busy or self.is_waiting())
-        if getattr(self.alert.params, "format", None) != "alertmanager" or now < self._repeat_at or not is_idle:
+        forgets = ALERTS.hook(self.alert.type, "forgets_alerts")
+        if not (forgets and forgets(self.alert.params)) or now < self._repeat_at or not is_idle:
             return
         self._repeat_at = now + _REPEAT_S
         messages = []
