@@ -72,6 +72,41 @@ def test_neighbour_is_recovered_while_the_stop_of_a_restart_hangs(tmp_path, faul
     play(tmp_path, optional, scene)
 
 
+@pytest.mark.parametrize(
+    "result", ["stops", *(pytest.param(one, marks=full) for one in ("fails", "waits", "goes offline"))]
+)
+def test_neighbour_is_recovered_while_the_stop_for_a_change_hangs(tmp_path, result):
+    async def scene(estate):
+        cluster = estate.cluster
+        n1 = cluster["n1"]
+        wiki = estate.find(n1, "web.wiki")
+        wiki.stop_s = 100
+        wiki.stop_error = "status 1" if result == "fails" else ""
+        path = tmp_path / "new.yaml"
+        path.write_text(n1.run.node.cluster.source.replace("start: /opt/wiki", "start: /opt/wiki2"))
+        applying = ensure_future(n1.sundog("apply", path, "--yes"))
+        await cluster.until(lambda: not estate.server("web.wiki"), 30)
+        await sleep(10)
+        estate.find(n1, "web.shop").stop_s = 100 if result == "waits" else 0.1
+        estate.break_resource("web.shop", NO_ANSWER, "n1")
+        await cluster.until(lambda: "RESTARTING" in n1.codes(), 60)
+        await cluster.until(lambda: count_starts(estate, "n1", "web.shop") == 2, 110)
+        estate.repair("web.shop")
+        wiki.stop_s = 0.1
+        if result == "goes offline":
+            await sleep(15)
+            assert (await n1.sundog("group", "offline", "web")).status == 0
+            assert (await n1.sundog("group", "online", "web")).status == 0
+        applied = await applying
+        assert result == "goes offline" or (applied.status != 0) == (result == "fails"), applied
+        assert result == "fails" or "RESOURCE-NOT-CHANGED" not in n1.codes()
+        await cluster.until(estate.all_serve, 60)
+        assert ("/opt/wiki2" in n1.run.node.cluster.source) == (applied.status == 0)
+        assert not n1.resets and (result == "goes offline" or not estate.interruptions["web.db"])
+
+    play(tmp_path, WITH_WIKI, scene)
+
+
 def test_neighbours_are_checked_while_a_critical_application_hangs_in_the_first_start(tmp_path):
     async def scene(estate):
         n1, n2 = estate.cluster.machines

@@ -325,6 +325,12 @@ class Change(Operation):
         self.will_pause = True  # false if another configuration has arrived during the stop
         self.pause_failure = ""
 
+    def poll(self, now: float) -> Progress:
+        return self.begin_return("") if self.step is None and not self.will_pause else super().poll(now)
+
+    def _may_detach(self) -> bool:
+        return True
+
     def _finish_stop(self, result: StopResult) -> list[GroupAction]:
         if self.will_pause and result.ok:
             self.step = None

@@ -51,6 +51,7 @@ class GroupStateMachine(PartialGroup):
         # The results of the last operation of each kind.
         self.activation: Optional[events.Activated] = None
         self.pause_failure = ""
+        self._change: Optional[Change] = None
         self._was_graceful = False
         self._last_stop_epoch: Optional[int] = None  # a stop that its checks abort has not begun
         self._detached: list[Operation] = []  # earlier operations that a slow application holds up
@@ -69,21 +70,36 @@ class GroupStateMachine(PartialGroup):
 
     def _follow(self, actions: list[GroupAction]) -> list[GroupAction]:
         """Return the actions of the operation, and drop the operation if it has ended or is detached."""
-        self._detached = [one for one in self._detached if one.final_phase is None]
+        self._follow_detached()
         operation = self._operation
         if operation is None:
             return actions
-        if isinstance(operation, Change):
-            self.pause_failure = operation.pause_failure
         if operation.is_detached:
             self._detached.append(operation)
         elif operation.final_phase is None:
             return actions
         self._rest(operation.final_phase or ACTIVE)
+        self._follow_detached()
         if not isinstance(operation, Start):
             return actions
         self.activation = operation.result
         return [*actions, *(replace(one, at_start=True) for one in self.report_failed_unit())]
+
+    def _follow_detached(self) -> None:
+        """Drop the detached operations that have ended. A change that has stopped its resources pauses the group."""
+        self._detached = [one for one in self._detached if one.final_phase is None]
+        change = self._change
+        if change is None:
+            return
+        self.pause_failure = change.pause_failure
+        if (
+            self.phase == ACTIVE
+            and change.step is None
+            and [one for one in self._detached if one.is_awaited] == [change]
+        ):
+            self._detached.remove(change)
+            change.is_detached = False
+            self._operation = change
 
     @property
     def _start_step(self) -> Optional[StartStep]:
@@ -108,7 +124,7 @@ class GroupStateMachine(PartialGroup):
     @property
     def _awaited_phase(self) -> str:
         """The phase, or in an active group that of a detached operation for which changes and commands wait."""
-        awaited = (one.phase for one in self._detached if one.is_awaited)
+        awaited = (one.phase for one in self._detached if one.is_awaited and one.step is not None)
         return next(awaited, ACTIVE) if self.phase == ACTIVE else self.phase
 
     @property
@@ -161,7 +177,8 @@ class GroupStateMachine(PartialGroup):
     @property
     def removed(self) -> Collection[str]:
         """The resources that stop for good, which is no downtime."""
-        return self._operation.removed if isinstance(self._operation, Change) and not self.is_starting else ()
+        change = self._change
+        return change.removed if change and change in self._list_operations() and change.phase != RETURNING else ()
 
     @property
     def restarting_resources(self) -> set[str]:
@@ -290,7 +307,8 @@ class GroupStateMachine(PartialGroup):
         """
         self.pause_failure = ""
         self.release(resources, resources)
-        return self._replace_operation(Change(self, self.epoch, self.list_units(resources), removed)).begin_stop()
+        self._change = Change(self, self.epoch, self.list_units(resources), removed)
+        return self._replace_operation(self._change).begin_stop()
 
     def resume(self) -> list[GroupAction]:
         """Start the resources that `pause` has stopped."""
@@ -311,8 +329,8 @@ class GroupStateMachine(PartialGroup):
             self.states = self._own_states(self.states)
             self.set_adding(tuple(unit for unit in self.adding if unit in self.names))
             return self.resume()
-        if isinstance(self._operation, Change):
-            self._operation.will_pause = False
+        if self._change is not None:
+            self._change.will_pause = False
         added = tuple(unit for unit in self.names if unit not in before)
         self.states.update(dict.fromkeys(added, UnitStatus(STOPPED)))
         is_online = self.phase in (ACTIVE, RESTARTING, RETURNING)
@@ -473,7 +491,7 @@ class GroupStateMachine(PartialGroup):
             actions += operation.poll_detached(now, taken)
             if isinstance(operation, Start):
                 actions += [replace(one, at_start=True) for one in self._report_failures(operation.list_failed())]
-        self._detached = [one for one in self._detached if one.final_phase is None]
+        self._follow_detached()
         return actions
 
     # ---- failures and requests in an online group
