@@ -54,6 +54,11 @@ def observer(tmp_path_factory):
             yield observer
 
 
+def without_ages(reply):
+    """An incident has its present problems, whose age grows from one request to the next."""
+    return json.loads(json.dumps(reply), object_hook=lambda one: {**one, "since_s": None})
+
+
 def wait_for_agreement(observer, op, key, claim, **words):
     """Wait until every node and the console's API give the same reply, and `claim` holds for it. Return the reply."""
     site = observer.site
@@ -61,11 +66,13 @@ def wait_for_agreement(observer, op, key, claim, **words):
     def answer():
         try:
             first = site.control("n1").ask(op=op, **words)[key]
-            if not claim(first) or any(site.control(node).ask(op=op, **words)[key] != first for node in NODES[1:]):
+            if not claim(first):
                 return None
+            others = [site.control(node).ask(op=op, **words)[key] for node in NODES[1:]]
         except (LabError, SundogError):
             return None
-        return [first] if observer.client.ask(op, "site", **words).json.get(key) == first else None
+        others.append(observer.client.ask(op, "site", **words).json.get(key))
+        return [first] if all(without_ages(one) == without_ages(first) for one in others) else None
 
     return site.until(f"all sources agree on the {key}", answer, WITHIN_S)[0]
 
