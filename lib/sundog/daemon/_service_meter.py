@@ -54,8 +54,8 @@ class ServiceMeter:
         daemon = owner.daemon
         ledger = daemon.node.ledger
         snapshot = owner.execution.snapshots.latest[group]
-        self._was_stopped = ledger.groups[group].state == STARTING and snapshot.phase not in (HELD, ACTIVE)
-        self.state = DOWN if self._was_stopped else RUNS
+        self.state = DOWN if ledger.groups[group].state == STARTING and snapshot.phase != ACTIVE else RUNS
+        self._was_stopped = self.state == DOWN and snapshot.phase != HELD
         self._sampled_at = daemon.loop.time()
         # An earlier coordinator has watched the group until its last lease began. If it had detached, the group has
         # been suspended since, which is no downtime.

@@ -116,8 +116,9 @@ class HistoryFeed:
             is_witness = supports(before.format, Feature.OUTAGE_EVIDENCE) and is_recent
             fields["witness" if is_witness else "unseen"] = 1
         if supports(before.format, Feature.SERVICE_RECORDS):
-            is_own = owner == self._daemon.name  # any other owner may have served until the end of its lease
-            fields["down_s"] = round(now - began_at if is_own else max(heard_s - wait_s, 0.0) * decides, 3)
+            # Another owner may have served until the end of its lease, or until its host has booted again.
+            down_s = max((heard_s - wait_s) * decides, self.contacts._find_replaced_s(owner, entry.boot_id, now))
+            fields["down_s"] = round(now - began_at if owner == self._daemon.name else down_s, 3)
         return fields
 
     def record_silent_owners(self) -> None:

@@ -17,6 +17,7 @@ class BootContacts:
     def __init__(self) -> None:
         self._heard: dict[str, dict[str, float]] = {}  # by node and boot ID
         self._first_heard: dict[str, float] = {}  # by node
+        self._booted_at: dict[str, float] = {}  # by node: when its latest boot was first heard
         self._leader = ""
         self._leader_since = _NEVER
         self._vouched_at = _NEVER  # the last frame of a lost leader that would have noticed any silent node
@@ -37,6 +38,8 @@ class BootContacts:
     def record_frame(self, node: str, boot_id: str, now: float) -> None:
         self._first_heard.setdefault(node, now)
         boots = self._heard.setdefault(node, {})
+        if boot_id not in boots:
+            self._booted_at[node] = now
         boots[boot_id] = now
         if len(boots) > _BOOTS_KEPT:
             del boots[min(boots, key=boots.__getitem__)]
@@ -47,6 +50,11 @@ class BootContacts:
     def heard_at(self, node: str, boot_id: str) -> float:
         """Return when this node itself last got a frame from that boot."""
         return self._heard.get(node, {}).get(boot_id, _NEVER)
+
+    def _find_replaced_s(self, node: str, boot_id: str, now: float) -> float:
+        """Return for how long this node has heard a later boot. Only a boot that it has heard too is earlier."""
+        booted_at = self._booted_at.get(node, now)
+        return now - booted_at if _NEVER < self.heard_at(node, boot_id) < booted_at else 0.0
 
     def follow_leader(self, leader: str, now: float, wait_s: float) -> None:
         if leader == self._leader:
