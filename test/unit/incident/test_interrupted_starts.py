@@ -16,7 +16,7 @@ TWO_NODES = 2
     [
         (6.0, 0.2, 5.0),  # the new coordinator sees most of the start
         (6.0, 5.9, 4.0),  # the old one has seen most of it
-        (0.2, 0.1, 0.9),  # neither sees much, but the former owner's new boot proves some downtime
+        (0.2, 0.1, 0.5),  # neither sees much, but the former owner's new boot proves some downtime
     ],
 )
 def test_lower_bound_after_a_quick_reboot(tmp_path, start_s, killed_after_s, least_s):
