@@ -164,7 +164,9 @@ class ServiceMeter:
         self._counted_at = min(self._counted_at, began_at)
         self._ended_at = began_at
         self._count(Evidence.MARGIN if is_seen else Evidence.UNSEEN, began_at)
-        self._count(Evidence.PRESUMED, min([stopped_at, *(one.first_at for one in runs if is_confirmed)]))
+        # A stop that takes the place of the next check ends a time of failure, as a second bad result would.
+        failing_since = (one.first_at for one in runs if is_confirmed or one.last_at > stopped_at - self._lag_s)
+        self._count(Evidence.PRESUMED, min([stopped_at, *failing_since]))
         self._count(Evidence.PROVEN, now)
 
     def _count_outage(self, now: float, assessment: ServiceAssessment, failed_at: list[float]) -> None:
