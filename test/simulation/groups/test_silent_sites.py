@@ -8,6 +8,7 @@ import pytest
 from simulation.faults.wan_faults import cut_wan
 from simulation.frame_capture import capture_frames
 from simulation.groups.test_sites import await_online, describe, request, start
+from sundog.config.sections.placement import with_node_sites
 from sundog.core.ledger.ledger import STARTING
 from sundog.core.messages.frames import Grant
 
@@ -188,9 +189,10 @@ def test_a_failover_between_sites_stays_automatic_if_the_wan_fails_first(cut_for
 
 
 def test_a_group_without_a_node_at_the_silent_site_does_not_wait():
-    world = describe("three sites").group("near", nodes=(*EAST, "n3"), pool=False).settle().run(5)
-    power_cycle(world.power_off("n4"), *EAST)
-    assert world.online("near") and not world.online("db")
+    world = describe("three sites").group("near", nodes=(*EAST, "n3"), pool=False)
+    world.cluster = with_node_sites(world.cluster)
+    power_cycle(world.settle().run(5).power_off("n4"), *EAST)
+    assert world.online("near") in EAST and not world.online("db")
 
 
 @pytest.mark.parametrize("change", ["key", "nodes"])

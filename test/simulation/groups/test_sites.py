@@ -153,7 +153,7 @@ def test_the_wan_does_not_delay_a_local_failover(layout, has_proof, delay_s):
         began = world.now
         return world.run(until=lambda: world.entry("db").owner != owner).now - began
 
-    usual, disturbed = (sum(measure(seed, flag) for seed in range(4)) for flag in (False, True))
+    usual, disturbed = (sum(measure(seed, flag) for seed in range(12)) for flag in (False, True))
     assert disturbed < 1.1 * usual
 
 
