@@ -1,7 +1,7 @@
 """Updates the operating system into a new boot environment, with pkg(1) and beadm(8). Calls block."""
 
 import re
-from typing import NamedTuple, Sequence
+from typing import Mapping, NamedTuple, Sequence
 
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -27,7 +27,10 @@ class BootEnvironments(NamedTuple):
 
 def read_boot_environments(run: Run) -> BootEnvironments:
     """Raises SundogError."""
-    names = _read_names_by_flag(run)
+    return _select_environments(_read_names_by_flag(run))
+
+
+def _select_environments(names: Mapping[str, str]) -> BootEnvironments:
     return BootEnvironments(names["N"], names.get("T") or names.get("R") or names["N"])
 
 
@@ -65,9 +68,10 @@ def update(run: Run, pkg_args: Sequence[str]) -> bool:
     before = read_boot_environments(run)
     if not _run_pkg(run, ["--require-new-be", *pkg_args], _UPDATE_TIMEOUT_S):
         return False
-    if read_boot_environments(run).next in before:  # pkg exits with 0 even if the activation fails
+    names = _read_names_by_flag(run)
+    if _select_environments(names).next in before:  # pkg exits with 0 even if the activation fails
         raise SundogError(msg("pkg has not activated a new boot environment"), msg("see 'beadm list'"))
-    if "T" in _read_names_by_flag(run):
+    if "T" in names:
         _prevent_fast_reboot(run)
     return True
 
