@@ -43,9 +43,11 @@ class OwnerLosses:
         node = entry.get("node", "")
         if code == "NODE-LEAVES":
             self._left.add(node)
+        elif code in ("JOINED", "ADOPTED") and node in self._left:
+            self._left.remove(node)
+            self._reset.discard(node)
         elif code in ("JOINED", "ADOPTED"):
-            (self._reset.discard if node in self._left else self._reset.add)(node)
-            self._left.discard(node)
+            self._reset.add(node)
         if "rebooted_s" in entry:
             self._rebooted_s[node] = entry["rebooted_s"]
         elif code in ("NODE-DOWN", "GROUP-ONLINE"):
