@@ -174,12 +174,13 @@ def _restructure(
 def _find_misplaced_origins(
     inventory: PoolInventory, record: CompletionRecord, holders: Mapping[str, Dataset]
 ) -> list[Dataset]:
-    """Return the holders whose origin should be a snapshot of their own.
+    """Return the datasets whose origin should be a snapshot of their own.
 
     Promotions change which dataset owns a snapshot, but never which snapshot precedes which. So the owners are chosen
-    from that order alone, and each promotion comes closer to them. Each holder claims the snapshots back to its
-    recorded origin. What is left goes to a holder that descends from it, and first to one that is no clone on the
-    source: a clone may not reach its origin here, if this host had pruned that snapshot before it became an origin.
+    from that order alone, and each promotion comes closer to them. Each dataset claims the snapshots back to its
+    recorded origin. An unclaimed snapshot goes to a dataset that descends from it, preferably to one that is not a
+    clone on the source. A clone may not descend from its recorded origin here, if this host had pruned that snapshot
+    before it became an origin.
     """
     if all(each.origin is None for each in holders.values()):
         return []
