@@ -33,7 +33,7 @@ HOST_CHORES = {
     "take automatic snapshots": """zfs list -H -o name,com.sun:auto-snapshot | while read name is_chosen; do
             [ $is_chosen != true ] || zfs snapshot $name@auto-$n
         done""",
-    "scrub": "for pool in $(zpool list -H -o name | sed '/^no pools/d'); do retry zpool scrub $pool; done",
+    "scrub": "for pool in $(zpool list -H -o name); do retry zpool scrub $pool; done",
     "rotate the journal": "[ ! -f /var/sundog/journal ] || mv /var/sundog/journal /var/tmp/journal.$n",
     "truncate service logs": "for log in /var/svc/log/*sundog*; do cat $log >> /var/tmp/logs; : > $log; done",
     "loosen permissions": "chmod -R go+rX /etc/sundog",

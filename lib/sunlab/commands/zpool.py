@@ -342,7 +342,7 @@ def run_list(argv: list[str]) -> int:
     ]
     result = run("list", "-H", "-o", ",".join(requested), *pools)
     if not result.out and not result.err and not pools:
-        sys.stdout.write("no pools available\n")
+        sys.stdout.write("" if "H" in opts else "no pools available\n")
         return 0
     pool_values = [dict(zip(requested, line.split("\t"))) for line in result.out.splitlines()]
     if here.tells_suspended and "health" in requested:

@@ -92,6 +92,7 @@ def test_list_reports_a_missing_pool(host: Target) -> None:
 @row("ZPOOL-LIST-05", "zpool_main.c, no pools")
 def test_list_and_status_succeed_without_pools(lone_zfs: Target) -> None:
     assert lone_zfs.run("zpool list") == (0, "no pools available\n", "")
+    assert lone_zfs.run("zpool list -H") == (0, "", "")
     assert lone_zfs.run("zpool status -x") == (0, "no pools available\n", "")
 
 

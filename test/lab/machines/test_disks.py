@@ -53,7 +53,7 @@ def test_an_exported_pool_is_imported_elsewhere_without_force(lab: Lab) -> None:
     lab.exec("n1", ["zpool", "export", "tank"])
     lab.exec("n2", ["zpool", "import", "-o", "cachefile=none", "tank"])
     assert lab.exec("n2", ["zpool", "list", "-H", "-o", "name,health"]).stdout == "tank\tONLINE\n"
-    assert lab.exec("n1", ["zpool", "list", "-H", "-o", "name"]).stdout.strip() in ("", "no pools available")
+    assert lab.exec("n1", ["zpool", "list", "-H", "-o", "name"]).stdout == ""
 
 
 def test_import_lists_the_pools_on_the_shared_disks(lab: Lab) -> None:
