@@ -7,6 +7,8 @@ at a time, so the traffic does not grow with the cluster.
 import asyncio
 from typing import Iterator
 
+from sundog.config.model import Resource
+from sundog.config.script_files import CLUSTERPRO
 from sundog.config.sections.heartbeat_links import lan_endpoints
 from sundog.core.group.readiness import WARNING, Finding
 from sundog.core.member.membership import NEVER
@@ -39,15 +41,14 @@ class PeerComparison:
             if members:
                 node = next((name for name in members if name > node), members[0])
                 contacts = (await self._ask_while_heard(node)).get("contacts", {})
-                if self._runs_oneshot(node):
+                if self._may_have_group_route(node):
                     contacts = {}
                 self._routers[node] = {subnet: _list_routers(rows) for subnet, rows in contacts.items()}
 
-    def _runs_oneshot(self, node: str) -> bool:
-        """Return whether the node runs a one-shot command, which may have added a route that moves with its group."""
+    def _may_have_group_route(self, node: str) -> bool:
         entries = self._daemon.node.ledger.groups
         return any(
-            getattr(one.params, "oneshot", None) == "true" and not getattr(one.params, "zone", None)
+            _may_add_route(one)
             for name, group in self._daemon.cluster.groups.items()
             if name in entries and entries[name].owner == node
             for one in group.resources
@@ -105,6 +106,14 @@ class PeerComparison:
                 remedy = msg("compare 'netstat -rn' on both nodes, and add the route with 'route -p add'")
                 yield Finding("network-unusable", "", WARNING, text, remedy)
                 return
+
+
+def _may_add_route(resource: Resource) -> bool:
+    """Return whether the resource is a script in the global zone, and not just a server."""
+    params = resource.params
+    if resource.type not in ("exec", "ocf") or params.zone:
+        return False
+    return bool(resource.type == "ocf" or params.oneshot == "true" or params.environment == CLUSTERPRO)
 
 
 def _list_routers(rows: Answer) -> list[str]:

@@ -49,14 +49,21 @@ def test_nodes_may_use_different_routers(play):
     play(scene)
 
 
-def test_route_that_moves_with_a_group_is_not_missed_on_its_standby(play):
+@pytest.mark.parametrize(
+    "keys",
+    [
+        "type: exec, oneshot: true, start: /opt/route add, stop: /opt/route delete",
+        "type: exec, environment: clusterpro, start: /opt/start.sh, stop: /opt/stop.sh",
+        "type: ocf, agent: 'heartbeat:Route'",
+    ],
+)
+def test_route_that_moves_with_a_group_is_not_missed_on_its_standby(play, keys):
     async def scene(cluster, cabling):
         set_routers(cluster["n2"])
         await asyncio.sleep(100)
         assert not await list_problems(cluster)
 
-    route = "      route: {type: exec, oneshot: true, start: /opt/route add, stop: /opt/route delete}\n"
-    play(scene, PAIR.replace("  web:\n", route + "  web:\n"))
+    play(scene, PAIR.replace("  web:\n", f"      route: {{{keys}}}\n  web:\n"))
 
 
 def test_firewall_that_passes_only_heartbeats_is_reported(play):
