@@ -198,7 +198,7 @@ def test_the_problems_are_shown_with_their_remedies_as_text_and_in_japanese(wind
     expect(rows).to_contain_class(["bad", "warn"])
     expect(rows).to_have_text(
         [
-            re.compile(f"{MARKUP} may not be serving.*see {MARKUP}"),
+            re.compile(f"{MARKUP} waits to fail over.*see {MARKUP}"),
             re.compile("n1 cannot apply the configuration: the disk is full.*free space"),
         ]
     )

@@ -10,8 +10,10 @@ from lab.witness_site import NODES
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 
 NET = 224
-#: It keeps filling the disk, because the coordinator releases its reserved space.
+#: It keeps filling the disk, because the daemons also remove files.
 FILL = "while [ ! -e /tmp/enough ]; do cat /dev/zero >> /var/sundog/filler 2> /dev/null; sleep 1; done"
+
+OVERFLOW = "/var/run/sundog/private/history"
 
 
 def test_the_alert_the_incident_and_the_availability_have_the_failover(tmp_path):
@@ -20,15 +22,22 @@ def test_the_alert_the_incident_and_the_availability_have_the_failover(tmp_path)
         (survivor,) = set(NODES) - {owner}
         headline = f"tcp failed over to {survivor}"
         site.forget("alerts")
+        # A growing vote file would release reserved space, and the history could take it before the filler does.
+        site.sh(survivor, "/usr/bin/fallocate --keep-size --length 2M /var/sundog/ledger")
         with site.lab.popen(survivor, ["/bin/sh", "-c", FILL]):
             try:
                 site.until_opened("state-disk-full")
-                # The last block of a file has room for some more records.
-                site.sh(survivor, "for f in history chronicle; do yes '' >> /var/sundog/$f || :; done")
+                # The last block of a file has room for some more records. The coordinator cuts padding off the history.
+                site.sh(survivor, "yes '' >> /var/sundog/chronicle || :")
+                site.until(
+                    "the history overflows",
+                    lambda: site.sh(survivor, f"sundog group restart tcp > /dev/null; [ ! -e {OVERFLOW} ] || echo yes"),
+                    WITHIN_S,
+                )
                 site.lab.kill(owner)
                 site.until_owner(survivor, survivor)
                 site.until("it is sent", lambda: any(headline in one["subject"] for one in site.received(survivor)), 40)
-                assert "GROUP-ONLINE" in site.sh(survivor, "cat /var/run/sundog/private/history")
+                assert "TAKEOVER" in site.sh(survivor, f"cat {OVERFLOW}")
                 shown = json.loads(site.sh(survivor, "sundog incident show --json"))
                 assert headline in shown["incident"]["headline"] and shown["incomplete_since"] is None
                 assert site.control(survivor).ask(op="availability")["groups"][0]["failovers"] == 1

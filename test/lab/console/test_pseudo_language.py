@@ -37,7 +37,7 @@ LITERALS = re.compile(
     re.VERBOSE,
 )
 PRODUCTS = "Sundog Pacemaker SMF DC English UTC IPMI Redfish libvirt Proxmox VE vSphere PostgreSQL MySQL MariaDB Oracle"
-PRODUCTS += " NFS SMB URL"
+PRODUCTS += " NFS SMB URL KiB MiB GiB TiB"
 NAMES = "root shop legacy gone web db data zone ip server orders app pg private public shopweb shopdb log"
 #: The types and keys of the shop, its HTTP status, and the brands of zones.
 SHOP_WORDS = "http syslog zpool exec floating-ip pool address start config program OK solaris lipkg ipkg sparse pkgsrc"

@@ -50,12 +50,13 @@ def take_over(window, japanese):
         one.main.get_by_role("link", name="shop", exact=True).click()
     banner = window.main.locator(".banner")
     expect(banner.first).to_contain_text("Site east does not answer")
-    expect(japanese.main.locator(".banner .primary")).to_be_visible()
+    japanese_button = japanese.button("サイト west で引き継ぐ", japanese.main.locator(".banner"))
+    expect(japanese_button).to_be_visible()
     save_screenshots("banner", en=window, ja=japanese)
     banners = banner.all_inner_texts()
 
     window.button("Take over at west", banner).click()
-    japanese.main.locator(".banner .primary").click()
+    japanese_button.click()
     for one in (window, japanese):
         expect(one.dialog.get_by_role("checkbox")).to_be_visible()
     expect(window.dialog.get_by_role("row").last).to_contain_text("dbn1n3is startedat most")
