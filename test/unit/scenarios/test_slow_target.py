@@ -69,6 +69,27 @@ def test_group_runs_until_the_check_has_passed(tmp_path, command, outcome):
     run_with_slow_target(tmp_path, scene)
 
 
+@pytest.mark.parametrize(("verb", "is_running"), [("offline", False), ("move", True)])
+def test_group_that_fails_during_the_owners_own_checks_still_stops(tmp_path, verb, is_running):
+    async def scene(cluster):
+        await cluster.until(lambda: cluster.is_online("web", "n1"))
+        await asyncio.sleep(5)
+        owner = cluster["n1"]
+        owner.check_results["web.app"] = ProbeResult(BAD, "it is gone")
+        await asyncio.sleep(10)  # the second bad result confirms the failure
+        owner.smf.holders = lambda group, name: owner.smf.pools_answer.wait() and []
+        owner.smf.pools_answer.clear()
+        stopping = asyncio.ensure_future(owner.sundog("group", verb, "web"))
+        await cluster.until(lambda: owner.run.daemon.execution.is_failing("web"), 13)
+        await asyncio.sleep(1)
+        owner.smf.pools_answer.set()
+        assert (await stopping).status == 0
+        assert not owner.runs("web") and cluster["n2"].runs("web") == is_running
+        assert "RESTARTING" not in owner.codes()
+
+    run_cluster(tmp_path, shapes.SHAPES["two nodes and a witness"], scene)
+
+
 def test_groups_that_move_together_share_the_checks_of_their_target(tmp_path):
     names = [f"g{number}" for number in range(8)]
     groups = [f"  {name}: {{nodes: [n1, n2], resources: {{app: {{type: exec, start: /opt/a}}}}}}\n" for name in names]

@@ -311,12 +311,12 @@ class GroupExecutor:
         """
         obstacles = StopObstacles("", [])
         if order.graceful:
-            obstacles = await self._await_check(order.group, self._find_target_obstacles(track.group))
+            obstacles = await self._await_check(self._find_target_obstacles(track.group))
         if not obstacles.holders:
             await recovery_script.run_script(self.loop, self.log, step, self.variables)
             if order.graceful:
                 stopping = self._without_released(track.group)
-                obstacles = await self._await_check(order.group, self._stop_checker.check_before_stop(stopping))
+                obstacles = await self._await_check(self._stop_checker.check_before_stop(stopping))
         if obstacles.lost:
             self._handle_findings(track, track.fail_stop_early(order.epoch, obstacles.lost))
         elif obstacles.holders:
@@ -325,21 +325,28 @@ class GroupExecutor:
             self._stop(track, order)
 
     async def _find_target_obstacles(self, group: Group) -> StopObstacles:
-        objection = await self.check_target(group) if self.check_target else ""
-        return StopObstacles("", [objection] if objection else [])
-
-    async def _await_check(self, group: str, check: Coroutine[Any, Any, StopObstacles]) -> StopObstacles:
-        """Return the result of a check before a stop, unless that would hold up a host shutdown or a recovery."""
-        was_failing = self.is_failing(group)
-        checking = self.loop.create_task(check)
-        shutdown = self.loop.create_task(self.shutting_down.wait())
+        """Check the target of a move. That can take minutes, so a new failure of the group ends the wait."""
+        if self.check_target is None:
+            return StopObstacles("", [])
+        was_failing = self.is_failing(group.name)
+        checking = self.loop.create_task(self.check_target(group))
         try:
-            while not (checking.done() or shutdown.done()):
-                if self.is_failing(group) and not was_failing:
+            while not checking.done():
+                if self.is_failing(group.name) and not was_failing:
                     return StopObstacles(
                         "", [msg("it failed during the checks before its stop, and is recovered first")]
                     )
-                await asyncio.wait([checking, shutdown], timeout=_FAILURE_POLL_S, return_when=asyncio.FIRST_COMPLETED)
+                await asyncio.wait([checking], timeout=_FAILURE_POLL_S)
+            return StopObstacles("", [checking.result()] if checking.result() else [])
+        finally:
+            checking.cancel()
+
+    async def _await_check(self, check: Coroutine[Any, Any, StopObstacles]) -> StopObstacles:
+        """Return the result of a check before a stop, unless that would hold up a host shutdown."""
+        checking = self.loop.create_task(check)
+        shutdown = self.loop.create_task(self.shutting_down.wait())
+        try:
+            await asyncio.wait([checking, shutdown], return_when=asyncio.FIRST_COMPLETED)
             return checking.result() if checking.done() else StopObstacles("", [])
         finally:
             checking.cancel()
