@@ -26,6 +26,8 @@ _SCRIPT_TIMEOUT_S = 4.0
 #: This fraction of the sequences begins with a fault of some minutes.
 _LASTING_FRACTION = 0.06
 _LASTING_FLAP_S = 130.0
+#: In this fraction of the sequences, the first faults come while a host does ordinary work.
+_CHORE_FRACTION = 0.3
 #: The history holds the recovery of a group back if it has failed more than five times (docs/known-problems.md).
 _HELD_AFTER_S = 110.0
 _HELD_S = 50.0
@@ -118,7 +120,8 @@ class JudgedSequence(Storm):
 
     async def _inject(self, number, fault, machine, lasts_s):
         episode = super()._inject(number, fault, machine, lasts_s)
-        is_other = self._is_cabled and fault not in (None, *(one.__name__ for one in self.faults.of_network))
+        is_fault = fault not in (None, "do_chore")
+        is_other = self._is_cabled and is_fault and fault not in (one.__name__ for one in self.faults.of_network)
         await (self.run_other_fault(episode) if is_other else episode)
 
     async def run_other_fault(self, episode):
@@ -138,6 +141,8 @@ class JudgedSequence(Storm):
             machine.resource(group, names[-1]).stop_s = self.script.uniform(f"{group}_stop_s", 0.1, 0.5)
 
     async def _draw_faults(self):
+        if self._random.random() < _CHORE_FRACTION:
+            self._begin("do_chore", self._random.choice(self.cluster.machines).name)
         await (self._draw_site_faults() if self._is_cabled else self._draw_other_faults())
 
     async def _draw_site_faults(self):
