@@ -57,9 +57,11 @@ def test_database_of_the_example_two_sites_fails_over(tmp_path):
 
         def find_incidents() -> list[dict]:
             incidents = site.ask("n2", op="incidents")["incidents"]
-            return [one for one in incidents if one["ended"] and "cut off from network 10.0.0.0/24" in one["cause"]]
+            # The figure is a lower bound until the first checks on n2 have passed.
+            measured = [one for one in incidents if one["ended"] and not any(g["at_least"] for g in one["groups"])]
+            return [one for one in measured if "cut off from network 10.0.0.0/24" in one["cause"]]
 
-        (incident,) = site.until("an incident names the cause", find_incidents)
+        (incident,) = site.until("an incident has the cause and the downtime", find_incidents)
         recorded_s = incident["groups"][0]["away_s"]
         LOG.info(f"downtime: {downtime_s:.1f} s for the client, {recorded_s} s recorded")
         assert downtime_s < 60
@@ -117,7 +119,7 @@ def test_owner_without_any_network_hands_over_through_the_quorum_disk(tmp_path):
         site = Site(lab, PAIR)
         for node in PAIR:
             lab.wait_booted(node, 120)
-        site.start()
+        site.start_led_by_others("n2", 120)
         site.until("the group runs on n1", lambda: site.owner("n2") == "n1", 120)
         until_both_reach(site, "10.93.0.254")
         boots = lab.init_pids()
