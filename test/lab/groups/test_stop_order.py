@@ -99,13 +99,13 @@ def test_a_failed_start_does_not_export_the_pool_under_a_database_and_resets_no_
     site.sh(other, f"touch {SLOW} {BROKEN}")
     site.sh("n1", f"sundog group move files --node {other} --no-wait")
     site.until(
-        "the start has failed and the stop has begun",
-        lambda: site.lines(other, NOTES) and site.state(other, APP) == "disabled",
+        "the application has failed beside the starting database",
+        lambda: site.lines(other, NOTES) and site.state(other, APP) == "maintenance",
         60,
     )
     assert site.state(other, DB) == "offline*" and is_pool_untouched(site, other)
     site.sh(other, f"rm {SLOW}")
-    site.until("the group is back", lambda: site.places("files")[0] == here, 60)
+    site.until("the group is back", lambda: site.state(here, APP) == "online", 120)
     assert site.lines(other, NOTES) == ["start mounted", "stop mounted"]
     assert site.lab.init_pids() == boots and not site.journal("STOP-FAILED")
 
@@ -126,8 +126,8 @@ def test_stop_waits_for_a_restarting_database_even_across_a_coordinator_restart(
     boots = site.lab.init_pids()
     crash_into_a_slow_start(site, here)
     site.sh("n1", "sundog group offline files --anyway --no-wait")
-    site.until("the stop has begun", lambda: site.state(here, APP) == "disabled")
-    assert is_pool_untouched(site, here)
+    site.until("the stop waits", lambda: "db" in site.entry("files", here).get("waits_for", ""))
+    assert is_pool_untouched(site, here) and site.state(here, APP) == "online"
     coordinator = site.pid(here)
     site.sh(here, f"kill -9 {coordinator}")
     site.until(
@@ -145,8 +145,10 @@ def test_svcadm_restart_of_the_pool_waits_for_a_start_method_on_it_and_restarts_
     here, _ = site.places("files")
     crash_into_a_slow_start(site, here)
     site.sh(here, f"svcadm restart {POOL}")
-    site.until("the application is stopped first", lambda: site.state(here, APP) == "disabled")
+    site.until("the restart waits", lambda: site.entry("files", here).get("doing") == "restarting")
+    assert site.state(here, APP) == "online"
     site.sh(here, f"test -f /files/db/data && rm {SLOW}")
+    site.until("the database has started again", lambda: len(site.lines(here, NOTES)) > 3)
     site.until("the group is online again", lambda: site.state(here, "svc:/system/sundog/group:files") == "online")
     assert site.lines(here, NOTES)[-3:] == ["start mounted", "stop mounted", "start mounted"]
     assert site.places("files")[0] == here and not site.entry("files")["failures"]

@@ -18,6 +18,7 @@ from typing import NamedTuple, Optional, Union
 
 from sundog.daemon.groups._stop_ladder import StopLadder
 from sundog.daemon.groups._stop_ladder import StopResult as StopResult
+from sundog.daemon.groups.external_stops import active_dependents
 from sundog.daemon.groups.leftover_resources import NO_KNOWN_START, START_UNREPORTED
 from sundog.daemon.groups.method_outcomes import MethodOutcomes
 from sundog.daemon.groups.state_machine_types import DirectStop, Disable, stop_order
@@ -74,7 +75,9 @@ class LayeredStop:
         self._requests_failed_since: Optional[float] = None
         self._order_again = False
         self._repeated_orders = 0
-        self._stopping_before = [unit for unit in scope if unit in units.names and units.states.get(unit) == _STOPPING]
+        stopping = (unit for unit in scope if unit in units.names and units.states.get(unit) == _STOPPING)
+        # A stop method with active dependents may be waiting for this very stop (daemon/groups/external_stops.py).
+        self._stopping_before = [unit for unit in stopping if not active_dependents(units, unit, units.states)]
 
     def first_layer(self) -> tuple[Unit, ...]:
         """Return the units without dependents. The polled states are not used, because they may be a second old."""

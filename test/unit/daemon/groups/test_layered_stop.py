@@ -223,6 +223,12 @@ def test_a_stop_method_under_a_running_dependent_waits_for_a_restart_in_layers()
     run_scenario(scene)
 
 
+def test_dependent_is_not_spared_for_a_stop_method_that_waits_for_it():
+    track = active(GroupStateMachine(WEB, SMF_WORDING))
+    track.handle_poll(0, states("online*", "online", "online"))
+    assert track.restart(3, "data") == (IP,)
+
+
 def test_external_stop_causes_only_one_restart_if_the_dependent_does_not_stop():
     async def scene(stage: Stage) -> None:
         await stage.up()
