@@ -49,6 +49,10 @@ def break_on(site, node, name):
     site.sh(node, f"cd /var/tmp; touch {name}.broken; pid=$(cat {name}.pid); rm {name}.pid; kill -9 $pid")
 
 
+def count_failed_restarts(site, node):
+    return sum((one["code"], one["group"]) == ("RESTART-FAILED", "office") for one in site.read_journal(node))
+
+
 def test_application_that_fails_on_its_second_node_returns_to_the_first(site):
     await_online(site, "n1", "shop", "shop")
     site.fit("shop", "n2")
@@ -63,10 +67,9 @@ def test_instance_in_maintenance_is_retried_beside_the_application_that_works(si
     await_online(site, "n1", "office", "report")
     site.fit("office", "n2")
     site.sh("n2", "touch /var/tmp/report.broken")
-    earlier = len(site.journal("RESTART-FAILED"))
     break_on(site, "n1", "report")
-    site.until("the restart limit is passed", lambda: len(site.journal("RESTART-FAILED")) >= earlier + 3, 180)
-    mail = find_pid(site, "n1", "mail")
-    site.sh("n1", "rm /var/tmp/report.broken")
-    await_online(site, "n1", "office", "report")
-    assert mail and find_pid(site, "n1", "mail") == mail
+    mail = site.until("the group has made its only move", lambda: find_pid(site, "n2", "mail"), 180)
+    site.until("the restart limit is passed", lambda: count_failed_restarts(site, "n2") >= 3, 180)
+    site.sh("n2", "rm /var/tmp/report.broken")
+    await_online(site, "n2", "office", "report")
+    assert find_pid(site, "n2", "mail") == mail
