@@ -104,7 +104,7 @@ class Client:
         self.cabling = cabling
         self.timeout_s = cluster.config.timing.timeout_s
         self.defects = {}
-        self._results = {}  # by node, group and check: the last one, and when it first occurred
+        self._results = {}  # by node, group and check: the last one, when it first occurred, and in which monitord
         self._unproven_starts = {}  # by the same keys: when a start ended that no pass has followed
         self.applications = {
             group: {machine.name: Application(machine, group, self.defects) for machine in cluster.machines}
@@ -163,9 +163,10 @@ class Client:
             return result  # all nodes may share the fault, so paths.py decides when it is confirmed
         key = machine.name, order.group, order.resource
         now = self.cluster.scheduler.now
-        previous, since = self._results.get(key, (None, now))
-        if result != previous:
-            self._results[key] = result, now
+        previous, since, monitord = self._results.get(key, (None, now, None))
+        if result != previous or monitord is not machine.monitord:  # a new monitord has seen no earlier result
+            previous = None
+            self._results[key] = result, now, machine.monitord
             if result.text:
                 machine.note(f"{result.text}: the {order.kind} of {order.group}.{order.resource} fails")
         if result.state == GOOD and order.group in self.current:
