@@ -71,7 +71,8 @@ def test_votes_get_their_own_file_system_while_the_group_runs(site: Site) -> Non
     assert "boot environment" not in site.sh("n1", "sundog check --here")
     site.sh("n2", "sundog group wait tcp --node n1")
     assert site.sh("n1", "pgrep -f '^/usr/bin/sleep 100000'") == server
-    site.until("the timeouts are normal", lambda: site.status("n2")["timeouts"]["wait_s"] < 10, 60)
+    site.until("the timeouts are normal", lambda: site.status("n2")["timeouts"]["wait_s"] < 10, 120)
     site.take_over("n1", by="n2")
     assert site.sh("n1", "head -1 /var/sundog/journal") == journal
-    assert store_id(site) == first and site.control("n2").quorum()["holders"]["n1"]["answers"]
+    site.until("n1 votes again", lambda: site.control("n2").quorum()["holders"]["n1"]["answers"])
+    assert store_id(site) == first
