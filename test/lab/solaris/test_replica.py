@@ -66,9 +66,14 @@ def read_mountpoint(site, node, dataset):
 
 def test_pool_loads_its_key_and_reports_the_dataset_that_stays_locked(site):
     site.until("the key is loaded", lambda: site.sh("n1", "cat /vault/data/note", False), 30)
-    site.until("health names the locked dataset", lambda: "vault/asked" in site.sundog("n1", "health").stdout, 60)
+
+    def read_health():
+        return " ".join(site.sundog("n1", "health").stdout.split())
+
+    site.until("health names the locked dataset", lambda: "vault/asked is locked" in read_health(), 60)
     site.sh("n1", "SUNLAB_PASSPHRASE=unspoken zfs mount vault/asked")
-    site.until("the warning is gone", lambda: "vault/asked" not in site.sundog("n1", "health").stdout)
+    site.until("the dataset is no longer called locked", lambda: "vault/asked is locked" not in read_health())
+    site.until("the next start is at risk", lambda: "the key of vault/asked needs a prompt" in read_health())
     site.run("n1", "group offline vault")
 
 
