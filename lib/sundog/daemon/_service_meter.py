@@ -69,6 +69,7 @@ class ServiceMeter:
         self._runs_since: Optional[float] = None  # the outage seems to be over, but its end is not written
         self._was_awaited = False  # a check has kept the outage open
         self._failing_at = -math.inf  # when a running check last had a confirmed failure
+        self._stale_until = -math.inf  # by then, the checks that were due during a stall have ended
         self._serial = 0
         self._total_s = [0.0] * len(Evidence)
         self._written_s = list(self._total_s)
@@ -96,7 +97,9 @@ class ServiceMeter:
         checks = [one for one in checks if one.name not in assessment.excused]
         runs = list(self._list_bad_runs(checks))
         has_stalled = self._has_stalled(now)
-        is_proven = not (assessment.is_down or runs or has_stalled) and all(one.passes for one in checks)
+        if has_stalled:
+            self._stale_until = now + host_speed.scale(_SLOW_S)
+        is_proven = not (assessment.is_down or runs or now < self._stale_until) and all(one.passes for one in checks)
         if self._doubted_at is None and not is_proven:
             self._doubted_at = self._proven_at if has_stalled else now
         if self._runs_since and assessment.stoppage and stopped_at is not None:
