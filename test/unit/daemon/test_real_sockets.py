@@ -5,6 +5,7 @@ import json
 import subprocess
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -14,6 +15,7 @@ from unit.daemon.real_machine import RealMachine
 from unit.ports import free_port
 from virtual.cluster import KEY
 from virtual.process import until
+from virtual.resources import Task
 from virtual.three_nodes import SOURCE
 
 pytestmark = [pytest.mark.slow, pytest.mark.full]
@@ -30,7 +32,10 @@ def is_online(machines, group, owner):
     return all((entry.state, entry.owner) == ("online", owner) for entry in entries)
 
 
-def test_heartbeats_failfast_commands_peer_requests_child_processes_and_transfer_of_a_configuration(tmp_path):
+def test_heartbeats_failfast_commands_peer_requests_child_processes_and_transfer_of_a_configuration(
+    tmp_path, monkeypatch
+):
+    monkeypatch.setitem(sys.modules, "sundog.resource.task", SimpleNamespace(Params=Task))
     key = tmp_path / "key"
     key.write_text(KEY)
     key.chmod(0o600)
