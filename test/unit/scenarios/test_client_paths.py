@@ -5,6 +5,7 @@ import pytest
 from sundog.core.disk_relay import DiskRelay
 from sundog.core.lead import timeout_change
 from sundog.core.member import reachability
+from sundog.daemon.monitors.check_results import CheckResults
 from sundog.daemon.reachability import network_watch
 from sundog.daemon.reachability.network_watch import NetworkWatch
 from virtual.cabling import BOTH, PUBLIC
@@ -111,6 +112,5 @@ def test_judge_notices_health_that_ignores_a_silent_router(tmp_path, monkeypatch
 
 
 def test_judge_notices_downtime_that_counts_only_from_the_detection(tmp_path, monkeypatch):
-    create_fault = network_watch.NetworkFault
-    monkeypatch.setattr(network_watch, "NetworkFault", lambda result, now, since: create_fault(result, now, now))
-    expect_violation(tmp_path, drop_traffic_for_long, "too short")
+    monkeypatch.setattr(CheckResults, "failing_for_s", lambda results, online, name: 0.0)
+    expect_violation(tmp_path, drop_traffic_for_long, "upper bound too low")
