@@ -104,6 +104,8 @@ class MeteredOutages(GroupOutages):
         if self.open is None and has_downtime:
             is_planned = entry["code"] != SERVICE_WAITS or all(one.is_planned for one in self.closed[-1:])
             self._begin(step, entry["node"]).is_planned = is_planned
+            if self._is_starting:  # the records of the start have not been counted
+                added_s = record.total_s
         if self.open is not None:
             self.open.add_record(step, added_s)
         ended_at = max(step.began_at, min(self._counted_at, step.at))  # a new meter may date itself earlier
