@@ -109,7 +109,8 @@ def _list_losses(incidents: Sequence[Incident]) -> list[tuple[Subject, float]]:
     entries = [entry for incident in incidents for entry in incident.entries if entry["code"] == "NODE-DOWN"]
     losses = [((entry["node"], ""), entry["time"]) for entry in entries]
     losses += [(subject, one.began) for one in incidents if one.finding for subject, _ in _list_changes(one)]
-    return [(subject, parse_timestamp(time)) for subject, time in losses]
+    # A node that has just returned has its own loss in two incidents.
+    return [(subject, parse_timestamp(time)) for subject, time in dict.fromkeys(losses)]
 
 
 def _list_absences(incidents: Sequence[Incident]) -> Iterator[tuple[str, float, float]]:
