@@ -8,7 +8,6 @@ from sundog import alert, runtime
 from sundog.cli import explain
 from sundog.core.group.service_verdict import CheckEvidence
 from sundog.core.messages.service_assessment import ServiceAssessment
-from sundog.daemon.health_reports.aggregator import HealthAggregator
 from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.service_verdicts import ServiceVerdicts
 from sundog.health import group_problems, service_state
@@ -404,7 +403,10 @@ def test_client_notices_a_new_owner_that_forgets_the_failed_check(tmp_path, monk
 
 @pytest.mark.full
 def test_client_notices_an_ordered_restart_that_hides_a_failure(tmp_path, monkeypatch):
-    monkeypatch.setattr(HealthAggregator, "_recall_failures", lambda *arguments: {})
+    def read_only_the_ledger(group, entry, evidence):
+        return service_state.read_ledger_entry(entry, evidence.ledger)
+
+    monkeypatch.setattr(service_state, "_read_transition", read_only_the_ledger)
     expect_violation(tmp_path, roll_back_slowly, "not critical:")
 
 

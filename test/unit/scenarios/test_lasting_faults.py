@@ -1,6 +1,8 @@
 """A fault that lasts is one incident, and its retries do not fill the history."""
 
+import math
 from asyncio import sleep
+from collections import Counter
 
 import pytest
 
@@ -22,13 +24,17 @@ def test_lasting_fault_is_one_incident_with_few_records(tmp_path, size, fault, s
         machine = shop.cluster["n1"]
 
         def count_records():
-            return len(read_history(machine.paths.var)) + sum(len(one.entries) for one in shop.cluster.machines)
+            journals = [entry for one in shop.cluster.machines for entry in one.entries]
+            return Counter(entry["code"] for entry in (*read_history(machine.paths.var), *journals))
 
         shop.break_on(fault)
         await sleep(400)
         records = count_records()
         await sleep(seconds - 400)
-        assert count_records() - records < 10
+        added = count_records() - records
+        # The owner records the downtime whenever it has grown by a tenth.
+        assert added.pop("SERVICE-RECORD", 0) <= 1 + math.log(seconds / 400, 1.1)
+        assert sum(added.values()) < 10
         assert any(entry["code"] == "RETRYING" for entry in machine.entries)
         shop.faults.clear()
         await shop.expect_service()
