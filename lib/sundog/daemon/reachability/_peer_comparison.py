@@ -109,11 +109,11 @@ class PeerComparison:
 
 
 def _may_add_route(resource: Resource) -> bool:
-    """Return whether the resource is a script in the global zone, and not just a server."""
-    params = resource.params
-    if resource.type not in ("exec", "ocf") or params.zone:
-        return False
-    return bool(resource.type == "ocf" or params.oneshot == "true" or params.environment == CLUSTERPRO)
+    """Return whether the resource runs an agent or a script in the global zone, and not just a server."""
+    agent, oneshot, environment, zone = (
+        getattr(resource.params, key, None) for key in ("agent", "oneshot", "environment", "zone")
+    )
+    return bool(agent or oneshot == "true" or environment == CLUSTERPRO) and not zone
 
 
 def _list_routers(rows: Answer) -> list[str]:
