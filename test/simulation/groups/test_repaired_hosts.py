@@ -47,7 +47,8 @@ def link_drops_on_one_node_and_later_on_the_other(down_s: float = 18.0) -> None:
     LivenessChecker(world)
     link = fault(world.run(25), "n1")
     await_online(world, "n2").run(down_s).resource_faults.end(link)
-    fault(world.run(60), "n2")
+    assert failures(world.run(60)) == {}
+    fault(world, "n2")
     assert world.run(30).online("web") == "n1" and failures(world) == {"n2": failure_causes.PREFLIGHT}
 
 
