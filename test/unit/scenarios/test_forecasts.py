@@ -1,6 +1,7 @@
 """Forecasts come true, and the judge in test/virtual/forecast notices a product whose forecasts do not."""
 
 import asyncio
+import json
 from unittest.mock import AsyncMock, Mock
 
 import pytest
@@ -212,3 +213,17 @@ def test_site_switchover_is_promised_to_a_copy_that_is_only_behind(tmp_path):
         assert cluster.owners() == ["n3", "n3"]
 
     run_on_sites(tmp_path, scene)
+
+
+@pytest.mark.parametrize("site, fails_over", [("west", False), ("east", True)])
+def test_voteless_node_saves_a_failover_only_at_the_main_site(tmp_path, site, fails_over):
+    async def scene(cluster):
+        cluster.partition(["n2"], ["w1"])
+        await asyncio.sleep(30)
+        health = json.loads((await cluster["n2"].sundog("health", "--json")).out)
+        assert ("failover-blocked" in {one["code"] for one in health.get("notices", ())}) != fails_over
+        cluster["n1"].power_off()
+        await asyncio.sleep(60)
+        assert cluster.is_online("db", "n2") == fails_over
+
+    run_on_sites(tmp_path, scene, SOURCE.replace("site: west", f"site: {site}"))

@@ -1,7 +1,7 @@
 """Forecasts which nodes stay in the cluster when nodes, links or quorum devices fail.
 
-A leader needs a majority of the votes. Every other node needs a network or a serial line to that leader. In a
-pair, a quorum device that both nodes reach is enough.
+A leader needs a majority of the votes, and a new one must be a node that becomes a candidate. Every other node needs a
+network or a serial line to that leader. In a pair, a quorum device that both nodes reach is enough.
 """
 
 from dataclasses import field
@@ -13,7 +13,7 @@ from sundog.config.schema_shapes import closest_match
 from sundog.config.sections import heartbeat_links
 from sundog.core.ledger.ledger import ONLINE, Ledger
 from sundog.core.placement.manual_standbys import automatic_nodes
-from sundog.core.vote import _pairs, voters
+from sundog.core.vote import _candidates, _pairs, voters
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
 from sundog.records import dataclass
@@ -90,7 +90,9 @@ def forecast_outage(
         for node in alive
     }
     needed = voters.majority(electorate)
-    able = [node for node in alive if votes[node] >= needed]
+    barred = _candidates.find_barred_nodes(cluster, ledger) - {present.leader}
+    votes = {node: count for node, count in votes.items() if count < needed or node not in barred}
+    able = [node for node, count in votes.items() if count >= needed]
     leader = present.leader if present.leader in able else max(able, key=lambda node: len(reach[node]), default=None)
     partner = _pairs.find_partner(leader or "", cluster.nodes, ledger)
     if (

@@ -9,7 +9,7 @@ from sundog.core.member.membership import Membership
 from sundog.core.messages.effects import Effect, JournalMessage, VoteState
 from sundog.core.messages.events import Boot, DiskReplied
 from sundog.core.messages.frames import Block
-from sundog.core.vote import device_polling, election_staggering, leader_sites, ping_tie_breaker, site_votes, voters
+from sundog.core.vote import _candidates, device_polling, election_staggering, leader_sites, ping_tie_breaker, voters
 from sundog.core.vote.paxos import PaxosWriter
 from sundog.core.vote.quorum_devices import DeviceViews
 from sundog.core.vote.voter_locator import VoterLocator
@@ -51,7 +51,6 @@ class VoterView:
         self.is_removed = self.ledger.config_digest not in ("", cluster.digest) and self.name not in self.ledger.members
         self.arbiter.configure(cluster, self.ledger)
         nodes = self._peers.peers
-        named = {name for voter_set in self.voter_sets() for name in voter_set}
         self.locator.update(cluster, self.ledger)
         devices = self.locator.devices
         self.disks.set_devices(
@@ -59,9 +58,7 @@ class VoterView:
             for name, device in sorted(devices.items())
             if not isinstance(device, DiskHolder) or device.is_attached_to(self.name)
         )
-        named.update(site_votes.wanted_names(cluster, self.ledger))
-        # The nodes that have a vote in the ledger or in the configuration, or are to get one.
-        self._voting_nodes = named.union(voters.configured_names(cluster)).intersection(nodes)
+        self._voting_nodes = _candidates.find_voter_names(cluster, self.ledger, self.voter_sets()).intersection(nodes)
         self.remote = leader_sites.remote_nodes(cluster, self.ledger)
         self.candidate_place = election_staggering.candidate_order(nodes, self._voting_nodes, self.remote).index(
             self.name
