@@ -328,3 +328,17 @@ def test_move_of_a_group_with_a_failed_zone_states_the_failure_once(tmp_path):
             assert text.count("no failover") <= 1 and not re.search(r": *(;|,|$)", text), text
 
     play(tmp_path, ZONES, scene, size=3)
+
+
+def test_move_spares_a_healthy_application_while_a_crashed_server_with_a_dependent_stops(tmp_path):
+    async def scene(estate):
+        n1 = estate.cluster["n1"]
+        estate.find(n1, "web.db").stop_s = 50
+        estate.find(n1, "web.shop").stop_s = 10
+        n1.smf.end_processes("web", "db")
+        await sleep(3)
+        assert (await n1.sundog("group", "move", "web", "--node", "n2")).status == 0
+        await sleep(10)
+        assert estate.longest_outage_s("web.wiki") < 3
+
+    play(tmp_path, WITH_WIKI, scene)

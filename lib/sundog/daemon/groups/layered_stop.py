@@ -24,6 +24,7 @@ from sundog.daemon.groups.method_outcomes import MethodOutcomes
 from sundog.daemon.groups.state_machine_types import DirectStop, Disable, stop_order
 from sundog.daemon.groups.unit_states import GroupUnits
 from sundog.messages import msg
+from sundog.resource import trait
 from sundog.units import FAILED, RUNNING, STOPPED, WAITING, Unit, UnitStatus
 
 #: A group counts as stuck if it is not in its target state and no method has run for this long.
@@ -76,8 +77,12 @@ class LayeredStop:
         self._order_again = False
         self._repeated_orders = 0
         stopping = (unit for unit in scope if unit in units.names and units.states.get(unit) == _STOPPING)
-        # A stop method with active dependents may be waiting for this very stop (daemon/groups/external_stops.py).
-        self._stopping_before = [unit for unit in stopping if not active_dependents(units, unit, units.states)]
+        # Storage with active dependents waits for this very stop (daemon/groups/external_stops.py).
+        self._stopping_before = [
+            unit
+            for unit in stopping
+            if not (trait(unit.type, "CARRIES") and active_dependents(units, unit, units.states))
+        ]
 
     def first_layer(self) -> tuple[Unit, ...]:
         """Return the units without dependents. The polled states are not used, because they may be a second old."""
