@@ -63,7 +63,8 @@ def read_faults(evidence: Evidence) -> ClusterCondition:
     paths = frozenset((node, peer, link) for node, report in reports.items() for peer, link in report.silent_links)
     if evidence.relayed_node is not None:
         paths |= {(evidence.observer, evidence.relayed_node, link) for link in evidence.cluster.links}
-    return ClusterCondition(evidence.leader, frozenset(lost), paths, frozenset(unreached), fence_errors)
+    distrusted = frozenset(node for node, report in reports.items() if report.is_distrusted)
+    return ClusterCondition(evidence.leader, frozenset(lost), paths, frozenset(unreached), fence_errors, distrusted)
 
 
 def collect_fence_errors(tests_by_node: Mapping[str, Sequence[FenceTest]]) -> dict[str, dict[str, str]]:

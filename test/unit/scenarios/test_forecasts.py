@@ -227,3 +227,31 @@ def test_voteless_node_saves_a_failover_only_at_the_main_site(tmp_path, site, fa
         assert cluster.is_online("db", "n2") == fails_over
 
     run_on_sites(tmp_path, scene, SOURCE.replace("site: west", f"site: {site}"))
+
+
+def test_no_failover_is_promised_if_only_a_distrusted_node_could_lead(tmp_path):
+    disks = ", ".join(f"d{number}: {{type: disk, device: /dev/rdsk/c0t{number}d0s6}}" for number in (1, 2, 3))
+    source = shapes.build_nodes(2, f"quorum: {{holders: {{{disks}}}}}\n")
+    source += "groups: {web: {nodes: [n1, n2], resources: {app: {type: exec, start: /opt/web, stop: /opt/stop}}}}\n"
+
+    async def settle_after(*actions):
+        for action in actions:
+            action()
+            await asyncio.sleep(15)
+
+    async def scene(cluster):
+        n1, n2 = cluster.machines
+        await cluster.until(lambda: cluster.is_online("web", "n1"))
+        await settle_after(n2.disable)
+        (vote_file,) = (tmp_path / "n2").rglob("ledger")
+        backup = vote_file.read_bytes()
+        await settle_after(n2.enable, n2.disable)
+        vote_file.write_bytes(backup)
+        await settle_after(n2.enable)
+        ran = await n1.sundog("simulate", "--fail", "n1")
+        assert ran.status == 1 and "n2 reaches enough votes, but does not stand for election" in ran.out
+        n1.power_off()
+        await asyncio.sleep(60)
+        assert not n2.runs("web")
+
+    run_cluster(tmp_path, source, scene)

@@ -35,6 +35,7 @@ class ClusterCondition:
     unreached_voters: frozenset[tuple[str, str]] = frozenset()  # node, quorum device
     # target -> node -> the error, if none of the target's fence devices works from that node
     fence_errors: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    _distrusted_nodes: frozenset[str] = frozenset()  # they never become candidates
 
 
 @dataclass(frozen=True)
@@ -90,8 +91,9 @@ def forecast_outage(
         for node in alive
     }
     needed = voters.majority(electorate)
-    barred = _candidates.find_barred_nodes(cluster, ledger) - {present.leader}
-    votes = {node: count for node, count in votes.items() if count < needed or node not in barred}
+    barred = (_candidates.find_barred_nodes(cluster, ledger) | present._distrusted_nodes) - {present.leader}
+    passed_over = [node for node in alive if votes[node] >= needed and node in barred]
+    votes = {node: count for node, count in votes.items() if node not in passed_over}
     able = [node for node, count in votes.items() if count >= needed]
     leader = present.leader if present.leader in able else max(able, key=lambda node: len(reach[node]), default=None)
     partner = _pairs.find_partner(leader or "", cluster.nodes, ledger)
@@ -115,6 +117,8 @@ def forecast_outage(
         else:
             states[name] = UP if name in reach[leader] else CUT_OFF
     notes = []
+    if leader is None:
+        notes += [msg("{node} reaches enough votes, but does not stand for election", node=one) for one in passed_over]
     if any(states[node] == CUT_OFF for node in able):
         notes.append(
             msg("both nodes still reach the ping targets: a split brain is possible, with a group active on both")

@@ -101,7 +101,7 @@ def simulate_failures(
         "nodes": {name: {"state": result.states[name], **load} for name, load in node_loads(cluster, after).items()},
         "groups": groups,
         "homeless": [name for name, group in groups.items() if group["outcome"] == "homeless"],
-        "notes": notes if has_quorum else [],
+        "notes": notes if has_quorum else list(result.notes),
     }
 
 
