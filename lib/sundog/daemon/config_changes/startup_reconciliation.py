@@ -172,7 +172,7 @@ class StartupReconciler:
         if daemon.rollout.superseded_digest:
             return True
         if not peer["leader"] or peer["local_digest"] != peer["config_digest"]:
-            return False  # an operator may be repairing the cluster with an earlier file
+            return False  # an operator may be repairing the cluster's links with an earlier file
         if self._is_cloned or await in_thread(daemon.loop, partial(daemon.rollout.history.has_installed, own, version)):
             return True
         answer = (await daemon.peers.ask_all({"op": "versions"}, [node]))[node]
@@ -184,8 +184,8 @@ class StartupReconciler:
         stopped = difference.removed + difference.changed
         if difference.fixed or daemon.name not in active.nodes:
             return False
-        if not {*stopped, *difference.added}.isdisjoint(daemon.execution.active()):
-            return False
+        if difference.added + difference.changed and daemon.execution.active():
+            return False  # the next start would put the present files back (daemon/config/manual_edits.py)
         if self._change is None or not daemon.rollout.superseded_digest:
             return bool(difference.heartbeat_sections)
         is_allowed_online = self._change.may_stop or not stopped + difference.going
