@@ -31,7 +31,7 @@ from sundog.daemon._patching.scheduler import PatchScheduler
 from sundog.daemon.abandoned_records import set_aside_abandoned_records
 from sundog.daemon.boot_identity import load_boot_id, load_stored_state, set_aside_cloned_vote_file
 from sundog.daemon.components import Daemon
-from sundog.daemon.config import key_history, manual_edits
+from sundog.daemon.config import _earlier_timing, key_history, manual_edits
 from sundog.daemon.config.bundle_store_and_transfer import Bundle, BundleStore, ConfigStoreError
 from sundog.daemon.config.node_name_and_key import NodeIdentity
 from sundog.daemon.config.rollout import ConfigRollout
@@ -188,6 +188,12 @@ class DaemonRun:
             self.store, *(os.path.join(directory, "incarnation") for directory in (paths.var, paths.run))
         )
         set_aside_abandoned_records(paths.var, stored)
+        active = _earlier_timing.find_replacement(self.cluster, stored.ledger, paths.var, types, self._has_active_units)
+        self._had_earlier_timing = False
+        if active is not None and self.name in active.nodes:
+            _earlier_timing.replace_files(self.cluster, active, paths.etc)
+            self.cluster = active
+            self._had_earlier_timing = True
         self.boot = Boot(load_boot_id(os.path.join(paths.run, "boot_id")), stored.incarnation, host.hostid())
         self.racks = QuorumDeviceRegistry(os.path.join(paths.var, "holders"))
         self.cluster = replace(self.cluster.at_node(self.name), retired=self.racks.devices)
@@ -266,6 +272,9 @@ class DaemonRun:
                     cloned_vote_file=self._cloned_vote_file,
                 ),
             )
+        if self._had_earlier_timing:
+            text = msg("cluster.yaml was an earlier version with another timing; this node uses its latest version")
+            self.daemon.log("CONFIGURED", "notice", text)
         if self._edited_path and not manual_edits.has_digest(
             self._edited_path, self.node.ledger.config_digest, self.types
         ):

@@ -6,8 +6,10 @@ from pathlib import Path
 
 import pytest
 
+from sundog.config.load import parse
 from unit.daemon.config.test_offline_changes import APP, THREE, TIMEOUT, apply, installed, settle
 from virtual.cluster import run_cluster
+from virtual.shapes import SHAPES
 
 pytestmark = pytest.mark.slow
 
@@ -77,5 +79,87 @@ def test_nodes_that_all_went_back_keep_their_links_and_start_no_outdated_group(t
         assert cluster.is_online("db") and not cluster.owner("web")
         assert (await apply(cluster["n1"], cluster.source)).status == 0
         await settle(cluster, cluster.source)
+
+    run_cluster(tmp_path, THREE, scene)
+
+
+@pytest.mark.parametrize("restored", [("n1",), ("n1", "n2")], ids=["one node", "both nodes"])
+def test_cluster_starts_after_a_power_cut_although_a_tool_has_restored_an_earlier_timeout(tmp_path, restored):
+    async def scene(cluster):
+        new = await change(cluster, APP, TIMEOUT)
+        for name in restored:
+            Path(cluster[name].paths.etc, "cluster.yaml").write_text(cluster.source)
+        for machine in cluster.machines:
+            machine.power_off()
+        cluster.boot()
+        await settle(cluster, new)
+        assert not any("WRONG-CLUSTER" in machine.codes() for machine in cluster.machines)
+        assert Path(cluster["n1"].paths.etc, "before/cluster.yaml").read_text() == cluster.source
+
+    run_cluster(tmp_path, SHAPES["two nodes, a disk and fencing"], scene)
+
+
+def test_owner_keeps_its_group_if_its_coordinator_restarts_with_an_earlier_timeout(tmp_path):
+    async def scene(cluster):
+        new = await change(cluster, TIMEOUT)
+        Path(cluster["n3"].paths.etc, "cluster.yaml").write_text(cluster.source)
+        cluster["n3"].kill()
+        await asyncio.sleep(30)
+        assert cluster.is_online("db", "n3") and not cluster["n3"].resets and installed(cluster["n3"]) == new
+
+    run_cluster(tmp_path, THREE, scene)
+
+
+def test_offline_change_may_return_to_an_earlier_timeout(tmp_path):
+    async def scene(cluster):
+        await change(cluster, TIMEOUT)
+        for machine in cluster.machines:
+            machine.disable()
+        await cluster.until(lambda: not any(machine.is_running for machine in cluster.machines), 120)
+        for machine in cluster.machines:
+            assert (await apply(machine, cluster.source)).status == 0
+            machine.enable()
+        await asyncio.sleep(30)
+        assert {installed(machine) for machine in cluster.machines} == {cluster.source}
+        assert (await apply(cluster["n1"], cluster.source)).status == 0
+        await settle(cluster, cluster.source)
+        cluster["n3"].kill()
+        await asyncio.sleep(3)
+        assert installed(cluster["n3"]) == cluster.source
+
+    run_cluster(tmp_path, THREE, scene)
+
+
+def test_node_with_earlier_links_does_not_keep_restarting_while_it_runs_a_group(tmp_path):
+    async def scene(cluster):
+        new = await change(cluster, APP, ONE_PORT)
+        for machine in cluster.machines:
+            machine.power_off()
+        Path(cluster["n3"].paths.etc, "cluster.yaml").write_text(cluster.source)
+        cluster.boot()
+        await cluster.until(lambda: cluster["n3"].runs("db"))
+        run = cluster["n3"].run
+        await asyncio.sleep(30)
+        assert cluster["n3"].run is run
+        assert (await cluster["n1"].sundog("group", "move", "db", "--node", "n1")).status == 0
+        await settle(cluster, new)
+
+    run_cluster(tmp_path, THREE, scene)
+
+
+@pytest.mark.parametrize(("later_timeout", "expected_s"), [("9s", 6), ("4s", 4)], ids=["leftover", "rollback"])
+def test_version_beyond_the_stored_ledger_is_neither_installed_nor_undone(tmp_path, later_timeout, expected_s):
+    async def scene(cluster):
+        await change(cluster, TIMEOUT)
+        machine = cluster["n2"]
+        source = cluster.source.replace("timeout: 4s", f"timeout: {later_timeout}")
+        later = parse(source, name="cluster.yaml", types=cluster.types, files={})
+        await machine.execute(lambda: machine.run.daemon.rollout.history.save(9, later))
+        machine.power_off()
+        cluster.isolate("n2")
+        Path(machine.paths.etc, "cluster.yaml").write_text(cluster.source)
+        machine.boot()
+        await asyncio.sleep(10)
+        assert machine.run.daemon.rollout.cluster.timing.timeout_s == expected_s
 
     run_cluster(tmp_path, THREE, scene)

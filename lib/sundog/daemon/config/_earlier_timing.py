@@ -1,0 +1,58 @@
+"""Undoes the return of an earlier cluster.yaml with another `timing`, before the core starts. Calls block.
+
+A configuration tool, a backup or a boot environment can bring such a file back. The node would then hear no other node,
+and could even fence one. Earlier links or addresses are left to daemon/config_changes/startup_reconciliation.py,
+because the host's network may have gone back with them.
+"""
+
+import os
+from typing import Callable, Mapping, Optional
+
+from sundog.config import offline_change
+from sundog.config.diff import diff
+from sundog.config.install import FILE, PREVIOUS_SUBDIR, install
+from sundog.config.load import parse
+from sundog.config.model import Cluster
+from sundog.config.validation_errors import ConfigError
+from sundog.core.ledger.ledger import Ledger
+from sundog.daemon.config.history import MAX_VERSIONS, ConfigHistory
+from sundog.errors import SundogError
+from sundog.system.log import log
+
+
+def find_replacement(
+    loaded: Cluster, ledger: Ledger, var: str, types: Mapping[str, type], has_active_units: Callable[[], bool]
+) -> Optional[Cluster]:
+    """Return the configuration that the stored ledger names, if it is to replace `loaded`."""
+    ordered = offline_change.load(var)
+    if ledger.config_digest in ("", loaded.digest) or (ordered is not None and ordered.matches(loaded)):
+        return None
+    history = ConfigHistory(os.path.join(var, "configurations"))
+    record = history.get(ledger.config_version)
+    if record is None or not _is_earlier(loaded, history, ledger.config_version):
+        return None
+    try:
+        active = parse(record["source"], name=FILE, types=types, files=record["files"])
+    except ConfigError:
+        return None  # a different version of Sundog accepted it
+    change = diff(loaded, active)
+    if active.digest != ledger.config_digest or change.fixed or change.heartbeat_sections != ("timing",):
+        return None
+    if change.removed + change.changed and has_active_units():
+        return None  # the running groups must stop as they were started (manual_edits.py)
+    return active
+
+
+def replace_files(loaded: Cluster, active: Cluster, etc: str) -> None:
+    """A full disk must not keep the node out of the cluster, so a failure is only logged. The next start retries."""
+    for cluster, directory in ((loaded, os.path.join(etc, PREVIOUS_SUBDIR)), (active, etc)):
+        try:
+            install(cluster.source, cluster.files, directory)
+        except SundogError as error:
+            log(f"sundogd: {error}")
+
+
+def _is_earlier(loaded: Cluster, history: ConfigHistory, version: int) -> bool:
+    """A later version can repeat an earlier one, and the node may have installed it before it could store a ledger."""
+    later = {summary["digest"] for summary in history.versions(version + MAX_VERSIONS)}
+    return loaded.digest not in later and history.has_installed(loaded, version)
