@@ -11,7 +11,7 @@ LIBRARIES = {
     "libpam.so.1": ("libpam.c", "pamcred.c"),
 }
 #: Solaris headers that Linux lacks, or has with other numbers. solaris.h is installed in place of each.
-HEADERS = ("sys/uadmin.h", "sys/dlpi.h", "sys/mnttab.h", "libdlpi.h", "zone.h", "security/pam_appl.h")
+HEADERS = ("sys/uadmin.h", "sys/dlpi.h", "sys/mnttab.h", "sys/contract.h", "libdlpi.h", "zone.h", "security/pam_appl.h")
 
 
 def install(image: Path) -> None:

@@ -34,6 +34,9 @@ struct extmnttab {
 };
 int getextmntent(FILE *table, struct extmnttab *entry, size_t size);
 
+/* ct_status_read(3CONTRACT) */
+enum { CTD_COMMON = 0, CTD_FIXED = 1, CTD_ALL = 2 };
+
 /* libdlpi(3LIB) */
 enum { DL_OUTSTATE = 3, DL_SYSERR = 4, DL_CURR_PHYS_ADDR = 2, DLPI_PHYSADDR_MAX = 64 };
 enum { DLPI_SUCCESS = 10000, DLPI_EINVAL = 10001, DLPI_ENOLINK = 10003, DLPI_EINHANDLE = 10005, DLPI_ETIMEDOUT = 10006 };

@@ -9,7 +9,7 @@ from sundog.solaris import _contract_status
 from sundog.solaris.net.address_conflicts import Dlpi
 from sundog.solaris.storage._mount_entries import MountEntry
 from sundog.system import login, spawn
-from sunlab.standin import abi
+from sunlab.standin import abi, build
 
 
 def test_the_product_uses_the_numbers_and_layouts_of_the_headers():
@@ -59,3 +59,8 @@ def test_the_product_uses_the_numbers_and_layouts_of_the_headers():
         "CTD_ALL": _contract_status.CTD_ALL,
     }
     assert ours == {fact.expression: fact.value for fact in abi.read_facts()}
+
+
+def test_the_lab_has_every_header_that_the_table_names():
+    from_linux = {"sched.h", "signal.h", "spawn.h", "sys/mman.h", "sys/socket.h", "sys/types.h"}
+    assert {fact.header for fact in abi.read_facts()} - from_linux == set(build.HEADERS)
