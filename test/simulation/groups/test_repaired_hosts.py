@@ -47,9 +47,10 @@ def link_drops_on_one_node_and_later_on_the_other(down_s: float = 18.0) -> None:
     LivenessChecker(world)
     link = fault(world.run(25), "n1")
     await_online(world, "n2").run(down_s).resource_faults.end(link)
-    assert failures(world.run(60)) == {}
+    after_repair = failures(world.run(60))
     fault(world, "n2")
     assert world.run(30).online("web") == "n1" and failures(world) == {"n2": failure_causes.PREFLIGHT}
+    assert after_repair == {}  # checked last, because the test of R6 needs the whole scene
 
 
 def check_errs_on_every_node() -> None:
