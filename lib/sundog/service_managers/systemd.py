@@ -218,7 +218,7 @@ class SystemdServiceManager(ServiceManager):
     def _read_starts(self, names: Sequence[str]) -> tuple[Mapping[str, StartRecord], bool]:
         """systemd counts its own restarts in NRestarts, and sets that to 0 for any other start."""
         records = {}
-        for unit in systemctl.show(self._run, names, ("ActiveState", "SubState", "InvocationID", "NRestarts")):
+        for unit in systemctl.show(self._run, names, ("ActiveState", "SubState", "InvocationID", "NRestarts", "Job")):
             if unit["LoadState"] != "not-found":
                 invocation = unit.get("InvocationID", "")
                 status = status_of(ListedUnit(unit["ActiveState"]))
@@ -226,6 +226,8 @@ class SystemdServiceManager(ServiceManager):
                 if unit.get("SubState", "").startswith("auto-restart"):  # it waits for RestartSec=, not yet counted
                     status = UnitStatus(WAITING)
                     is_requested = False
+                elif unit.get("Job") and status.state in (STOPPED, FAILED):  # as between the two halves of a restart
+                    status = UnitStatus(WAITING, in_transition=True)
                 records[unit["Id"]] = StartRecord(status, invocation, invocation, is_requested)
         return records, not any(one.status.in_transition or one.status.state == WAITING for one in records.values())
 

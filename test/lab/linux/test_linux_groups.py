@@ -38,6 +38,7 @@ ExecStartPre=/bin/sh -c 'while test -e /run/slow.wait; do sleep 0.1; done; touch
 ExecStart=/bin/sleep infinity
 ExecStop=/bin/sh -c 'rm /run/slow.up; while test -e /run/slow.wait; do sleep 0.1; done'
 """
+EARLIER_UNIT = "[Unit]\nBefore=slow.service\n[Service]\nType=oneshot\nExecStart=/bin/sleep infinity\n"
 SLOW_GROUP = {
     "resources": {"server": {"type": "service", "unit": "slow", "watch": FAST}},
     "monitors": {"up": {"type": "command", "run": "/usr/bin/test -e /run/slow.up", "every": "1s", "start_wait": "1s"}},
@@ -320,14 +321,18 @@ def a_reboot_stops_in_order_and_the_groups_return(site):
 
 
 def package_upgrades_and_starts_by_hand_cause_no_recovery(site):
+    def read_monitor():
+        return group_status(site, "slow")["monitors"]["up"]
+
     def until_monitor_is(state):
-        site.until(f"the monitor is {state}", lambda: group_status(site, "slow")["monitors"]["up"]["state"] == state)
+        site.until(f"the monitor is {state}", lambda: read_monitor()["state"] == state)
 
     def read_codes():
         entries = site.control(HOST).ask(op="journal", lines=1000)["entries"]
         return {entry["code"] for entry in entries if entry.get("group") == "slow"}
 
     site.put(HOST, "/etc/systemd/system/slow.service", SLOW_UNIT)
+    site.put(HOST, "/etc/systemd/system/earlier.service", EARLIER_UNIT)
     site.sh(HOST, "touch /run/slow.wait")
     apply(site, {**{name: GROUPS[name] for name in ("web", "app", "unit")}, "slow": SLOW_GROUP})
     site.until("the service is starting", lambda: site.unit(HOST, "slow") == "activating")
@@ -337,7 +342,11 @@ def package_upgrades_and_starts_by_hand_cause_no_recovery(site):
 
     site.sh(HOST, "touch /run/slow.wait; systemctl restart --no-block slow")
     until_monitor_is("bad")
-    site.sh(HOST, "rm /run/slow.wait")
+    site.sh(HOST, "systemctl start --no-block earlier; rm /run/slow.wait")
+    site.until("the start waits for the earlier unit", lambda: site.unit(HOST, "slow") == "inactive")
+    read_by_s = read_monitor()["for_s"] + 3
+    site.until("the state was read", lambda: "RESOURCE-ILL" in read_codes() or read_monitor()["for_s"] > read_by_s)
+    site.sh(HOST, "systemctl stop earlier")
     until_monitor_is("good")
     assert "RESOURCE-ILL" not in read_codes()
 

@@ -84,6 +84,30 @@ def test_refresh_of_a_service_is_no_interruption(tmp_path):
     play(tmp_path, 1, scene, f"      mail: {{type: service, fmri: '{MAIL}'}}\n")
 
 
+@pytest.mark.parametrize("offline_readings, is_recovered", [(1, False), (3, True)])
+def test_restart_of_a_service_passes_through_offline_but_may_not_stay_there(tmp_path, offline_readings, is_recovered):
+    async def scene(shop):
+        n1 = shop.cluster["n1"]
+        manager = n1.run.daemon.execution.manager
+        read_starts = manager.read_starts
+        states = [("online", "offline")] * 60 + [("offline", "none")] * offline_readings + [("offline", "online")] * 5
+
+        def read_next_state(names):
+            state, next_state = states.pop(0) if states else ("online", "none")
+            n1.resource("web", "mail").has_started = next_state == "none" and state == "online"
+            properties = {"state": state, "next_state": next_state, "auxiliary_state": "restart_request"}
+            output = "".join(f"{MAIL}/:properties/restarter/{key} astring {text}\n" for key, text in properties.items())
+            service = SmfServiceManager(Script({"svcprop": (0, output, "")}))._read_starts([MAIL])
+            return {**read_starts(names), **service}
+
+        manager.read_starts = read_next_state
+        await sleep(90)
+        assert not states
+        assert ("RESOURCE-ILL" in n1.codes()) == is_recovered
+
+    play(tmp_path, 1, scene, f"      mail: {{type: service, fmri: '{MAIL}'}}\n")
+
+
 @pytest.mark.parametrize("name", ["n1", "n2"])
 def test_owner_restarts_without_its_zookeeper_driver_and_the_upgrade_stops(tmp_path, name):
     def is_off(facet):

@@ -56,6 +56,20 @@ def test_the_pause_before_an_automatic_restart_is_no_start_by_an_operator(manage
     assert (record.status, record.is_operators_request) == (UnitStatus(WAITING), False)
 
 
+@pytest.mark.parametrize(
+    "state, job, status",
+    [
+        ("inactive", "412", UnitStatus(WAITING, in_transition=True)),
+        ("failed", "412", UnitStatus(WAITING, in_transition=True)),
+        ("inactive", "", UnitStatus(STOPPED)),
+        ("active", "412", UnitStatus(RUNNING)),
+    ],
+)
+def test_a_service_between_the_stop_and_the_start_of_a_restart_is_in_transition(manager, script, state, job, status):
+    script.answers["systemctl show"] = (0, f"Id=db.service\nLoadState=loaded\nActiveState={state}\nJob={job}\n", "")
+    assert manager.read_starts(["db.service"])["db.service"].status == status
+
+
 @pytest.mark.parametrize("error, calls", [("Connection reset by peer", 3), ("Access denied", 1)])
 def test_only_a_lost_connection_to_systemd_is_retried(manager, script, monkeypatch, error, calls):
     monkeypatch.setattr(systemctl, "RETRY_PAUSES_S", (0, 0))

@@ -142,7 +142,7 @@ class HostServices:
             before = self._readings.get(one)
             if before is not None and before.unit.run_id != unit.run_id:
                 before = None
-            self._follow_transition(one, track, service)
+            self._follow_transition(one, track, service, before)
             try:
                 await self._apply_rules(one, track, service, before)
             except (SundogError, OSError) as error:
@@ -154,12 +154,14 @@ class HostServices:
                 )
             self._readings[one] = ServiceReading(unit, service, self._holds.has(one.name))
 
-    def _follow_transition(self, one: HostService, track: GroupStateMachine, service: StartRecord) -> None:
+    def _follow_transition(
+        self, one: HostService, track: GroupStateMachine, service: StartRecord, before: Optional[ServiceReading]
+    ) -> None:
         """Failed checks are deferred while the service stops or starts, and discarded once it runs."""
         refreshing = track.starts.refreshing_services
         (refreshing.add if service.is_refreshing else refreshing.discard)(one.resource)
         in_transition = track.starts.services_in_transition
-        if service.status.in_transition:
+        if service.status.in_transition or (before is not None and _is_between_methods(before.service, service)):
             in_transition.add(one.resource)
         elif one.resource in in_transition:
             if service.status.state in (RUNNING, DEGRADED):
@@ -209,6 +211,14 @@ class HostServices:
         if self._gate.withhold(track, one.resource, reason):
             execution = self._daemon.execution
             await self._daemon.loop.run_in_executor(execution.pool, execution.manager.stop_host_service, one.name)
+
+
+def _is_between_methods(before: StartRecord, now: StartRecord) -> bool:
+    """Return whether this reading may have fallen between the stop and the start of an operator's restart.
+
+    SMF shows the service as offline for that moment. If it is still offline at the next reading, its start is blocked.
+    """
+    return before.status.in_transition and now.status == UnitStatus(WAITING) and now.is_operators_request
 
 
 def _awaits_operators_start(service: StartRecord) -> bool:
