@@ -23,13 +23,15 @@ THIRD = 3
 FOURTH = 4
 FIFTH = 5
 SIXTH = 6
-NEWEST = SIXTH
+SEVENTH = 7
+NEWEST = SEVENTH
 #: Metadata for dataclasses.field that names the format which added the field. A field without it belongs to format 1.
 IN_SECOND: Mapping[str, int] = {"format": SECOND}
 IN_THIRD: Mapping[str, int] = {"format": THIRD}
 IN_FOURTH: Mapping[str, int] = {"format": FOURTH}
 IN_FIFTH: Mapping[str, int] = {"format": FIFTH}
 IN_SIXTH: Mapping[str, int] = {"format": SIXTH}
+IN_SEVENTH: Mapping[str, int] = {"format": SEVENTH}
 
 #: The entries of `Heartbeat.not_ready` with which this node advertises its format and release.
 SHOWN: Mapping[str, str] = encode_version(NEWEST, VERSION)
