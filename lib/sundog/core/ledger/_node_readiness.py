@@ -38,6 +38,10 @@ class NodeReadiness(Entries):
     format: int  # the newest that the node supports
     release: str  # empty for the first release
 
+    @property
+    def shutdown_reason(self) -> Optional[str]:
+        return self.entries.get(SHUTDOWN_MARK)
+
     def with_reasons(self, reasons: Mapping[str, str]) -> "NodeReadiness":
         """Return the record with these reasons, which replace any others for the same groups."""
         return replace(self, entries={**self.entries, **reasons}, objections={**self.objections, **reasons})

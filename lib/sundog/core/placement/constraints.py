@@ -128,12 +128,31 @@ def only_awaits_reports(group: Group, node: str, nodes: NodeConditions, ledger: 
     )
 
 
+def absence_objection(node: str, nodes: NodeConditions) -> Optional[str]:
+    """Return why the node gets no group at all, or None. No consent and no last resort overrides a shutdown."""
+    return nodes.down.get(node) or nodes.not_ready.get(node, NO_OBJECTIONS).shutdown_reason
+
+
+def last_resort_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+    """Return the first objection other than the group's failures on the node and the results of the node's checks."""
+    entry = ledger.groups.get(group.name, NEW_ENTRY)
+    readiness = nodes.not_ready.get(node, NO_OBJECTIONS).without_reasons({group.name})
+    lenient = replace(nodes, not_ready={node: readiness}, lost_networks={}, is_switchover=False)
+    return (
+        _host_objection(group, node, lenient, replace(entry, failures=()))
+        or _host_losses.start_objection(group, node, ledger)
+        or storage_objection(group, node, nodes, ledger)
+        or manual_objection(group, node, nodes, entry)
+        or constraint_objection(group, node, nodes, ledger)
+    )
+
+
 def _host_objection(group: Group, node: str, nodes: NodeConditions, entry: GroupEntry) -> Optional[str]:
     if node not in group.nodes:
         return msg("not among the nodes of {group}: {nodes}", group=group.name, nodes=", ".join(group.nodes))
     readiness = nodes.not_ready.get(node, NO_OBJECTIONS)
     return (
-        nodes.down.get(node)
+        absence_objection(node, nodes)
         or silent_site_objection(group, entry)
         or (failure_records.failure_objection(group.name, node, entry) if entry.failures else None)
         or nodes.blocked_groups.get(group.name)

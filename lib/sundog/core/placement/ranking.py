@@ -17,7 +17,7 @@ from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.placement import constraints, cut_off_nodes, manual_standbys, pool_ties
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
-from sundog.core.recovery import _host_losses, failure_records
+from sundog.core.recovery import failure_records
 from sundog.core.replica import data_placement
 from sundog.messages import msg
 from sundog.records import dataclass
@@ -105,12 +105,7 @@ def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional
             (
                 NodeChoice(node, msg("the last node where it ran"))
                 for node in failure_records.last_resort_nodes(group, entry)
-                if node not in nodes.down
-                and _host_losses.start_objection(group, node, ledger) is None
-                and constraints.manual_objection(group, node, nodes, entry) is None
-                and constraints.stray_objection(entry, node) is None
-                and constraints.storage_objection(group, node, nodes, ledger) is None
-                and constraints.constraint_objection(group, node, nodes, ledger) is None
+                if constraints.last_resort_objection(group, node, nodes, ledger) is None
             ),
             None,
         )

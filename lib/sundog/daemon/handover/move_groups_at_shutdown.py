@@ -67,6 +67,7 @@ async def hand_over_groups(daemon: HandoverContext) -> None:
     pause_s = _FIRST_RETRY_S
     last_logged = ""
     while not can_exit_detached(daemon):
+        is_forced = daemon.execution.shutting_down.is_set()
         groups = sorted(daemon.node.ledger.groups_assigned_to(daemon.name, daemon.boot.boot_id))
         if not groups or not all(await asyncio.gather(*(_hand_over_group(daemon, group) for group in groups))):
             break
@@ -79,9 +80,9 @@ async def hand_over_groups(daemon: HandoverContext) -> None:
             for name, entry in sorted(held.items())
             if name in groups
         ]
-        if blocked and daemon.is_shutting_down:
-            break  # none of them runs here, and failfast is no longer contacted
-        if blocked:
+        if blocked and (is_forced or daemon.is_shutting_down):
+            break  # a further request can achieve no more, and a host that shuts down must not wait
+        if blocked and not daemon.execution.shutting_down.is_set():
             daemon.shutdown_wait_reason = msg(
                 "its coordinator is disabled, and exits when these groups can stop: {blocked}",
                 blocked=join("; ", blocked),
@@ -160,7 +161,7 @@ async def _hand_over_group(daemon: HandoverContext, group: str) -> bool:
     current_at = daemon.loop.time() + _LEDGER_LAG_S
     while True:
         entry = _entry(daemon, group)
-        if not entry.is_assigned_to(daemon.name, daemon.boot.boot_id):
+        if entry.epoch != before.epoch or not entry.is_assigned_to(daemon.name, daemon.boot.boot_id):
             return True
         if entry.state == STOP_FAILED:
             return not daemon.execution.shutting_down.is_set()
