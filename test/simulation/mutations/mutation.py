@@ -42,7 +42,7 @@ class Mutation:
         found = [index for index, text in enumerate(texts) if text == wanted[0]]
         found = [index for index in found if texts[index : index + len(wanted)] == wanted]
         if len(found) != 1:
-            raise ValueError(f"core/{self.module}.py has {len(found)} occurrences of {self.old!r}")
+            raise ValueError(f"{self.module}.py has {len(found)} occurrences of {self.old!r}")
         before = source[: tokens[found[0]].start()]
         after = source[tokens[found[0] + len(wanted) - 1].end() :]
         line = before.rpartition("\n")[2]

@@ -269,8 +269,15 @@ def test_a_message_that_claims_to_be_huge_is_not_waited_for(site: Site) -> None:
         assert sock.recv(1) == b""
 
 
+def test_incomplete_reply_is_refused() -> None:
+    reply = witness_messages.encode_reply(witness_messages.WitnessState("0123456789abcdef", 7, {"n1": b"a vote"}))
+    for damaged in (*(reply[:length] for length in range(len(reply))), reply + b"x"):
+        with pytest.raises(witness_handshake.AuthenticationFailed):
+            witness_messages.decode_reply(damaged)
+
+
 @given(st.binary(max_size=200))
-def test_incomplete_reply_is_refused(noise: bytes) -> None:
+def test_noise_in_place_of_a_reply_raises_no_other_error(noise: bytes) -> None:
     try:
         witness_messages.decode_reply(noise)
     except witness_handshake.AuthenticationFailed:
