@@ -10,7 +10,7 @@ from sundog.core.recovery.failure_records import recheck_period_s
 from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups._phases import DEACTIVATING
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.planned_waits import PlannedWait, find_planned_wait
 from sundog.incident.entry_fields import SERVICE_DOWN, SERVICE_STOPS, SERVICE_UP, SERVICE_WAITS
@@ -21,7 +21,7 @@ from sundog.scripts.variables import RECONFIGURED
 
 class OwnerContext(NamedTuple):
     daemon: Coordinator
-    execution: GroupExecutor
+    execution: GroupRunner
     checks: HealthTracker
     history: HistoryRecorder
     reset_at: Callable[[], Optional[float]] = lambda: None  # the end of the lease

@@ -15,7 +15,7 @@ from sundog.core.group.readiness import Finding
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups._phases import ACTIVE, RESTARTING, RETURNING
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.readiness_queries import ReadinessQueries
 from sundog.daemon.tasks import SharedCheck, in_thread, sleep_aligned
 from sundog.errors import SundogError
@@ -36,7 +36,7 @@ _REFRESH_TIMEOUT_S = 8.0
 
 
 class OwnerContext(Coordinator, Protocol):
-    execution: GroupExecutor
+    execution: GroupRunner
     rollout: ConfigRollout
 
 
@@ -120,15 +120,15 @@ class OwnerReadiness:
     def _find_record(self, name: str) -> Optional[_Record]:
         """Return the record of a group that has started here and has not begun to stop."""
         daemon = self._daemon
-        track = daemon.execution.tracks.get(name)
+        snapshot = daemon.execution.snapshots.latest.get(name)
         if (
-            track is None
-            or track.phase not in (ACTIVE, RESTARTING, RETURNING)
+            snapshot is None
+            or snapshot.phase not in (ACTIVE, RESTARTING, RETURNING)
             or name not in daemon.rollout.cluster.groups
         ):
             return None
-        if name not in self._records or self._records[name].epoch != track.epoch:
-            self._records[name] = _Record(track.epoch, daemon.loop.time())
+        if name not in self._records or self._records[name].epoch != snapshot.epoch:
+            self._records[name] = _Record(snapshot.epoch, daemon.loop.time())
         return self._records[name]
 
     def _list_checkable(self, group: Group) -> list[Resource]:

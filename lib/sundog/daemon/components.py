@@ -25,14 +25,13 @@ from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.config.unit_setup_failures import LayoutReports
 from sundog.daemon.config_changes._release import Releases
-from sundog.daemon.config_changes.target_checks import TargetChecker
 from sundog.daemon.config_propagation import propagate_config
 from sundog.daemon.coordinator_interface import ControlSocket
 from sundog.daemon.drills.controller import DrillController
 from sundog.daemon.effect_handlers import EffectRunner
 from sundog.daemon.failback_windows import FailbackWindows
 from sundog.daemon.fencing import Fencer
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.pool_device_tracking import PoolDeviceRecorder
 from sundog.daemon.groups.requested_restarts import RequestedRestarts
 from sundog.daemon.groups.unknown_groups import UnknownGroups
@@ -150,7 +149,7 @@ class Daemon(LocalNode):
         self,
         lan: HeartbeatLinks,
         deadline: DeadlineKeeper,
-        execution: GroupExecutor,
+        execution: GroupRunner,
         rollout: ConfigRollout,
         control: ControlSocket,
         quorum_devices: QuorumDevices,
@@ -182,8 +181,6 @@ class Daemon(LocalNode):
             self.log,
             self._read_states_if_older,
         )
-        execution.check_target = TargetChecker(self).find_objection
-        execution.is_failing = self.health_tracker.is_failing
         self.requested_restarts = RequestedRestarts(execution, self.submit)
         self.suspensions = Suspensions(self, os.path.dirname(control.path))
         self.host_services = HostServices(self, self.permits.restart_gate, self.suspensions.holds)

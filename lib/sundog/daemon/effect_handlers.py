@@ -7,7 +7,7 @@ from sundog.core.messages.effects import SetReplicaOrders
 from sundog.core.messages.frames import Body
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.fencing import Fencer
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.methods.permits import Permits
 from sundog.daemon.quorum.worker_manager import QuorumDevices
 from sundog.daemon.reset_announcement import ResetContext, announce_reset
@@ -19,7 +19,7 @@ from sundog.net.fragments import FrameTooLarge
 
 
 class EffectContext(ResetContext, Protocol):
-    execution: GroupExecutor
+    execution: GroupRunner
     fencer: Fencer
     is_shutting_down: bool
     quorum_devices: QuorumDevices

@@ -40,6 +40,7 @@ from sundog.daemon.config.unit_setup_failures import LayoutReports
 from sundog.daemon.config_changes import preflight
 from sundog.daemon.config_changes._release import Releases
 from sundog.daemon.config_changes.startup_reconciliation import ConfigReplaced, StartupReconciler
+from sundog.daemon.config_changes.target_checks import TargetChecker
 from sundog.daemon.control_server import ControlServer
 from sundog.daemon.drills.controller import DrillController
 from sundog.daemon.effect_handlers import SplitBrainLost, VoteRestored
@@ -47,7 +48,8 @@ from sundog.daemon.failure_output import FailureOutputRecorder
 from sundog.daemon.fence_devices.delegation import fence_through_neighbours
 from sundog.daemon.fence_devices.shared_findings import SharedFindings
 from sundog.daemon.fencing import Fencer
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups._collaborators import Collaborators
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.host_operations import HostOperations, LocalHostOperations
 from sundog.daemon.groups.pool_device_tracking import PoolDeviceRecorder
 from sundog.daemon.handover.host_shutdown import HostShutdown
@@ -439,13 +441,7 @@ class DaemonRun:
             reset_if_unhealthy,
             self.readiness.report,
         )
-        execution = GroupExecutor(
-            loop, self.manager_pool, self.host, cluster, daemon.submit, daemon.log, self._stop_resource_directly
-        )
-        execution.variables = ScriptVariables(self.name, lambda: rollout.cluster, lambda: self.node.ledger)
-        execution.is_wanted = lambda group: self.node.ledger.groups.get(group, NEW_ENTRY).wanted == ONLINE
-        execution.has_leader = lambda: self.node.leader is not None
-        self.host.use_variables(execution.command_variables, execution.variables.for_probe)
+        execution = self._create_group_runner(daemon, cluster)
         rollout = ConfigRollout(
             loop,
             self.slow_pool,
@@ -594,15 +590,38 @@ class DaemonRun:
         )
         daemon.journal.follow(lambda entry: daemon.exchange.assess_soon())
 
+    def _create_group_runner(self, daemon: Daemon, cluster: Cluster) -> GroupRunner:
+        variables = ScriptVariables(self.name, lambda: daemon.rollout.cluster, lambda: self.node.ledger)
+        # The components that answer are created later, because they need the runner.
+        collaborators = Collaborators(
+            has_leader=lambda: self.node.leader is not None,
+            is_wanted=lambda group: self.node.ledger.groups.get(group, NEW_ENTRY).wanted == ONLINE,
+            is_failing=lambda group: daemon.health_tracker.is_failing(group),
+            check_target=TargetChecker(daemon).find_objection,
+            confirm_stop=lambda group, is_graceful: daemon.confirmer.after_stop(group, is_graceful),
+            without_released=lambda group: daemon._releases.without_released(group),
+        )
+        runner = GroupRunner(
+            daemon.loop,
+            self.manager_pool,
+            self.host,
+            cluster,
+            daemon.submit,
+            daemon.log,
+            self._stop_resource_directly,
+            variables,
+            collaborators,
+        )
+        self.host.use_variables(runner.command_variables, variables.for_probe)
+        return runner
+
     def _attach_strays(self, daemon: Daemon) -> None:
         probes = StandbyProbes(daemon, self.host, daemon.peers, os.path.join(self.paths.var, "probe-trust"))
         daemon.strays = StrayScanner(daemon, self.host, probes, os.path.join(self.paths.run, PRIVATE, "strays"))
         daemon.strays.changed = self.readiness.start_preflight
         daemon.survey = StraySurvey(daemon, daemon.strays, daemon.peers)
         daemon.confirmer = StopConfirmer(daemon, daemon.strays)
-        daemon.execution.confirmation = daemon.confirmer.after_stop
         daemon._releases = Releases(daemon, self.host, self.paths.run)
-        daemon.execution._without_released = daemon._releases.without_released
         daemon.execution.snapshots.listeners.append(daemon._releases.follow_step)
         daemon.confirmer._report_released = daemon._releases.report_strays
 

@@ -21,7 +21,7 @@ from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups import stoppages
 from sundog.daemon.groups._phases import ACTIVE, DEACTIVATING
 from sundog.daemon.groups._snapshots import GroupSnapshot, Step
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.health_reports.exception_guard import HEALTH, HISTORY, InternalErrors
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
@@ -45,7 +45,7 @@ class ServiceVerdicts:
     def __init__(
         self,
         daemon: Coordinator,
-        execution: GroupExecutor,
+        execution: GroupRunner,
         checks: HealthTracker,
         recorder: HistoryRecorder,
         defects: InternalErrors,

@@ -65,8 +65,7 @@ class Shutdown:
         if not self.handover_lock.locked():
             limit_s = start_stop_timeouts.shutdown_s(self.daemon.rollout.cluster)
             self.daemon.failfast_settings.set_shutdown_deadline(self.loop.time() + limit_s)
-            for track in self.daemon.execution.tracks.values():
-                track.zone_stop_limit_s = max(limit_s - _ZONE_AND_POOL_STOP_S, limit_s / 3)
+            self.daemon.execution.limit_stops_in_zones(max(limit_s - _ZONE_AND_POOL_STOP_S, limit_s / 3))
 
     async def clear_deadline(self) -> None:
         """Clear the shutdown deadline before the daemon exits, for whatever reason: there may be no successor.
@@ -92,7 +91,7 @@ class Shutdown:
         self.daemon.start_task(self._notice_power_off())
         await self.daemon.execution.shutting_down.wait()
         self._set_deadline()
-        self.daemon.execution._force_stops()
+        self.daemon.execution.force_stops()
         self.daemon.start_task(self._keep_host_off())
         self.daemon.start_task(self._hurry_before_reset())
         await self._hand_over()
@@ -125,8 +124,7 @@ class Shutdown:
             if now > max(daemon.node.leased_from, self._started_at) + daemon.cluster.timing.timeout_s:
                 due_at = min(due_at, daemon.deadline.enforced_at or due_at)
             margin_s = min(_STORAGE_STOP_S, start_stop_timeouts.shutdown_s(daemon.cluster) / 4)
-            for track in daemon.execution.tracks.values():
-                track._is_reset_near = now >= due_at - margin_s
+            daemon.execution.set_reset_near(now >= due_at - margin_s)
             await asyncio.sleep(_POLL_S)
 
     async def _hand_over(self) -> None:

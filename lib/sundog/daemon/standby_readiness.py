@@ -35,7 +35,7 @@ from sundog.daemon import node_findings
 from sundog.daemon._owner_readiness import OwnerReadiness
 from sundog.daemon.config.node_name_and_key import NodeIdentity
 from sundog.daemon.config.rollout import ConfigRollout
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.failure_rechecks import FailureRechecker
 from sundog.daemon.groups.host_operations import HostOperations
 from sundog.daemon.groups.readiness_queries import Identities, list_standby_groups
@@ -67,7 +67,7 @@ FindingsByGroup = dict[str, list[Finding]]
 
 
 class ReadinessContext(node_findings.HostFindingsContext, Protocol):
-    execution: GroupExecutor
+    execution: GroupRunner
     failfast_settings: FailfastSettings
     health_tracker: HealthTracker
     host_health: HostHealth

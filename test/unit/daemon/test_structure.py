@@ -39,6 +39,11 @@ def test_no_component_imports_the_daemon():
     assert [name for name in importers if not name.startswith(MAY_IMPORT_DAEMON)] == []
 
 
+def test_components_read_snapshots_instead_of_the_state_machines():
+    readers = [name for name, source in read_sources().items() if re.search(r"\.tracks\b", source)]
+    assert [name for name in readers if not name.startswith("daemon/groups/")] == []
+
+
 def test_shared_interface_offers_no_component():
     assert set(Coordinator.__annotations__) == {"loop", "name", "boot", "node"}
 

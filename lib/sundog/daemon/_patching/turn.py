@@ -26,7 +26,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.core.ledger.maintenance import find_drain
 from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.status._patch_progress import find_blockers, is_drained_by_run, list_updatable
 from sundog.errors import SundogError
 from sundog.messages import join, msg
@@ -44,7 +44,7 @@ _MAX_ATTEMPTS = 3
 
 
 class TurnContext(Coordinator, Protocol):
-    execution: GroupExecutor
+    execution: GroupRunner
     is_shutting_down: bool
 
 
@@ -326,8 +326,10 @@ class Turn:
         return (entry.wanted, entry.state, entry.cause.code) == (ONLINE, OFFLINE, codes.NO_NODE)
 
     def _has_begun_stop(self, name: str) -> bool:
-        track = self._daemon.execution.tracks.get(name)
-        return track is None or track._last_stop_epoch == self._daemon.node.ledger.groups.get(name, NEW_ENTRY).epoch
+        snapshot = self._daemon.execution.snapshots.latest.get(name)
+        return (
+            snapshot is None or snapshot.last_stop_epoch == self._daemon.node.ledger.groups.get(name, NEW_ENTRY).epoch
+        )
 
     def _is_owner(self, group: Group) -> bool:
         return owner(self._daemon.node.ledger, group.name) == self._node

@@ -43,7 +43,7 @@ from sundog.daemon.config.proposal import ConfigProposer, RequestFunction
 from sundog.daemon.config.retries import RolloutRetrier
 from sundog.daemon.config.unit_setup import UnitSetup, make_setup_error
 from sundog.daemon.groups.config_change_stops import ResourcePauser
-from sundog.daemon.groups.execution import GroupExecutor, LogFunction
+from sundog.daemon.groups.execution import GroupRunner, LogFunction
 from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import ConfigProblem, SundogError
 from sundog.json_types import Answer
@@ -75,7 +75,7 @@ class ConfigRollout:
         key: bytes,
         shelf: BundleStore,
         types: Mapping[str, type],
-        execution: GroupExecutor,
+        execution: GroupRunner,
         ledger: Callable[[], Ledger],
         ask: RequestFunction,
         define_units: Callable[[Cluster], None],

@@ -9,7 +9,7 @@ from typing import Callable, Iterable, Mapping, Optional
 from sundog import platforms
 from sundog.config.model import Cluster
 from sundog.daemon.config.retries import MAX_RETRY_S, RolloutRetrier
-from sundog.daemon.groups.execution import GroupExecutor, LogFunction
+from sundog.daemon.groups.execution import GroupRunner, LogFunction
 from sundog.messages import msg
 from sundog.platforms.service_manager import UnitSetupFailed
 from sundog.text import shorten_message
@@ -26,7 +26,7 @@ class UnitSetup:
         loop: asyncio.AbstractEventLoop,
         run_blocking: Callable[[Callable[[], None]], "asyncio.Future[None]"],
         cluster: Callable[[], Cluster],
-        execution: GroupExecutor,
+        execution: GroupRunner,
         retrier: RolloutRetrier,
         log: LogFunction,
         on_errors_changed: Callable[[], None],

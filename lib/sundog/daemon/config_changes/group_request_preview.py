@@ -21,7 +21,7 @@ from sundog.daemon.config_changes import past_versions_and_durations
 from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.config_changes.past_versions_and_durations import PastVersionContext
 from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.stop_checks import CHECK_TIMEOUT_S, StopChecker, describe_unchecked
 from sundog.daemon.replication.component import ReplicationComponent
 from sundog.daemon.replication.translation import copies_for_core
@@ -42,7 +42,7 @@ _BLOCKERS_TIMEOUT_S = CHECK_TIMEOUT_S + 3.0
 
 
 class BlockerContext(Coordinator, Protocol):
-    execution: GroupExecutor
+    execution: GroupRunner
     peers: PeerClient
 
 

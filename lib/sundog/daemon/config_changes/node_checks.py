@@ -23,7 +23,7 @@ from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.config_changes.impact import changed_resources, owner
 from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.node_findings import find_lost_secrets
 from sundog.daemon.strays.local_scan import StrayScanner
@@ -52,7 +52,7 @@ Result = TypeVar("Result")
 
 
 class NodeCheckContext(Coordinator, Protocol):
-    execution: GroupExecutor
+    execution: GroupRunner
     peers: PeerClient
     rollout: ConfigRollout
     secrets: SecretReplicator

@@ -10,7 +10,7 @@ from sundog.config import start_stop_timeouts
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.messages import msg
 from sundog.peer_requests import PeerClient
 from sundog.system import host_speed
@@ -23,7 +23,7 @@ _MAX_POLL_S = 3.0
 
 
 class ResourceStartContext(Coordinator, Protocol):
-    execution: GroupExecutor
+    execution: GroupRunner
     peers: PeerClient
     rollout: ConfigRollout
 

@@ -26,7 +26,7 @@ from sundog.core.messages.effects import FetchConfig
 from sundog.daemon.config.bundle_store_and_transfer import Bundle
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import ControlSocket, Coordinator
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.json_types import Answer
@@ -45,7 +45,7 @@ class ConfigReplaced(SundogError):
 
 class ReconciliationContext(Coordinator, Protocol):
     control: ControlSocket
-    execution: GroupExecutor
+    execution: GroupRunner
     peers: PeerClient
     rollout: ConfigRollout
     terminate: Callable[[Optional[SundogError]], None]

@@ -138,7 +138,7 @@ class TargetChecker:
         tied = pool_ties.list_tied_groups(group, daemon.cluster.groups)
         moving = [name for name in (group.name, *tied) if entries.get(name, NEW_ENTRY).target == target]
         check = self._checks.setdefault((target, is_requested), SharedCheck(partial(self._ask, target, is_requested)))
-        is_failing = daemon.execution.is_failing(group.name)
+        is_failing = daemon.execution.collaborators.is_failing(group.name)
         try:
             found = await wait_for(
                 check.join(_select_groups(daemon, target, moving)), _TIMEOUT_S if is_failing else None

@@ -1,12 +1,12 @@
 """The immutable state of each group on this node, as it is published after each step of its state machine."""
 
-from typing import AbstractSet, Callable, Collection, Mapping, NamedTuple, Optional
+from typing import AbstractSet, Callable, Collection, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.model import Group
 from sundog.core.messages.events import Activated
 from sundog.daemon.groups._phases import ACTIVE, DEACTIVATING, RESTARTING
 from sundog.daemon.groups.state_machine_types import with_dependents
-from sundog.units import FAILED, WAITING, Unit, UnitStates, UnitStatus
+from sundog.units import FAILED, RUNNING, WAITING, HostServiceProblem, Unit, UnitStates, UnitStatus
 
 
 class GroupSnapshot(NamedTuple):
@@ -28,6 +28,12 @@ class GroupSnapshot(NamedTuple):
     services_in_transition: AbstractSet[str]  # as in StartHistory
     refreshing_services: AbstractSet[str]
     activation: Optional[Activated]  # the result of the last start of the whole group
+    epoch: int  # of the last operation
+    last_stop_epoch: Optional[int]  # of the last stop that has passed its checks
+    awaited_phase: str  # in an active group, that of a detached operation for which changes and commands wait
+    awaited_services: Sequence[HostServiceProblem]  # these delay the start in progress
+    started: AbstractSet[str]  # another start of these would be the service manager's own restart
+    timeout_multiplier: float
 
     @property
     def is_stopping(self) -> bool:
@@ -41,6 +47,14 @@ class GroupSnapshot(NamedTuple):
     @property
     def has_failed_unit(self) -> bool:
         return UnitStatus(FAILED) in self.states.values()
+
+    def is_down_suspended(self, resource: str) -> bool:
+        """Return whether the resource is suspended and stopped while its group is online here."""
+        is_down = resource in self.withheld or any(
+            self.names.get(unit) == resource and status.state != RUNNING and not status.in_transition
+            for unit, status in self.states.items()
+        )
+        return self.phase == ACTIVE and resource in self.suspended and is_down
 
     def list_held_back(self) -> set[str]:
         """Return the resources that cannot start because one that they need has failed. They are not to blame."""

@@ -130,7 +130,7 @@ class StopLadder:
             elif is_late_for_zones and now - since >= MIN_STOP_IN_ZONE_S and self._ends_with_zone(resource):
                 reason = msg("{name}: its stop would outlast protection.shutdown", name=resource.name)
                 self.record_failure(unit, StopResult(False, reason, final=True))
-            elif units._is_reset_near and has_processes(resource):
+            elif units.is_reset_near and has_processes(resource):
                 reason = msg("{name}: the host would be reset before its stop ends", name=resource.name)
                 self.record_failure(unit, StopResult(False, reason, final=True))
 

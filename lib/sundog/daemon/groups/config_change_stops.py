@@ -1,7 +1,7 @@
 """Stops the running resources that a new configuration changes or removes, before this node activates that
 configuration.
 
-The resources are stopped through their old units. `GroupExecutor.reconfigure` starts them through the new ones.
+The resources are stopped through their old units. `GroupRunner.reconfigure` starts them through the new ones.
 """
 
 import asyncio
@@ -10,7 +10,7 @@ from typing import Callable, Collection, Mapping, NamedTuple, Optional, Sequence
 from sundog.config.model import Cluster
 from sundog.core.ledger.maintenance import MaintenanceRecords, find_suspension, suspended_parts
 from sundog.core.recovery.retries import pause_s
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.state_machine import ACTIVE, HELD, IDLE, PAUSED
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
@@ -39,7 +39,7 @@ class _FailedAttempt(NamedTuple):
 
 
 class ResourcePauser:
-    def __init__(self, execution: GroupExecutor, maintenance: Callable[[], MaintenanceRecords] = dict) -> None:
+    def __init__(self, execution: GroupRunner, maintenance: Callable[[], MaintenanceRecords] = dict) -> None:
         self._execution = execution
         self._maintenance = maintenance
         self._failed: Optional[_FailedAttempt] = None

@@ -6,17 +6,18 @@ The methods report their own outcomes, and polling reveals everything else (daem
 
 import asyncio
 from concurrent.futures import Executor
-from typing import Any, Callable, Collection, Coroutine, Iterable, Mapping, Optional, Sequence
+from typing import AbstractSet, Callable, Collection, Iterable, Mapping, Optional, Sequence
 
 from sundog import platforms
-from sundog.config.model import Cluster, Group
+from sundog.config.model import Cluster
 from sundog.core.cause import codes
-from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.pending_operator_requests import GIVE_UP_AFTER_S
 from sundog.core.messages.effects import Activate, Deactivate, Restart
 from sundog.core.messages.events import Activated, Deactivated, Event, OperatorDisabled, OperatorEnabled, Restarted
 from sundog.daemon.groups import recovery_script
+from sundog.daemon.groups._collaborators import Collaborators
 from sundog.daemon.groups._forced_stops import ForcedStopper
+from sundog.daemon.groups._group_stop import GroupStop
 from sundog.daemon.groups._resource_commands import ResourceCommands
 from sundog.daemon.groups._snapshots import MethodReport, SnapshotFeed
 from sundog.daemon.groups._stop_forces import StopForces
@@ -49,12 +50,12 @@ from sundog.daemon.groups.state_machine_types import (
     with_dependents,
 )
 from sundog.daemon.groups.state_poller import StatePoller
-from sundog.daemon.groups.stop_checks import StopChecker, StopObstacles, StopQueries
+from sundog.daemon.groups.stop_checks import StopChecker, StopQueries
 from sundog.daemon.groups.unit_requests import RequestQueue
 from sundog.daemon.request_labels import describe_request
 from sundog.daemon.tasks import TaskSet
 from sundog.errors import SundogError
-from sundog.messages import join, msg
+from sundog.messages import msg
 from sundog.platforms.service_manager import ServiceManager
 from sundog.polling import wait_until_async
 from sundog.resource import trait
@@ -87,15 +88,16 @@ def _order_shutdown(track: GroupStateMachine) -> Deactivate:
 
 
 class GroupHost(StopQueries, StopForces, ReadinessQueries):
-    """What the executor and the checks of a change need from the host. Each call blocks and may raise SundogError."""
+    """What the runner and the checks of a change need from the host. Each call blocks and may raise SundogError."""
 
     manager: ServiceManager
 
 
-class GroupExecutor:
+class GroupRunner:
     """Starts, stops and tracks all groups of this node.
 
-    `submit` passes an event to the core. `sweep` stops one resource directly, and blocks.
+    `submit` passes an event to the core. `sweep` stops one resource directly, and blocks. Other components read the
+    groups' states from `snapshots`, and change them only through the methods of this class.
     """
 
     def __init__(
@@ -107,6 +109,8 @@ class GroupExecutor:
         submit: Callable[[Event], None],
         log: LogFunction,
         sweep: Callable[[str, str], None],
+        variables: ScriptVariables,
+        collaborators: Collaborators,
     ) -> None:
         self.loop = loop
         self.pool = pool
@@ -119,9 +123,8 @@ class GroupExecutor:
         self.tracks = {name: GroupStateMachine(group, self._wording) for name, group in cluster.groups.items()}
         self.snapshots = SnapshotFeed(lambda name: self.tracks[name].take_snapshot() if name in self.tracks else None)
         self.snapshots.refresh(*self.tracks)
-        self.variables = ScriptVariables("", lambda: cluster, Ledger)  # the daemon replaces it with that of its node
-        self.has_leader: Callable[[], bool] = lambda: True  # the daemon replaces this too
-        self.is_wanted: Callable[[str], bool] = lambda group: False  # and this: the ledger wants the group online
+        self.variables = variables
+        self.collaborators = collaborators
         self.shutting_down = asyncio.Event()  # set when the host shuts down or this daemon is disabled
         self._shutdown_query = ShutdownQuery(loop, pool, self.manager)
         self._tasks = TaskSet(loop, msg("carrying out an order"))
@@ -133,32 +136,21 @@ class GroupExecutor:
             loop, pool, self.manager, self._tasks, lambda: self.tracks.values(), self._apply_states, log
         )
         self.service_watch = HostServiceWatch(
-            loop, pool, self.manager, self._tasks, lambda: self.tracks, self._handle_findings, log
+            loop, pool, self.manager, self._tasks, lambda: self.tracks, self.carry_out, log
         )
-        self.direct_stopper = ForcedStopper(loop, sweep, host, log, lambda group: self._without_released(group))
+        self.direct_stopper = ForcedStopper(loop, sweep, host, log, collaborators.without_released)
         self.resource_commands = ResourceCommands(
             loop, pool, self.manager, self._tasks, lambda: self.tracks, self._follow_resource_command, log
         )
         self.snapshots.listeners.append(self.resource_commands.follow_step)
         self._last_commands: dict[str, Event] = {}  # by group: an operator's last command for its unit
         self._examined_commands = 0  # the commands that are neither passed on nor dropped yet
-        self._stop_checker = StopChecker(loop, host)
-        self._stop_check_tasks: "dict[str, asyncio.Task[None]]" = {}  # by group: the checks of its stop
-        self._preparations: "dict[str, asyncio.Task[None]]" = {}  # those checks that precede a stop
+        self.stop_checker = StopChecker(loop, host)
+        self._stops: dict[str, GroupStop] = {}  # the latest stop of each group
         # groups whose units are being changed, with any waiting start
         self._held: dict[str, Optional[Activate]] = {}
         self._making_way: set[Unit] = set()  # units whose waiting stop method has caused a restart
         self._progress: "Optional[asyncio.Future[None]]" = None
-        #: Confirms a stop that the service manager has finished. Takes the group and whether the stop was graceful
-        #: (daemon/strays/stop_confirmation.py).
-        self.confirmation: Callable[[Group, bool], Optional[Coroutine[Any, Any, str]]] = lambda group, gentle: None
-        #: Returns why the group should not stop for its target, or "" (daemon/config_changes/target_checks.py).
-        self.check_target: Optional[Callable[[Group], Coroutine[Any, Any, str]]] = None
-        #: Returns the group without the resources that keep running when their units stop (config_changes/_release.py).
-        self._without_released: Callable[[Group], Group] = lambda group: group
-        #: Returns whether a health check or a unit of the group is failing.
-        self.is_failing: Callable[[str], bool] = lambda group: False
-        self._confirming: "dict[str, asyncio.Future[str]]" = {}
 
     def _describe_failed(self, subject: str, unit: Unit) -> str:
         return platforms.current().commands.describe_failed(subject, self.manager.name_of(unit))
@@ -193,7 +185,7 @@ class GroupExecutor:
             self._held[order.group] = order if track.phase == IDLE else None
             if track.phase == IDLE:
                 return
-        self._handle_findings(track, track.activate(order.permit.epoch, order.dispensable))
+        self.carry_out(track, track.activate(order.permit.epoch, order.dispensable))
 
     def restart(self, order: Restart, cause: str = RESOURCE_RESTART) -> None:
         """Restart a resource and its dependents in order.
@@ -209,10 +201,10 @@ class GroupExecutor:
             step = recovery_script.call_for_restart(group.group, order)
             await recovery_script.run_script(self.loop, self.log, step, self.variables)
             await self.wait_until(lambda: not self._is_restarting(order.group))
-            if self.poller.last_error and self.is_failing(order.group):
+            if self.poller.last_error and self.collaborators.is_failing(order.group):
                 # A restart suspends the checks, so it does not begin before the service manager can carry it out.
                 await wait_until_async(lambda: not self.poller.last_error, RETRY_PERIOD_S, _FAILURE_POLL_S)
-                has_recovered = not self.is_failing(order.group)
+                has_recovered = not self.collaborators.is_failing(order.group)
                 if has_recovered or self.poller.last_error:
                     reason = "" if has_recovered else self.poller.last_error
                     self.submit(Restarted(order.group, order.epoch, order.resource, has_recovered, reason))
@@ -229,11 +221,7 @@ class GroupExecutor:
         self, track: GroupStateMachine, epoch: int, resource: str, cause: str, others: tuple[str, ...] = ()
     ) -> None:
         self.variables.record_restart(track.group.name, cause)
-        self.requests.stop(track.group.name, track.restart(epoch, resource, others))
-        self.snapshots.publish(track.group.name)
-        preparation = self._preparations.get(track.group.name)
-        if preparation is None or preparation.done():  # otherwise the pending stop of the group would be lost
-            self._begin_stop_checks(track)
+        self.stop_first_layer(track, track.restart(epoch, resource, others))
 
     def stop_suspended(self, group: str, epoch: int, resource: str) -> None:
         """Stop a suspended resource with its suspended dependents. This is a restart that leaves them stopped."""
@@ -244,26 +232,23 @@ class GroupExecutor:
 
     def start_suspended(self, group: str, epoch: int, resource: str) -> None:
         self.variables.record_restart(group, codes.ONLINE_REQUESTED)
-        self._handle_findings(self.tracks[group], self.tracks[group].start_withheld(epoch, resource))
+        self.carry_out(self.tracks[group], self.tracks[group].start_withheld(epoch, resource))
 
     def pause(self, group: str, resources: Sequence[str], removed: Collection[str] = ()) -> None:
         """Stop these resources of a running group. They start again with `resume` or `reconfigure`."""
         track = self.tracks[group]
         # The previous change may have ended with a method's outcome, which no poll has followed yet.
-        self._handle_findings(track, track.finish_additions())
+        self.carry_out(track, track.finish_additions())
         self.variables.record_restart(group, RECONFIGURED)
-        self.requests.stop(group, track.pause(resources, removed))
-        self.snapshots.publish(group)
-        self._begin_stop_checks(track)
+        self.stop_first_layer(track, track.pause(resources, removed))
 
     def resume(self, group: str) -> None:
-        self._handle_findings(self.tracks[group], self.tracks[group].resume())
+        self.carry_out(self.tracks[group], self.tracks[group].resume())
 
     def is_settled(self, group: str) -> bool:
         """Return whether no start or stop of the group is in progress or being prepared."""
-        track = self.tracks[group]
-        preparation = self._preparations.get(group)
-        return track._awaited_phase in (IDLE, HELD, ACTIVE, PAUSED) and (preparation is None or preparation.done())
+        is_preparing = group in self._stops and self._stops[group].is_preparing
+        return self.tracks[group].awaited_phase in (IDLE, HELD, ACTIVE, PAUSED) and not is_preparing
 
     def _is_restarting(self, group: str) -> bool:
         """Return whether part of the group is already restarting, paused or starting again."""
@@ -277,7 +262,9 @@ class GroupExecutor:
         track = self.tracks[order.group]
         if order.group in self._held:
             self._held[order.group] = None
-            if track.phase == IDLE:  # a running group is also held if its units could not be defined
+            is_confirming = order.group in self._stops and not self._stops[order.group].has_ended
+            # A running group is also held if its units could not be defined.
+            if track.phase == IDLE and not is_confirming:
                 self.submit(Deactivated(order.group, order.epoch, True))
                 return
         if track.phase == PAUSED and order.graceful:
@@ -286,88 +273,21 @@ class GroupExecutor:
                 Deactivated(order.group, order.epoch, False, msg("its resources are being changed"), aborted=True)
             )
             return
-        step = recovery_script.call_for_stop(track.group, order.cause)
-        if track.phase == ACTIVE and (order.graceful or step is not None):
-            self._begin_stop_checks(track, self._prepare_stop(track, order, step))
-            self._preparations[order.group] = self._stop_check_tasks[order.group]
-        else:
-            self._stop(track, order)
+        if order.group in self._stops:
+            self._stops[order.group].cancel()
+        self._stops[order.group] = GroupStop(self, track, order)
+        self._stops[order.group].begin(self._tasks)
 
-    def _stop(self, track: GroupStateMachine, order: Deactivate) -> None:
-        if order.group in self._confirming:
-            self._confirming.pop(order.group).cancel()
-        self.variables.record_stop(order.group, order.cause.code)
-        is_graceful = order.graceful and not self.shutting_down.is_set()
-        self.requests.stop(order.group, track.deactivate(order.epoch, is_graceful), track.may_start_at_boot)
-        self.snapshots.publish(order.group)
-        self._begin_stop_checks(track)
-
-    async def _prepare_stop(
-        self, track: GroupStateMachine, order: Deactivate, step: Optional[recovery_script.ScriptCall]
-    ) -> None:
-        """Run the recovery script, then stop the group.
-
-        A graceful stop begins only if its checks pass, or the host shuts down.
-        """
-        obstacles = StopObstacles("", [])
-        if order.graceful:
-            obstacles = await self._await_check(self._find_target_obstacles(track.group))
-        if not obstacles.holders:
-            await recovery_script.run_script(self.loop, self.log, step, self.variables)
-            if order.graceful:
-                stopping = self._without_released(track.group)
-                obstacles = await self._await_check(self._stop_checker.check_before_stop(stopping))
-        if obstacles.lost:
-            self._handle_findings(track, track.fail_stop_early(order.epoch, obstacles.lost))
-        elif obstacles.holders:
-            self._handle_findings(track, track.abort_stop(order.epoch, join(", ", obstacles.holders)))
-        else:
-            self._stop(track, order)
-
-    async def _find_target_obstacles(self, group: Group) -> StopObstacles:
-        """Check the target of a move. That can take minutes, so a new failure of the group ends the wait."""
-        if self.check_target is None:
-            return StopObstacles("", [])
-        was_failing = self.is_failing(group.name)
-        checking = self.loop.create_task(self.check_target(group))
-        try:
-            while not checking.done():
-                if self.is_failing(group.name) and not was_failing:
-                    return StopObstacles(
-                        "", [msg("it failed during the checks before its stop, and is recovered first")]
-                    )
-                await asyncio.wait([checking], timeout=_FAILURE_POLL_S)
-            return StopObstacles("", [checking.result()] if checking.result() else [])
-        finally:
-            checking.cancel()
-
-    async def _await_check(self, check: Coroutine[Any, Any, StopObstacles]) -> StopObstacles:
-        """Return the result of a check before a stop, unless that would hold up a host shutdown."""
-        checking = self.loop.create_task(check)
-        shutdown = self.loop.create_task(self.shutting_down.wait())
-        try:
-            await asyncio.wait([checking, shutdown], return_when=asyncio.FIRST_COMPLETED)
-            return checking.result() if checking.done() else StopObstacles("", [])
-        finally:
-            checking.cancel()
-            shutdown.cancel()
-
-    def _begin_stop_checks(
-        self, track: GroupStateMachine, before: "Optional[Coroutine[Any, Any, None]]" = None
-    ) -> None:
-        """Begin the checks for a stop that is starting or being prepared, and cancel those of any earlier stop of the
-        group.
-        """
-        name = track.group.name
-        old = self._stop_check_tasks.pop(name, None)
-        if old is not None and old is not asyncio.current_task():
-            old.cancel()
-        self._stop_check_tasks[name] = self._tasks.start_task(
-            before
-            or self._stop_checker.watch_stop(
+    def stop_first_layer(self, track: GroupStateMachine, units: tuple[Unit, ...], is_permanent: bool = False) -> None:
+        """Make the first request of the stop that the state machine has just begun, and watch it while it lasts."""
+        step = track.stop_step
+        self.requests.stop(track.group.name, units, is_permanent)
+        self.snapshots.publish(track.group.name)
+        self._tasks.start_task(
+            self.stop_checker.watch_stop(
                 track.group,
-                lambda: track._has_stop_step,
-                lambda reason: self._handle_findings(track, track.fail_hopeless_stop(reason)),
+                lambda: track.is_under_way(step),
+                lambda reason: self.carry_out(track, track.fail_hopeless_stop(reason)),
             )
         )
 
@@ -437,7 +357,7 @@ class GroupExecutor:
             self._making_way.add(unit)
             self._begin_restart(track, track.epoch, track.names[unit], SMF_RESTART)
         elif track.is_starting and unit not in self._making_way:
-            self._handle_findings(track, track.interrupt_start(unit))
+            self.carry_out(track, track.interrupt_start(unit))
         return above
 
     def record_outcome(self, unit: Unit, group: str, method: str, ok: bool, error: str, refused: bool = False) -> bool:
@@ -452,7 +372,7 @@ class GroupExecutor:
         if was_ordered and method == "stop":
             self.requests.record_accepted_stop(group)
         self.snapshots.publish(group, MethodReport(unit.resource, method, ok, error, refused))
-        self._handle_findings(track, track.record_outcome(unit, method, ok, error, refused))
+        self.carry_out(track, track.record_outcome(unit, method, ok, error, refused))
         if method == "start" and not ok and not refused:
             self.service_watch.read_soon()  # a service of the host may explain the failure
             self.poller.begin_fast_polls()  # the unit fails only when the method has exited
@@ -499,7 +419,7 @@ class GroupExecutor:
             self.tracks[name] = old[name] if same else GroupStateMachine(group, self._wording)
         self.snapshots.refresh(*old, *self.tracks)
         for name, track in self.tracks.items():
-            self._handle_findings(track, track.reconfigure(cluster.groups[name]))
+            self.carry_out(track, track.reconfigure(cluster.groups[name]))
         self.service_watch.read_soon()
 
     def states(self, group: str) -> dict[str, str]:
@@ -513,7 +433,15 @@ class GroupExecutor:
 
     def lingering(self, group: str) -> Mapping[str, str]:
         """Return, by resource, the processes that the stop in progress is waiting for."""
-        return self._stop_checker.lingering.get(group, {})
+        return self.stop_checker.lingering.get(group, {})
+
+    def describe_progress(self, group: str) -> str:
+        """Describe the starts and stops that are running for the group, or return ""."""
+        return self.tracks[group].describe_progress()
+
+    def find_kill_time(self, group: str, resource: str) -> Optional[float]:
+        """Return when the processes that the resource's stop leaves will be killed, or None if it is not stopping."""
+        return self.tracks[group].killed_at(resource)
 
     def active(self) -> tuple[str, ...]:
         """Return the groups that have, or may have, active resources on this node."""
@@ -521,17 +449,17 @@ class GroupExecutor:
 
     async def stop_all(self) -> None:
         """Stop every group that is active here without consulting the leader, and wait until none is active."""
-        self._force_stops()
+        self.force_stops()
         for track in self.tracks.values():
             if track.phase not in (IDLE, DEACTIVATING):
                 self.deactivate(_order_shutdown(track))
         await self.wait_until(lambda: not self.active())
 
-    def _force_stops(self) -> None:
+    def force_stops(self) -> None:
         """Finish each graceful stop by force, even if it is being aborted: a shutdown must start nothing again."""
         for track in self.tracks.values():
-            if track._has_graceful_stop:
-                self._stop(track, _order_shutdown(track))
+            if track.has_graceful_stop:
+                self.deactivate(_order_shutdown(track))
 
     async def wait_until(self, condition: Callable[[], bool]) -> None:
         """Wait until `condition` is true. It is tested whenever a group makes progress."""
@@ -544,6 +472,46 @@ class GroupExecutor:
         self.poller.close()
         self._tasks.cancel()
 
+    # ---- facts from other components
+
+    def set_suspended(self, group: str, resources: AbstractSet[str]) -> None:
+        self.tracks[group].starts.suspended = resources
+        self.snapshots.refresh(group)
+
+    def set_timeout_multipliers(self, factors: Mapping[str, float]) -> None:
+        for name, track in self.tracks.items():
+            track.timeout_multiplier = factors.get(name, 1.0)
+        self.snapshots.refresh(*self.tracks)
+
+    def limit_stops_in_zones(self, limit_s: float) -> None:
+        """Set the time in which resources in zones must stop, because the node now has a deadline for its shutdown."""
+        for track in self.tracks.values():
+            track.zone_stop_limit_s = limit_s
+
+    def set_reset_near(self, is_near: bool) -> None:
+        """Record whether failfast is about to end the host's shutdown."""
+        for track in self.tracks.values():
+            track.is_reset_near = is_near
+
+    def record_service_method(self, group: str, resource: str, is_running: bool, is_refresh: bool = False) -> None:
+        """Record whether a method runs for the host's service that this resource represents."""
+        self.tracks[group].starts.record_service_method(resource, is_running, is_refresh)
+        self.snapshots.refresh(group)
+
+    def withhold(self, group: str, resource: str, reason: str) -> bool:
+        """Keep a resource stopped while its group stays online. Return False if either has yet to start."""
+        is_withheld = group in self.tracks and self.tracks[group].withhold(resource, reason)
+        self.snapshots.refresh(group)
+        return is_withheld
+
+    def end_withholding(self, group: str, resource: str) -> None:
+        self.tracks[group].starts.withheld.pop(resource, None)
+        self.snapshots.refresh(group)
+
+    def take_unreported_failures(self, group: str) -> Sequence[Event]:
+        """Return an event for each failed unit that the core does not know of. The caller must submit them."""
+        return self.tracks[group].report_failed_unit()
+
     # ---- the results of requests and polls
 
     def _follow_request(self, group: str) -> None:
@@ -553,7 +521,7 @@ class GroupExecutor:
     def _handle_request_failure(self, group: str, error: SundogError, enabling: bool) -> None:
         self.log("SVCADM-FAILED", "error", msg("group {group}: {error}", group=group, error=error), group=group)
         if group in self.tracks:
-            self._handle_findings(
+            self.carry_out(
                 self.tracks[group], self.tracks[group].handle_request_failure(self.loop.time(), str(error), enabling)
             )
 
@@ -561,64 +529,44 @@ class GroupExecutor:
         self.polled_states = states
         for name, track in list(self.tracks.items()):
             if self.requests.have_ended(name, began_at):
-                track.is_wanted = self.is_wanted(name)
-                self._handle_findings(track, track.handle_poll(self.loop.time(), states))
+                track.is_wanted = self.collaborators.is_wanted(name)
+                self.carry_out(track, track.handle_poll(self.loop.time(), states))
         self.service_watch.follow_poll()
 
-    def _handle_findings(self, track: GroupStateMachine, findings: list[GroupAction]) -> None:
+    def carry_out(self, track: GroupStateMachine, actions: list[GroupAction]) -> None:
         self.snapshots.publish(track.group.name)
-        for finding in findings:
-            if isinstance(finding, Enable):
-                self.requests.start(track.group.name, finding.units)
-            elif isinstance(finding, Disable):
-                if finding.why:
-                    command = platforms.current().commands.stop(" ".join(map(self.manager.name_of, finding.units)))
+        for action in actions:
+            if isinstance(action, Enable):
+                self.requests.start(track.group.name, action.units)
+            elif isinstance(action, Disable):
+                if action.why:
+                    command = platforms.current().commands.stop(" ".join(map(self.manager.name_of, action.units)))
                     self.log(
                         "DISABLED-HERE",
                         "notice",
-                        msg("{command}: {why}", command=command, why=finding.why),
+                        msg("{command}: {why}", command=command, why=action.why),
                         group=track.group.name,
                     )
-                self.requests.stop(track.group.name, finding.units, finding.lasting)
-            elif isinstance(finding, (ResourceAdded, ResourcesResumed, ServiceAwaited)):
-                self.log(*finding.journal_entry(track.group.name), group=track.group.name)
-            elif isinstance(finding, DirectStop):
-                self._tasks.start_task(self._run_direct_stops(track, finding))
-            elif isinstance(finding, OperatorDisabled):
+                self.requests.stop(track.group.name, action.units, action.lasting)
+            elif isinstance(action, (ResourceAdded, ResourcesResumed, ServiceAwaited)):
+                self.log(*action.journal_entry(track.group.name), group=track.group.name)
+            elif isinstance(action, DirectStop):
+                self._tasks.start_task(self._run_direct_stops(track, action))
+            elif isinstance(action, OperatorDisabled):
                 self.poller.end_fast_polls()
-                self._last_commands[finding.group] = finding
+                self._last_commands[action.group] = action
                 self._examined_commands += 1
-                self._tasks.start_task(self._handle_operator_disable(track, finding))
-            elif isinstance(finding, OperatorEnabled):
-                self._last_commands[finding.group] = finding
-                self._submit_operator_request(finding, "online", finding.group)
-            elif isinstance(finding, Deactivated) and finding.ok:
-                self._confirm_stop(track, finding)
+                self._tasks.start_task(self._handle_operator_disable(track, action))
+            elif isinstance(action, OperatorEnabled):
+                self._last_commands[action.group] = action
+                self._submit_operator_request(action, "online", action.group)
+            elif isinstance(action, Deactivated):
+                self._stops[action.group].take_result(action)
             else:
-                self.submit(finding)
-        # An operation is detached without any finding.
+                self.submit(action)
+        # An operation is detached without any action.
         if self._progress is not None and not self._progress.done():
             self._progress.set_result(None)
-
-    def _confirm_stop(self, track: GroupStateMachine, stopped: Deactivated) -> None:
-        """Report a stop that the service manager has finished to the core, once the probes confirm it."""
-        confirmation = self.confirmation(track.group, track.was_graceful)
-        if confirmation is None:
-            self.submit(stopped)
-            return
-        self._confirming[stopped.group] = self.loop.create_task(confirmation)
-        self._tasks.start_task(self._await_confirmation(track, stopped, self._confirming[stopped.group]))
-
-    async def _await_confirmation(
-        self, track: GroupStateMachine, stopped: Deactivated, result: "asyncio.Future[str]"
-    ) -> None:
-        failure = await result
-        if self._confirming.get(stopped.group) is result:
-            del self._confirming[stopped.group]
-            if failure:
-                self._handle_findings(track, track.fail_unconfirmed_stop(failure))
-            else:
-                self.submit(stopped)
 
     def _submit_operator_request(self, event: Event, request: str, group: str) -> None:
         program = platforms.current().commands.program()
@@ -679,10 +627,10 @@ class GroupExecutor:
 
     def _repeat_unheard_disable(self, track: GroupStateMachine) -> None:
         """Have the next poll repeat a request that has expired without a leader, if the unit is still disabled."""
-        if not self.has_leader():
+        if not self.collaborators.has_leader():
             track.forget_operator_disable()
 
     async def _run_direct_stops(self, track: GroupStateMachine, order: DirectStop) -> None:
         reason, resource, final, detail = await self.direct_stopper.stop_resources(track.group, order)
         result = StopResult(not reason, reason, final)
-        self._handle_findings(track, track._finish_direct_stop(order, result, resource, detail))
+        self.carry_out(track, track._finish_direct_stop(order, result, resource, detail))

@@ -13,7 +13,7 @@ from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry, Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.messages.events import DevicesChecked, Event
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.progress import describe_exclusive
 from sundog.daemon.tasks import SharedCheck, in_thread, sleep_aligned
 from sundog.errors import SundogError
@@ -59,7 +59,7 @@ class PoolDeviceRecorder:
         self,
         loop: asyncio.AbstractEventLoop,
         run: Optional[Run],
-        execution: GroupExecutor,
+        execution: GroupRunner,
         ledger: Callable[[], Ledger],
         submit: Callable[[Event], None],
         log: Callable[..., None],

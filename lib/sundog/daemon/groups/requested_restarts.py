@@ -8,14 +8,14 @@ from typing import Callable
 
 from sundog.core.cause import codes
 from sundog.core.messages import effects, events
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.messages import msg
 
 
 class RequestedRestarts:
     """The requested restarts in progress. `submit` passes an event to the core."""
 
-    def __init__(self, execution: GroupExecutor, submit: Callable[[events.Event], None]) -> None:
+    def __init__(self, execution: GroupRunner, submit: Callable[[events.Event], None]) -> None:
         self._execution = execution
         self._submit = submit
         # by group: the resource, and the future for its error
@@ -52,8 +52,8 @@ class RequestedRestarts:
             return
         else:
             ended.set_result(event.reason or ("" if event.ok else msg("the resource did not start")))
-            track = self._execution.tracks.get(event.group)
-            if not event.ok and not (track is not None and track.is_being_added(resource)):
+            snapshot = self._execution.snapshots.latest.get(event.group)
+            if not event.ok and not (snapshot is not None and resource in snapshot.adding):
                 # The core knows nothing of this restart, and has to recover the group.
                 self._submit(events.GroupFailed(event.group, resource, ended.result()))
         del self._running[event.group]

@@ -36,6 +36,14 @@ class StartHistory:
     def record_success(self, names: Iterable[str]) -> None:
         self._started.update(names)
 
+    def record_service_method(self, name: str, is_running: bool, is_refresh: bool) -> None:
+        self.services_in_transition.discard(name)
+        self.refreshing_services.discard(name)
+        if is_running:
+            self.services_in_transition.add(name)
+        if is_refresh:
+            self.refreshing_services.add(name)
+
     def is_automatic_restart(self, name: str) -> bool:
         """Return whether a start would be neither ordered by the coordinator nor caused by another start."""
         return name in self._started and name not in self._following

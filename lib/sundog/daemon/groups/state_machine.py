@@ -107,7 +107,7 @@ class GroupStateMachine(PartialGroup):
         return step if isinstance(step, StartStep) else None
 
     @property
-    def _stop_step(self) -> Optional[StopStep]:
+    def stop_step(self) -> Optional[StopStep]:
         step = self._operation and self._operation.step
         return step if isinstance(step, StopStep) else None
 
@@ -122,14 +122,13 @@ class GroupStateMachine(PartialGroup):
         return {unit for one in self._list_operations() if one.is_holding_down for unit in one.scope}
 
     @property
-    def _awaited_phase(self) -> str:
+    def awaited_phase(self) -> str:
         """The phase, or in an active group that of a detached operation for which changes and commands wait."""
         awaited = (one.phase for one in self._detached if one.is_awaited and one.step is not None)
         return next(awaited, ACTIVE) if self.phase == ACTIVE else self.phase
 
-    @property
-    def _has_stop_step(self) -> bool:
-        return any(isinstance(one.step, StopStep) for one in self._list_operations())
+    def is_under_way(self, step: Optional[StopStep]) -> bool:
+        return any(operation.step is step for operation in self._list_operations())
 
     @property
     def phase(self) -> str:
@@ -151,7 +150,7 @@ class GroupStateMachine(PartialGroup):
         return self._was_graceful and self.phase == DEACTIVATING
 
     @property
-    def _has_graceful_stop(self) -> bool:
+    def has_graceful_stop(self) -> bool:
         """Whether a graceful stop is in progress, or the start with which it is aborted."""
         return self._was_graceful and isinstance(self._operation, Stop)
 
@@ -171,7 +170,7 @@ class GroupStateMachine(PartialGroup):
     @property
     def direct_stop(self) -> Optional[DirectStop]:
         """The direct stops in progress."""
-        step = self._start_step or self._stop_step
+        step = self._start_step or self.stop_step
         return None if step is None else step.direct_stop
 
     @property
@@ -203,13 +202,19 @@ class GroupStateMachine(PartialGroup):
             },
             adding={unit.resource for unit in self.adding},
             removed=self.removed,
-            disabled=set(self._stop_step.layers.ordered) if self._stop_step else set(),
+            disabled=set(self.stop_step.layers.ordered) if self.stop_step else set(),
             failures={unit.resource: self._describe_error(unit, errors) for unit in failed},
             withheld=dict(starts.withheld),
             suspended=set(starts.suspended),
             services_in_transition=set(starts.services_in_transition),
             refreshing_services=set(starts.refreshing_services),
             activation=self.activation,
+            epoch=self.epoch,
+            last_stop_epoch=self._last_stop_epoch,
+            awaited_phase=self.awaited_phase,
+            awaited_services=self.list_awaited_services(),
+            started=set(filter(starts.is_automatic_restart, self.names.values())),
+            timeout_multiplier=self.timeout_multiplier,
         )
 
     def _describe_error(self, unit: Unit, errors: Mapping[Unit, str]) -> str:
@@ -231,11 +236,7 @@ class GroupStateMachine(PartialGroup):
 
     def is_down_suspended(self, resource: str) -> bool:
         """Return whether the resource is suspended and stopped while its group is online here."""
-        is_down = resource in self.starts.withheld or any(
-            self.names.get(unit) == resource and status.state != RUNNING and not status.in_transition
-            for unit, status in self.states.items()
-        )
-        return self.phase == ACTIVE and resource in self.starts.suspended and is_down
+        return self.take_snapshot().is_down_suspended(resource)
 
     def start_error(self) -> str:
         """Return the start method's error of a failed resource, or ""."""
@@ -392,7 +393,7 @@ class GroupStateMachine(PartialGroup):
             self.unaccepted = set(self.enabling)
             self._request_failed_at = now
             return self._pass_on(StartResult(False, reason)) if self.is_starting else []
-        has_failed = self._stop_step is not None and self._stop_step.layers.record_request_failure(now)
+        has_failed = self.stop_step is not None and self.stop_step.layers.record_request_failure(now)
         return self._pass_on(StopResult(False, reason)) if has_failed else []
 
     def record_permit(self, resource: str) -> None:

@@ -19,7 +19,7 @@ class GroupUnits:
         self.timeout_multiplier = 1.0  # the current timeout multiplier
         #: The time in which the resources in zones must stop, once the node has a deadline for its shutdown.
         self.zone_stop_limit_s = math.inf
-        self._is_reset_near = False  # failfast is about to end the host's shutdown
+        self.is_reset_near = False  # failfast is about to end the host's shutdown
         self.states: dict[Unit, UnitStatus] = {}
         self.enabling: set[Unit] = set()  # the coordinator has requested their start, which no poll shows yet
         #: The problems of the host's services, or None before their first reading.

@@ -2,11 +2,11 @@
 
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.node import Node
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 
 
 class UnknownGroups:
-    def __init__(self, node: Node, execution: GroupExecutor) -> None:
+    def __init__(self, node: Node, execution: GroupRunner) -> None:
         self._node = node
         self._execution = execution
         self.may_exist = False  # more may be active here than the units and the ledgers so far show

@@ -9,7 +9,7 @@ from sundog import polling
 from sundog.core.lead import coordinator_detach
 from sundog.core.messages.requests import AttachNode, DetachNode
 from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.errors import NotPermitted
 
@@ -18,7 +18,7 @@ _FAILFAST_TIMEOUT_S = 1.0
 
 class DetachContext(Coordinator, Protocol):
     deadline: DeadlineKeeper
-    execution: GroupExecutor
+    execution: GroupRunner
     is_shutting_down: bool
 
 

@@ -19,7 +19,7 @@ from sundog.core.vote import voters
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.drills.controller import DrillController
 from sundog.daemon.fencing import Fencer
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.health_reports import disk_space
 from sundog.daemon.health_reports._lossy_links import find_lossy_link_problems
@@ -54,7 +54,7 @@ class LocalReportContext(HostFindingsContext, Protocol):
     alerting: LatestReport
     data_errors: DataErrorMonitor
     drills: DrillController
-    execution: GroupExecutor
+    execution: GroupRunner
     failfast_settings: FailfastSettings
     fencer: Fencer
     group_timestamps: GroupTimestamps
@@ -122,9 +122,9 @@ class LocalReportBuilder:
                 self._name, replicas, record_abandoned(daemon.node.ledger, daemon.node.former.abandoned)
             ),
             awaited_services={
-                name: tuple(awaited)
-                for name, track in daemon.execution.tracks.items()
-                if (awaited := track.list_awaited_services())
+                name: tuple(snapshot.awaited_services)
+                for name, snapshot in daemon.execution.snapshots.latest.items()
+                if snapshot.awaited_services
             },
             fence_tests=list_fence_tests(self._name, daemon.fencer.device_states()),
             system_uuid=daemon.fencer.guests.own_uuid,
@@ -183,8 +183,8 @@ class LocalReportBuilder:
                 verdicts[name] = Verdict(FAILED, codes.Cause(codes.NODE_REBOOTED, self._name), entry.epoch)
                 continue
             verdict = daemon.find_verdict(name)
-            track = daemon.execution.tracks.get(name)
-            is_partly_started = track is not None and track.phase == ACTIVE != track._awaited_phase
+            snapshot = daemon.execution.snapshots.latest.get(name)
+            is_partly_started = snapshot is not None and snapshot.phase == ACTIVE != snapshot.awaited_phase
             if entry.state != ONLINE and (verdict is None or not (verdict.state == FAILED or is_partly_started)):
                 continue
             if verdict is None:  # the coordinator has yet to adopt the group
@@ -211,7 +211,7 @@ class LocalReportBuilder:
         now = self._daemon.loop.time()
         groups = daemon.rollout.cluster.groups
         is_checked = self._is_checking()
-        for name, track in daemon.execution.tracks.items():
+        for name, snapshot in daemon.execution.snapshots.latest.items():
             entry = ledger.groups.get(name)
             if name not in groups or entry is None or (entry.state, entry.owner) != (ONLINE, self._name):
                 continue
@@ -220,7 +220,7 @@ class LocalReportBuilder:
             not_online = {resource: state for resource, state in states.items() if state != "online"}
             if not_online:
                 resources[name] = not_online
-            if is_checked and track.phase == ACTIVE:
+            if is_checked and snapshot.phase == ACTIVE:
                 rows = {**daemon.health_tracker.resource_rows(group), **daemon.health_tracker.monitor_rows(group)}
                 if any(row["state"] == "unknown" for row in rows.values()):
                     rows = self._omit_warm_ups(name, rows)

@@ -7,13 +7,14 @@ counts restarts afterwards. While the resource is suspended, a hold file keeps t
 
 import asyncio
 import contextlib
-from typing import Callable, NamedTuple, Optional, Protocol
+from typing import Callable, Iterator, NamedTuple, Optional, Protocol
 
 from sundog.config.model import Cluster
 from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups._snapshots import GroupSnapshot
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.restart_tracking import HAS_STOPPED
-from sundog.daemon.groups.state_machine import ACTIVE, GroupStateMachine
+from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.methods.restart_gate import RestartGate
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.tasks import next_aligned
@@ -32,7 +33,7 @@ _CATCH_UP_S = 3.0
 
 
 class HostServiceContext(Coordinator, Protocol):
-    execution: GroupExecutor
+    execution: GroupRunner
     health_tracker: HealthTracker
 
 
@@ -70,9 +71,9 @@ class HostServices:
         if self._cluster is not None and cluster.groups is self._cluster.groups:
             return
         self._cluster = cluster
-        for track in self._daemon.execution.tracks.values():
-            track.starts.services_in_transition.clear()
-            self._daemon.execution.snapshots.refresh(track.group.name)
+        for group, snapshot in list(self._daemon.execution.snapshots.latest.items()):
+            for resource in snapshot.services_in_transition:
+                self._daemon.execution.record_service_method(group, resource, is_running=False)
         manager = self._daemon.execution.manager
         self._services = [
             HostService(group.name, one.name, manager.name_of(one.unit(group.name)), name)
@@ -86,7 +87,7 @@ class HostServices:
 
     def read_if_older(self, at: float, then: Callable[[], None]) -> bool:
         """Return whether the states are older than `at`. If so, read at once, and call `then` afterwards."""
-        if self._read_at >= at or not self._active():
+        if self._read_at >= at or not any(self._active()):
             return False
         self._after_reading.add(then)
         self._woken.set()
@@ -115,13 +116,12 @@ class HostServices:
             timer.cancel()
         self._is_reading = False
 
-    def _active(self) -> list[tuple[HostService, GroupStateMachine]]:
-        tracks = self._daemon.execution.tracks
-        return [
-            (one, tracks[one.group])
-            for one in self._services
-            if one.group in tracks and tracks[one.group].phase == ACTIVE
-        ]
+    def _active(self) -> Iterator[tuple[HostService, GroupSnapshot]]:
+        """Yield the services of the active groups, each with its group's state at that moment."""
+        for service in self._services:
+            snapshot = self._daemon.execution.snapshots.latest.get(service.group)
+            if snapshot is not None and snapshot.phase == ACTIVE:
+                yield service, snapshot
 
     async def _read(self, may_recall: bool) -> None:
         """A recalled state may not show a stop that has only begun."""
@@ -131,20 +131,19 @@ class HostServices:
         states = self._daemon.execution.manager.recall_starts(names) if may_recall else None
         if states is None:
             states = await self._gate.read_starts(*names)
-        for one, track in self._active():
+        for one, snapshot in self._active():
             unit = states.get(one.unit_name)
             service = states.get(one.name)
             # While the resource's own methods run, they start and stop the service, and the gate counts.
             if unit is None or service is None or unit.status != UnitStatus(RUNNING):
-                track.starts.services_in_transition.discard(one.resource)
-                self._daemon.execution.snapshots.refresh(one.group)
+                self._daemon.execution.record_service_method(one.group, one.resource, is_running=False)
                 continue
             before = self._readings.get(one)
             if before is not None and before.unit.run_id != unit.run_id:
                 before = None
-            self._follow_transition(one, track, service, before)
+            self._follow_transition(one, snapshot, service, before)
             try:
-                await self._apply_rules(one, track, service, before)
+                await self._apply_rules(one, snapshot, service, before)
             except (SundogError, OSError) as error:
                 self._daemon.log(
                     "SVCADM-FAILED",
@@ -155,60 +154,58 @@ class HostServices:
             self._readings[one] = ServiceReading(unit, service, self._holds.has(one.name))
 
     def _follow_transition(
-        self, one: HostService, track: GroupStateMachine, service: StartRecord, before: Optional[ServiceReading]
+        self, one: HostService, snapshot: GroupSnapshot, service: StartRecord, before: Optional[ServiceReading]
     ) -> None:
         """Failed checks are deferred while the service stops or starts, and discarded once it runs."""
-        refreshing = track.starts.refreshing_services
-        (refreshing.add if service.is_refreshing else refreshing.discard)(one.resource)
-        in_transition = track.starts.services_in_transition
-        if service.status.in_transition or (before is not None and _is_between_methods(before.service, service)):
-            in_transition.add(one.resource)
-        elif one.resource in in_transition:
-            if service.status.state in (RUNNING, DEGRADED):
-                self._daemon.health_tracker.reset_checks(one.group, one.resource)
-            in_transition.discard(one.resource)
-        self._daemon.execution.snapshots.refresh(one.group)
+        is_between_methods = before is not None and _is_between_methods(before.service, service)
+        in_transition = service.status.in_transition or is_between_methods
+        has_ended = one.resource in snapshot.services_in_transition and not in_transition
+        if has_ended and service.status.state in (RUNNING, DEGRADED):
+            self._daemon.health_tracker.reset_checks(one.group, one.resource)
+        self._daemon.execution.record_service_method(one.group, one.resource, in_transition, service.is_refreshing)
 
     async def _apply_rules(
-        self, one: HostService, track: GroupStateMachine, now: StartRecord, before: Optional[ServiceReading]
+        self, one: HostService, snapshot: GroupSnapshot, now: StartRecord, before: Optional[ServiceReading]
     ) -> None:
-        is_suspended = one.resource in track.starts.suspended
+        is_suspended = one.resource in snapshot.suspended
         was_held = self._holds.has(one.name) or before is not None and before.is_held
         if now.status == UnitStatus(WAITING) and was_held:
-            await self._end_wait(one, track, is_suspended and not now.is_operators_request)
+            await self._end_wait(one, snapshot, is_suspended and not now.is_operators_request)
             return
         # systemd forgets the last run of a stopped unit, which is no new start.
         if before is not None and now.run_id not in ("", before.service.run_id):
-            await self._count_restart(one, track, now.is_operators_request or _awaits_operators_start(before.service))
-        if is_suspended and now.status.state in (RUNNING, DEGRADED) and one.resource not in track.starts.withheld:
+            await self._count_restart(
+                one, snapshot, now.is_operators_request or _awaits_operators_start(before.service)
+            )
+            snapshot = self._daemon.execution.snapshots.latest.get(one.group, snapshot)
+        if is_suspended and now.status.state in (RUNNING, DEGRADED) and one.resource not in snapshot.withheld:
             self._holds.create(one.name)
         elif now.status.state in (STOPPED, FAILED):
             self._holds.remove(one.name)  # so that an operator can start it
 
-    async def _end_wait(self, one: HostService, track: GroupStateMachine, stays_stopped: bool) -> None:
+    async def _end_wait(self, one: HostService, snapshot: GroupSnapshot, stays_stopped: bool) -> None:
         """Handle a service that the service manager wants to start, but that its hold file blocks."""
         if stays_stopped:
-            await self._keep_stopped(one, track, HAS_STOPPED)
+            await self._keep_stopped(one, snapshot, HAS_STOPPED)
             return
         self._holds.remove(one.name)
         execution = self._daemon.execution
         await self._daemon.loop.run_in_executor(execution.pool, execution.manager.release_host_service, one.name)
 
-    async def _count_restart(self, one: HostService, track: GroupStateMachine, by_operator: bool) -> None:
+    async def _count_restart(self, one: HostService, snapshot: GroupSnapshot, by_operator: bool) -> None:
         """Count a start of the service since the last reading."""
-        if by_operator or one.resource in track.starts.withheld:
-            track.starts.withheld.pop(one.resource, None)
-            self._daemon.execution.snapshots.refresh(one.group)
+        if by_operator or one.resource in snapshot.withheld:
+            self._daemon.execution.end_withholding(one.group, one.resource)
             self._daemon.health_tracker.reset_checks(one.group, one.resource)
             return
         reason = self._gate.count_restart(one.group, one.resource)
         if reason:
-            await self._keep_stopped(one, track, reason)
+            await self._keep_stopped(one, snapshot, reason)
         else:
             self._daemon.health_tracker.record_start(one.group, one.resource)
 
-    async def _keep_stopped(self, one: HostService, track: GroupStateMachine, reason: str) -> None:
-        if self._gate.withhold(track, one.resource, reason):
+    async def _keep_stopped(self, one: HostService, snapshot: GroupSnapshot, reason: str) -> None:
+        if self._gate.withhold(snapshot, one.resource, reason):
             execution = self._daemon.execution
             await self._daemon.loop.run_in_executor(execution.pool, execution.manager.stop_host_service, one.name)
 

@@ -5,7 +5,7 @@ from typing import Protocol
 
 from sundog.daemon.coordinator_interface import ControlSocket, Coordinator
 from sundog.daemon.groups.durations import MethodDurations
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.methods.permits import Permits
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.request_labels import describe_request
@@ -20,7 +20,7 @@ class MethodRequestContext(Coordinator, Protocol):
     confirmer: StopConfirmer
     control: ControlSocket
     durations: MethodDurations
-    execution: GroupExecutor
+    execution: GroupRunner
     health_tracker: HealthTracker
     permits: Permits
     strays: StrayScanner
@@ -38,17 +38,18 @@ async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) 
             "error": msg("{resource} is not restarted: {withheld}", resource=resource, withheld=withheld),
             "remedy": msg("see 'sundog status {group}'", group=group),
         }
-    track = daemon.execution.tracks.get(group)
-    if track is not None and track.starts.is_automatic_restart(resource):
-        await daemon.execution.resource_commands.examine(*track.list_units([resource]), is_starting=True)
+    snapshot = daemon.execution.snapshots.latest.get(group)
+    if snapshot is not None and resource in snapshot.started:
+        unit = next(unit for unit, name in snapshot.names.items() if name == resource)
+        await daemon.execution.resource_commands.examine(unit, is_starting=True)
     await daemon.confirmer.before_start(group, resource)
     permit = await daemon.permits.permit(group, resource)
     daemon.execution.record_permit(group, resource)
     daemon.durations.record_begin(group, resource)
     daemon.health_tracker.record_start(group, resource)
     shared = _list_shared_replicas(daemon, group)
-    track = daemon.execution.tracks.get(group)
-    starting = track.group.find_resource(resource) if track else None
+    snapshot = daemon.execution.snapshots.latest.get(group)
+    starting = snapshot.group.find_resource(resource) if snapshot else None
     may_finish_later = starting is not None and starting.watch.on and trait(starting.type, "MAY_FINISH_LATER")
     return {
         "ok": True,

@@ -14,9 +14,9 @@ from sundog import platforms
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.messages import effects, events
 from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups._snapshots import GroupSnapshot
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.restart_tracking import HAS_STOPPED, RESTARTS_USED_UP
-from sundog.daemon.groups.state_machine import GroupStateMachine
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.errors import NotPermitted, SundogError
 from sundog.messages import msg
@@ -28,7 +28,7 @@ _REASONS = {effects.SUSPENDED: HAS_STOPPED, effects.RESTART_LIMIT_REACHED: RESTA
 
 
 class RestartGateContext(Coordinator, Protocol):
-    execution: GroupExecutor
+    execution: GroupRunner
     health_tracker: HealthTracker
 
 
@@ -43,29 +43,30 @@ class RestartGate:
 
         Raises NotPermitted if the refusal counts as a failed start.
         """
-        track = self._daemon.execution.tracks.get(group)
-        resource = track.group.find_resource(name) if track else None
+        snapshot = self._daemon.execution.snapshots.latest.get(group)
+        resource = snapshot.group.find_resource(name) if snapshot else None
         if (
-            track is None
+            snapshot is None
             or resource is None
-            or not track.starts.is_automatic_restart(name)
+            or name not in snapshot.started
             or not by_hook(resource.type, "can_die", resource.params)
         ):
             return ""
         unit = resource.unit(group)
-        if track.states.get(unit) == UnitStatus(STOPPED):
+        if snapshot.states.get(unit) == UnitStatus(STOPPED):
             return ""  # an operator has started it
         unit_name = self._daemon.execution.manager.name_of(unit)
         record = (await self.read_starts(unit_name)).get(unit_name, StartRecord())
         # The service manager may retry a failed start method, and may treat a refusal as a failure.
         is_retry = record.occasion_id == self._asked_in.get((group, name))
         self._asked_in[group, name] = record.occasion_id
-        if name in track.starts.withheld:
-            return track.starts.withheld[name] if is_retry else ""
+        withheld = self._daemon.execution.snapshots.latest.get(group, snapshot).withheld
+        if name in withheld:
+            return withheld[name] if is_retry else ""
         if record.is_operators_request or is_retry and record.occasion_id:
             return ""
         reason = self.count_restart(group, name)
-        if reason and not self.withhold(track, name, reason):
+        if reason and not self.withhold(snapshot, name, reason):
             command = platforms.current().commands.show_log(unit_name)
             raise NotPermitted(
                 msg("{name} is not restarted: {reason}", name=name, reason=reason),
@@ -91,14 +92,15 @@ class RestartGate:
     def handle_answer(self, effect: effects.AnswerRestart) -> None:
         self._answer = effect
 
-    def withhold(self, track: GroupStateMachine, name: str, reason: str) -> bool:
+    def withhold(self, track: GroupSnapshot, name: str, reason: str) -> bool:
         """Keep the resource stopped and report it as unhealthy.
 
         Return False if the group cannot stay online without it.
         """
+        daemon = self._daemon
         # A leader of the first release does not fail a group over for an unhealthy resource.
-        if not supports(self._daemon.node.ledger.format, Feature.UNHEALTHY_REPORTS) or not track.withhold(name, reason):
+        can_fail_over = supports(daemon.node.ledger.format, Feature.UNHEALTHY_REPORTS)
+        if not can_fail_over or not daemon.execution.withhold(track.group.name, name, reason):
             return False
-        self._daemon.execution.snapshots.refresh(track.group.name)
-        self._daemon.health_tracker.record_withheld(track.group.name, name)
+        daemon.health_tracker.record_withheld(track.group.name, name)
         return True

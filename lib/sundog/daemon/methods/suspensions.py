@@ -7,7 +7,7 @@ from sundog.config.model import Cluster, Group
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import ONLINE, STOPPING, Ledger
 from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.messages import msg, strerror
 from sundog.platforms.hold_files import HoldFiles
 from sundog.platforms.service_manager import ServiceManager
@@ -15,7 +15,7 @@ from sundog.resource import by_hook
 
 
 class SuspensionContext(Coordinator, Protocol):
-    execution: GroupExecutor
+    execution: GroupRunner
 
 
 class Suspensions:
@@ -43,10 +43,10 @@ class Suspensions:
         if was_quiet and not ledger.maintenance:
             return
         held: set[str] = set()
-        for track in daemon.execution.tracks.values():
-            track.starts.suspended = self._suspended(ledger, track.group)
-            held |= _process_owners(daemon.execution.manager, track.group, track.starts.suspended)
-        daemon.execution.snapshots.refresh(*daemon.execution.tracks)
+        for name, snapshot in list(daemon.execution.snapshots.latest.items()):
+            suspended = self._suspended(ledger, snapshot.group)
+            daemon.execution.set_suspended(name, suspended)
+            held |= _process_owners(daemon.execution.manager, snapshot.group, suspended)
         self._write_holds(held)
 
     def _suspended(self, ledger: Ledger, group: Group) -> set[str]:

@@ -11,7 +11,7 @@ from sundog.config.model import Cluster
 from sundog.control.connection import TIMEOUT_MULTIPLIER_FILE
 from sundog.core.ledger.timeouts import effective_factor
 from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -25,7 +25,7 @@ _NO_MULTIPLIERS: Limits = ("", {})
 
 
 class MultiplierContext(Coordinator, Protocol):
-    execution: GroupExecutor
+    execution: GroupRunner
     health_tracker: HealthTracker
 
 
@@ -51,8 +51,7 @@ class TimeoutMultipliers:
         wanted = (daemon.cluster.digest, factors) if factors else _NO_MULTIPLIERS
         if wanted != self._wanted:
             self._wanted = wanted
-            for name, track in daemon.execution.tracks.items():
-                track.timeout_multiplier = factors.get(name, 1.0)
+            daemon.execution.set_timeout_multipliers(factors)
             daemon.health_tracker.notify_monitord()
         if wanted != self._written and not self._writing:
             self._writing = True

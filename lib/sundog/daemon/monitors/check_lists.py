@@ -7,7 +7,7 @@ from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.maintenance import find_suspension, suspended_parts
 from sundog.core.recovery.failure_records import check_settings
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.monitors import specs_and_status_rows
 from sundog.daemon.monitors.online_run import OnlineRun, run_fields
 from sundog.json_types import Plain
@@ -21,7 +21,7 @@ _LONGEST_SPREAD_S = 60.0
 
 
 class CheckLists:
-    def __init__(self, execution: GroupExecutor, ledger: Callable[[], Ledger]) -> None:
+    def __init__(self, execution: GroupRunner, ledger: Callable[[], Ledger]) -> None:
         self._execution = execution
         self._ledger = ledger
         self.awaited: dict[str, list[str]] = {}  # by group: the checks for which an outage waits

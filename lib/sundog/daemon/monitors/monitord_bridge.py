@@ -30,7 +30,7 @@ from sundog.core.placement.group_placement import expected_standbys
 from sundog.core.recovery.actionable_monitors import HOST, actionable_monitors, unchanged_monitors
 from sundog.daemon.groups._phases import DEACTIVATING
 from sundog.daemon.groups._snapshots import GroupSnapshot, Step
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.monitors import peer_comparison, specs_and_status_rows
 from sundog.daemon.monitors.check_evidence import list_check_evidence
@@ -81,14 +81,14 @@ class HealthTracker:
     """The health of the resources that are online on this node.
 
     `ledger` returns the newest ledger that this node knows, and `submit` passes an event to the core. `look_if_older`
-    is the method of `GroupExecutor`; without it, the states of the last poll count as current.
+    is the method of `GroupRunner`; without it, the states of the last poll count as current.
     """
 
     def __init__(
         self,
         loop: asyncio.AbstractEventLoop,
         node: str,
-        execution: GroupExecutor,
+        execution: GroupRunner,
         ledger: Callable[[], Ledger],
         submit: Callable[[Event], None],
         log: Callable[..., None],
@@ -555,7 +555,7 @@ class HealthTracker:
             del self._failures[key]
             if reported.epoch == online.epoch:
                 # Without this, a group with another failed unit would count as healthy until the next poll.
-                for event in self._execution.tracks[key[0]].report_failed_unit() if snapshot is not None else ():
+                for event in self._execution.take_unreported_failures(key[0]) if snapshot is not None else ():
                     self._submit(event)
                 self._submit(ResourceHealthy(*key))
 

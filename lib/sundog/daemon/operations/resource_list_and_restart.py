@@ -151,14 +151,14 @@ async def switch_resource(
     if is_stop:
         await _await_suspension(daemon, _affected_part(_require_group(daemon, group), resource))
     _require_settled_here(daemon, group, _owner_of_online_group(daemon, group, resource), resource)
-    track = daemon.execution.tracks[group]
-    affected = _affected_part(track.group, resource)
+    snapshot = daemon.execution.snapshots.latest[group]
+    affected = _affected_part(snapshot.group, resource)
     if is_stop:
         _refuse_pool_in_use(daemon, affected)
     members = [one for one in affected.resources if is_stop or one.name == resource]
-    states = track.resource_states()
+    states = daemon.execution.states(group)
     for member in members:
-        if member.name not in track.starts.suspended and states.get(member.name) != "disabled":
+        if member.name not in snapshot.suspended and states.get(member.name) != "disabled":
             raise NotPermitted(
                 msg("{group}.{member} is not suspended", group=group, member=member.name),
                 msg("first run 'sundog resource suspend {group}.{member}'", group=group, member=member.name),

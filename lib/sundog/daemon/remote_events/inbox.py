@@ -16,7 +16,7 @@ from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.ledger.maintenance import find_suspension, suspended_parts
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups._restart_check import find_restart_objection
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.requested_restarts import RequestedRestarts
 from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.groups.state_machine_types import with_dependents
@@ -34,7 +34,7 @@ BEGUN = "begun"
 
 
 class InboxContext(Coordinator, Protocol):
-    execution: GroupExecutor
+    execution: GroupRunner
     is_shutting_down: bool
     requested_restarts: RequestedRestarts
 
@@ -130,7 +130,7 @@ class EventInbox:
         daemon = self._daemon
         group = record.group
         entry = self._entry(group)
-        track = daemon.execution.tracks.get(group)
+        snapshot = daemon.execution.snapshots.latest.get(group)
         reaction = self._reaction(record.link, record.event)
         if reaction is None or group not in reaction.groups:
             raise SundogError(msg("{node} has a different configuration", node=daemon.name))
@@ -140,7 +140,7 @@ class EventInbox:
             raise SundogError(msg("group {group} is suspended", group=group))
         if entry.state != OFFLINE and reaction.restart in suspended_parts(daemon.node.ledger.maintenance, group):
             raise SundogError(msg("{group}.{restart} is suspended", group=group, restart=reaction.restart))
-        if entry.state != OFFLINE and (entry.state != ONLINE or track is None or track.phase != ACTIVE):
+        if entry.state != OFFLINE and (entry.state != ONLINE or snapshot is None or snapshot.phase != ACTIVE):
             raise SundogError(msg("group {group} is starting or stopping", group=group))
         if entry.state != OFFLINE and daemon.requested_restarts.is_restarting(group):
             raise SundogError(msg("a resource of group {group} is restarting", group=group))

@@ -33,7 +33,7 @@ from sundog.core.recovery import _host_losses
 from sundog.core.vote import voters
 from sundog.daemon.config.unit_setup_failures import LayoutReports
 from sundog.daemon.fencing import Fencer
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
@@ -60,7 +60,7 @@ _EXPLAINED_CODES = (*OUTAGE_CODES, "group-awaits-site", "failure-recorded")
 
 
 class StatusContext(QuorumContext, forecast_inputs.StandbyQueryContext, Protocol):
-    execution: GroupExecutor
+    execution: GroupRunner
     failfast_settings: FailfastSettings
     fencer: Fencer
     group_timestamps: GroupTimestamps

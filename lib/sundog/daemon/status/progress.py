@@ -5,7 +5,7 @@ from typing import Mapping, Optional, Sequence
 
 from sundog import runtime
 from sundog.control.replies.groups import GroupProgress
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.state_machine import ACTIVATING, DEACTIVATING, RESTARTING, RETURNING
 from sundog.health.evidence import NodeReport
 from sundog.messages import join, msg
@@ -19,18 +19,18 @@ _PHASE_LABELS: Mapping[str, str] = {
 }
 
 
-def describe_progress(execution: GroupExecutor, group: str, owner_report: Optional[NodeReport] = None) -> GroupProgress:
+def describe_progress(execution: GroupRunner, group: str, owner_report: Optional[NodeReport] = None) -> GroupProgress:
     """Return the group's current operation on this node and what it waits for.
 
     Of an operation on another node, only the awaited services of its host are known, from `owner_report`.
     """
-    track = execution.tracks.get(group)
-    if track is None or track._awaited_phase not in _PHASE_LABELS:
+    snapshot = execution.snapshots.latest.get(group)
+    if snapshot is None or snapshot.awaited_phase not in _PHASE_LABELS:
         awaited = owner_report.awaited_services.get(group, ()) if owner_report is not None else ()
         return _describe_waits([], awaited) if awaited else {}
-    waits = [track.describe_progress()]
+    waits = [execution.describe_progress(group)]
     for name, processes in execution.lingering(group).items():
-        killed_at = track.killed_at(name)
+        killed_at = execution.find_kill_time(group, name)
         if killed_at is not None:
             clock = time.localtime(runtime.current().time() + killed_at - execution.loop.time())
             waits.append(
@@ -41,7 +41,7 @@ def describe_progress(execution: GroupExecutor, group: str, owner_report: Option
                     time=time.strftime("%H:%M:%S", clock),
                 )
             )
-    return {"doing": _PHASE_LABELS[track._awaited_phase], **_describe_waits(waits, track.list_awaited_services())}
+    return {"doing": _PHASE_LABELS[snapshot.awaited_phase], **_describe_waits(waits, snapshot.awaited_services)}
 
 
 def _describe_waits(steps: list[str], awaited: Sequence[HostServiceProblem]) -> GroupProgress:

@@ -23,7 +23,7 @@ from sundog.core.messages.frames import StrayReport
 from sundog.core.placement.constraints import is_owner_lost
 from sundog.daemon.config.rollout import LAYOUT_TIMEOUT_S, ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.host_operations import HostOperations
 from sundog.daemon.groups.state_machine import IDLE
 from sundog.daemon.strays.found_strays import Key, StrayRegister
@@ -50,7 +50,7 @@ Target = tuple[str, Resource]  # with the name of its group
 
 
 class ScanContext(Coordinator, Protocol):
-    execution: GroupExecutor
+    execution: GroupRunner
     rollout: ConfigRollout
 
 
@@ -228,8 +228,8 @@ class StrayScanner:
 
     def _is_stopped(self, key: Key) -> bool:
         """Return whether Sundog itself runs no part of the resource here."""
-        track = self._daemon.execution.tracks.get(key[0])
-        return key in self.refused or track is None or track.phase == IDLE
+        snapshot = self._daemon.execution.snapshots.latest.get(key[0])
+        return key in self.refused or snapshot is None or snapshot.phase == IDLE
 
     # ---- checks
 
@@ -293,8 +293,8 @@ class StrayScanner:
 
     def _start_marker(self, group: str) -> tuple[int, int]:
         """Return a value that changes whenever the group is assigned to a node, or is started here."""
-        track = self._daemon.execution.tracks.get(group)
-        return self._daemon.node.ledger.groups.get(group, NEW_ENTRY).epoch, track.epoch if track else 0
+        snapshot = self._daemon.execution.snapshots.latest.get(group)
+        return self._daemon.node.ledger.groups.get(group, NEW_ENTRY).epoch, snapshot.epoch if snapshot else 0
 
     def _accepts(self, target: Target, starts: tuple[int, int], began_at: float) -> bool:
         """Return whether a result is still valid.

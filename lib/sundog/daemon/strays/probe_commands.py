@@ -13,7 +13,7 @@ from sundog.config.model import Group, Resource
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.host_operations import HostOperations
 from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.strays.probe_trust import LOCAL, ProbeTrust, is_file_test_probe, mentions_floating_address, probe_key
@@ -39,7 +39,7 @@ LINGERING_WARNING = msg(
 
 
 class StandbyProbeContext(Coordinator, Protocol):
-    execution: GroupExecutor
+    execution: GroupRunner
     rollout: ConfigRollout
 
 
@@ -136,10 +136,10 @@ class StandbyProbes:
 
     def notice_suspended_ends(self) -> None:
         """Find the resources that have stopped during a suspension, and probe each once."""
-        for group, track in self._daemon.execution.tracks.items():
-            for one in track.group.resources if track.starts.suspended else ():
+        for group, snapshot in self._daemon.execution.snapshots.latest.items():
+            for one in snapshot.group.resources if snapshot.suspended else ():
                 key = probe_key(group, one)
-                if probe_command(one) and key not in self._ended_suspended and track.is_down_suspended(one.name):
+                if probe_command(one) and key not in self._ended_suspended and snapshot.is_down_suspended(one.name):
                     self._ended_suspended.add(key)
                     self.trust.record_suspended_end(key, is_file_test_probe(one))
                     self._daemon.start_task(self._probe_suspended(key, one))
@@ -240,5 +240,5 @@ class StandbyProbes:
         return entry.state == OFFLINE or entry.is_assigned_to(self._daemon.name, self._daemon.boot.boot_id)
 
     def _is_online_here(self, group: str) -> bool:
-        track = self._daemon.execution.tracks.get(group)
-        return track is not None and track.phase == ACTIVE
+        snapshot = self._daemon.execution.snapshots.latest.get(group)
+        return snapshot is not None and snapshot.phase == ACTIVE

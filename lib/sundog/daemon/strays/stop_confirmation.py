@@ -13,7 +13,7 @@ from sundog.core.placement import state_transitions
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups import progress
-from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.state_machine import IDLE
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.strays.probe_trust import probe_key
@@ -35,7 +35,7 @@ _UNPROVEN_S = 3.0
 
 
 class StopConfirmationContext(Coordinator, Protocol):
-    execution: GroupExecutor
+    execution: GroupRunner
     is_shutting_down: bool
     rollout: ConfigRollout
 
@@ -84,8 +84,8 @@ class StopConfirmer:
                 ),
                 msg("end its processes by hand"),
             )
-        track = self._daemon.execution.tracks.get(group)
-        if one is not None and probe_command(one) and track is not None and track.phase != IDLE:
+        snapshot = self._daemon.execution.snapshots.latest.get(group)
+        if one is not None and probe_command(one) and snapshot is not None and snapshot.phase != IDLE:
             await self._probes.record_start(group, one)
 
     async def _confirm(self, group: str, probed: list[Resource], missed: list[Resource], gentle: bool) -> str:
@@ -147,8 +147,8 @@ class StopConfirmer:
         is_set = getattr(one.params, "stop_timeout", None) is not None
         if daemon.execution.shutting_down.is_set() or not (resets or is_set):
             return min(DEFAULT_WAIT_S, progress.kill_timeout_s(one))
-        track = daemon.execution.tracks.get(group)
-        return progress.kill_timeout_s(one) * (track.timeout_multiplier if track else 1.0)
+        snapshot = daemon.execution.snapshots.latest.get(group)
+        return progress.kill_timeout_s(one) * (snapshot.timeout_multiplier if snapshot else 1.0)
 
     async def _stays_positive(self, one: Resource) -> Optional[bool]:
         """Return whether the probe stays positive for the grace period, or None if its result is unknown."""

@@ -9,13 +9,16 @@ import pytest
 
 from sundog import runtime
 from sundog.config.model import Cluster, Group, NodeSpec, Resource
+from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.effects import Activate, Deactivate, Permit
 from sundog.core.messages.events import Activated, Deactivated, OperatorDisabled, OperatorEnabled
 from sundog.daemon.groups import layered_stop, state_poller
-from sundog.daemon.groups.execution import GroupExecutor, GroupHost
+from sundog.daemon.groups._collaborators import Collaborators
+from sundog.daemon.groups.execution import GroupHost, GroupRunner
 from sundog.errors import SundogError
 from sundog.resource import exec as exec_type
 from sundog.resource.exec import CommandAbsent, CommandRefused, CommandStatus
+from sundog.scripts.variables import ScriptVariables
 from sundog.solaris import smf_query_cache
 from sundog.system.run import CommandMissing, CommandNotRun
 from sundog.units import Unit, UnitStates, UnitStatus
@@ -83,7 +86,7 @@ class Stage:
         self.events: "asyncio.Queue[Any]" = asyncio.Queue()
         self.swept: list[tuple[str, str]] = []
         self.pool = runtime.current().create_pool(2, "manager")
-        self.execution = GroupExecutor(
+        self.execution = GroupRunner(
             asyncio.get_running_loop(),
             self.pool,
             self.smf,
@@ -91,6 +94,15 @@ class Stage:
             self.events.put_nowait,
             lambda *args, **named: None,
             lambda group, name: self.swept.append((group, name)),
+            ScriptVariables("", lambda: cluster, Ledger),
+            Collaborators(
+                has_leader=lambda: True,
+                is_wanted=lambda group: False,
+                is_failing=lambda group: False,
+                check_target=lambda group: asyncio.sleep(0, ""),
+                confirm_stop=lambda group, is_graceful: None,
+                without_released=lambda group: group,
+            ),
         )
 
     def ordered(self) -> list[tuple[str, tuple[str, ...]]]:
@@ -110,6 +122,10 @@ class Stage:
             await asyncio.sleep(0)
         self.execution.record_outcome(GROUP, "web", "start", True, "")
         assert await self.next() == Activated("web", 4, True)
+
+
+def replace_collaborators(runner, **functions):
+    runner.collaborators = runner.collaborators._replace(**functions)
 
 
 def run_scenario(scene: Callable[[Stage], Any], cluster: Cluster = SHOP) -> None:

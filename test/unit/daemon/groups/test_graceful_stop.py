@@ -13,7 +13,7 @@ from sundog.core.messages.events import Deactivated, Restarted
 from sundog.daemon.groups import execution, state_poller, stop_checks
 from sundog.daemon.status.progress import describe_progress
 from sundog.errors import SundogError
-from unit.daemon.groups.test_execution import DATA, GROUP, IP, SHOP, WEB, Stage, run_scenario
+from unit.daemon.groups.test_execution import DATA, GROUP, IP, SHOP, WEB, Stage, replace_collaborators, run_scenario
 from virtual import threads
 
 RESTART = Restart("web", 4, "data", "data does not answer")
@@ -168,7 +168,7 @@ def test_host_shutdown_does_not_wait_for_a_check_in_progress(check: str) -> None
         await stage.up()
         holding(stage, lambda name: late.wait(600) and [ANN])
         if check == "target":
-            stage.execution.check_target = lambda group: asyncio.sleep(600, "not ready")
+            replace_collaborators(stage.execution, check_target=lambda group: asyncio.sleep(600, "not ready"))
         stage.execution.deactivate(GENTLE)
         await asyncio.sleep(1)
         stage.execution.shutting_down.set()

@@ -81,6 +81,9 @@ class Execution:
         self.manager = FakeManager()
         self.variables = ScriptVariables("n1", lambda: cluster, Ledger)
 
+    def take_unreported_failures(self, group):
+        return self.tracks[group].report_failed_unit()
+
 
 class World:
     def __init__(self) -> None:

@@ -1,0 +1,20 @@
+"""The questions that the runner of the groups asks the rest of the coordinator."""
+
+from typing import Any, Callable, Coroutine, NamedTuple, Optional
+
+from sundog.config.model import Group
+
+
+class Collaborators(NamedTuple):
+    has_leader: Callable[[], bool]
+    #: Returns whether the ledger wants the group online.
+    is_wanted: Callable[[str], bool]
+    #: Returns whether a health check or a unit of the group is failing.
+    is_failing: Callable[[str], bool]
+    #: Returns why the group should not stop for its target, or "" (daemon/config_changes/target_checks.py).
+    check_target: Callable[[Group], Coroutine[Any, Any, str]]
+    #: Looks for a copy that has survived the stop of the units, and is told whether the stop was graceful
+    #: (daemon/strays/stop_confirmation.py).
+    confirm_stop: Callable[[Group, bool], Optional[Coroutine[Any, Any, str]]]
+    #: Returns the group without the resources that keep running when their units stop (config_changes/_release.py).
+    without_released: Callable[[Group], Group]
