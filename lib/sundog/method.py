@@ -25,6 +25,7 @@ from sundog.errors import ConfigProblem, NotPermitted, SundogError
 from sundog.messages import msg
 from sundog.method_args import build_params, parse_args
 from sundog.method_files import RELEASE_HINT_FILE, wait_for_worker
+from sundog.system._secret_scope import secrets_of
 from sundog.system.log import log, sanitize
 
 TYPE_CHECKING = False
@@ -308,7 +309,8 @@ def run_method(method: MethodCall, name: str) -> int:
     status = OK
     failure = None
     try:
-        {"start": method.start, "stop": method.stop, "probe": method.probe}[name]()
+        with secrets_of(method.type_name, method.raw_params):
+            {"start": method.start, "stop": method.stop, "probe": method.probe}[name]()
     except RestartDenied as error:
         log_line(str(error))
         return DISABLE

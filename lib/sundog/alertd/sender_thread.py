@@ -9,7 +9,8 @@ from sundog.alert import Message
 from sundog.config.model import Alert
 from sundog.errors import NoThread
 from sundog.messages import msg, text_of
-from sundog.system._known_secrets import quote_safely
+from sundog.system._secret_scope import SENT_TEXT
+from sundog.system._trusted_output import quote_trusted
 from sundog.system.log import log
 
 #: The retry delays after consecutive failures. The last one repeats.
@@ -34,6 +35,7 @@ class SendResult(NamedTuple):
 
 
 def try_to_send(config: Alert, message: Message) -> SendResult:
+    token = SENT_TEXT.set(repr(message))
     try:
         alert.send(config.type, config.params, message)
     except alert.Partly as error:
@@ -44,6 +46,8 @@ def try_to_send(config: Alert, message: Message) -> SendResult:
         return SendResult(message, describe_error(error, config), pause_s=min(error.after_s, LONGEST_PAUSE_S))
     except Exception as error:  # noqa: BLE001  # (on any error this message waits, and the other alerts continue)
         return SendResult(message, describe_error(error, config), isinstance(error, alert.Refused))
+    finally:
+        SENT_TEXT.reset(token)
     return SendResult(message)
 
 
@@ -53,7 +57,7 @@ def describe_error(error: Exception, config: Alert) -> str:
     The error may quote a reply that repeats the secret path of a URL.
     """
     urls = [value for value in config.params or () if isinstance(value, str) and "://" in value]
-    return quote_safely(text_of(error), secrets=urls) or type(error).__name__
+    return quote_trusted(text_of(error), secrets=urls) or type(error).__name__
 
 
 def retry_delay(failures: int, pauses_s: Sequence[float] = PAUSES_S) -> float:

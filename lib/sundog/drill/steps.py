@@ -30,6 +30,7 @@ from sundog.resource.parts.application.start import start_server
 from sundog.resource.parts.exec_in_zone import ZoneCommands
 from sundog.scripts.shell_line import shell_line
 from sundog.solaris.host import Host
+from sundog.system._secret_scope import secrets_of
 
 #: Resources with these roles run unchanged in the copy of a zone.
 ZONE_ROLES = ("database", "service", "web-server")
@@ -275,12 +276,14 @@ class DrillSteps:
             if user is not None and user.pw_uid:
                 argv = without_network(argv)
             result = self._host.run_as(user, argv, timeout_s=timeout_s)
+        with secrets_of("exec", params):
+            output = result.last_line
         if not result.ok:
             error = exec_shell.make_command_error(
                 "drill", params.drill, None if result.timed_out else result.rc, timeout_s, ""
             )
-            raise SundogError(error.what, said=result.last_line)
-        return result.last_line or msg("the drill command has succeeded")
+            raise SundogError(error.what, said=output)
+        return output or msg("the drill command has succeeded")
 
 
 def _role(resource: Resource) -> str:

@@ -30,6 +30,7 @@ from sundog.fence.parts.device import (
     read_password,
 )
 from sundog.messages import msg
+from sundog.system._trusted_output import quote_trusted_last_line
 from sundog.system.run import CommandResult, Run, run
 
 TITLE = "ClusterLabs fence agent"
@@ -155,7 +156,7 @@ class AgentDevice(Device):
             raise NoAnswer(
                 msg("{name} did not end within {took_s:.0f} s", name=self.name, took_s=result.took_s),
                 self._remedy(action),
-                result.last_line or None,
+                quote_trusted_last_line(result) or None,
             )
         return result
 
@@ -187,7 +188,7 @@ class AgentDevice(Device):
         return FenceFailed(
             problem or msg("{name} failed with status {status}", name=self.name, status=result.rc),
             self._remedy("status"),
-            result.last_line or None,
+            quote_trusted_last_line(result) or None,
         )
 
     def _remedy(self, action: str) -> str:

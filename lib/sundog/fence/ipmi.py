@@ -16,7 +16,7 @@ from sundog.config.schema_shapes import ParsedSection, ProblemCollector
 from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, LoginRefused, NoAnswer, read_password
 from sundog.messages import msg
 from sundog.solaris.ipmitool import find_ipmitool, password_file_problem
-from sundog.system._known_secrets import remove_known
+from sundog.system._trusted_output import quote_trusted, quote_trusted_last_line
 from sundog.system.run import CommandResult, Run, run
 
 TITLE = "controller by IPMI"
@@ -162,7 +162,7 @@ class IpmiDevice(Device):
         return tool
 
     def _to_error(self, result: CommandResult) -> FenceFailed:
-        output = result.last_line or None
+        output = quote_trusted_last_line(result) or None
         remedy = msg("try: {command}", command=" ".join(result.argv))
         if any(phrase in result.said for phrase in _LATE_REPLY_MESSAGES):
             return NoAnswer(
@@ -190,7 +190,7 @@ class IpmiDevice(Device):
                     password_file=self.params.password_file,
                 ),
                 remedy,
-                remove_known(refusal).strip("> "),
+                quote_trusted(refusal).strip("> "),
             )
         if any(phrase in result.said for phrase in _NO_RESPONSE_MESSAGES):
             return NoAnswer(msg("{name} does not answer", name=self.name), remedy, output)

@@ -22,7 +22,7 @@ from sundog.fence.parts.guest import CertificateFile, GuestLocked, GuestNotFound
 from sundog.fence.parts.https import HttpsServer, check_certificates, find_fastest
 from sundog.fence.parts.proxmox_api import ParameterRefused, ProxmoxApi, read_token_secret
 from sundog.messages import msg
-from sundog.system._known_secrets import quote_safely
+from sundog.system._trusted_output import quote_trusted
 from sundog.text import clean
 
 TITLE = "guest of Proxmox VE"
@@ -382,7 +382,7 @@ class ProxmoxDevice(Device):
             raise FenceFailed(
                 msg("{name}: the task '{action}' failed on {host}", name=self.name, action=action, host=guest.host),
                 msg("see the guest's task history in Proxmox"),
-                quote_safely(outcome, 300),
+                quote_trusted(outcome, 300),
             )
 
     def _guest_path(self, host: str) -> str:

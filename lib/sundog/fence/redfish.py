@@ -27,7 +27,7 @@ from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, Log
 from sundog.fence.parts.https import PinnedConnection
 from sundog.messages import msg, text_of
 from sundog.net import bounded_http, pinned_tls
-from sundog.system._known_secrets import quote_safely
+from sundog.system._trusted_output import quote_trusted
 
 TITLE = "controller by Redfish"
 EXAMPLE = (
@@ -412,7 +412,7 @@ class RedfishDevice(Device):
             raise FenceFailed(
                 msg("{name} answers {path} with something that is not a JSON object", name=self.name, path=path),
                 msg("check that it is a Redfish service"),
-                quote_safely(text, 60),
+                quote_trusted(text, 60),
             )
         return document
 
@@ -465,4 +465,4 @@ def _error_message(text: bytes) -> str:
         [_as_mapping(item).get("Message") for item in extended_info] if isinstance(extended_info, list) else []
     )
     messages = [item for item in (*parts, error.get("message")) if isinstance(item, str) and item]
-    return quote_safely(" ".join(messages[: len(parts)] or messages), 400) or quote_safely(text, 200)
+    return quote_trusted(" ".join(messages[: len(parts)] or messages), 400) or quote_trusted(text, 200)

@@ -45,6 +45,7 @@ from sundog.monitor.parts.check_errors import (
 )
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.connection_pool import ConnectionPool
+from sundog.system._secret_scope import secrets_of
 from sundog.unavailability import Unavailability
 
 if TYPE_CHECKING:
@@ -93,7 +94,10 @@ def ask(
     call.on_resolved = on_resolved
     check = MONITORS.hook(type_name, f"ask_on_{platform}") or MONITORS.module(type_name).ask
     try:
-        summary = check_as_configured(check, params, call, bool(MONITORS.hook(type_name, "BLOCKS_FAILED_HANDSHAKES")))
+        with secrets_of(type_name, params, zone):
+            summary = check_as_configured(
+                check, params, call, bool(MONITORS.hook(type_name, "BLOCKS_FAILED_HANDSHAKES"))
+            )
     except CheckFailed as error:
         return State(Condition.FAILED, error.what, warning=call.warning)
     except CheckInconclusive as error:

@@ -25,6 +25,7 @@ from sundog.resource import module
 from sundog.solaris.host import Host
 from sundog.solaris.process_contracts import STOPPED
 from sundog.system._known_secrets import quote_safely
+from sundog.system._secret_scope import secrets_of
 from sundog.system.run import CommandResult, Run, run
 
 STATE_BY_CONDITION = {Condition.ONLINE: GOOD, Condition.OFFLINE: BAD, Condition.FAILED: BAD, Condition.UNKNOWN: UNKNOWN}
@@ -110,7 +111,8 @@ def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[Connec
         check = getattr(kind, "second_look", None) if order.kind == SECONDARY else kind.probe
         if check is None:
             return ProbeOutcome(ProbeResult(UNKNOWN, msg("the type has no secondary check")), host.newest, None)
-        state = check(host, params)
+        with secrets_of(order.spec.type, params):
+            state = check(host, params)
         # The secondary check finds problems that waiting does not fix, such as stopped processes, so it allows no
         # startup time.
         settles_s = kind.settles_s(params) if hasattr(kind, "settles_s") and order.kind != SECONDARY else 0.0
@@ -148,12 +150,19 @@ def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[Connec
         result = ProbeResult(
             UNKNOWN,
             msg(
-                "the probe of type {type} is defective: {error}", type=order.spec.type, error=quote_safely(repr(error))
+                "the probe of type {type} is defective: {error}",
+                type=order.spec.type,
+                error=_quote_defect(order.spec, error),
             ),
         )
     if host.timed_out and result.state != GOOD:
         result = result._replace(timed_out=True)
     return ProbeOutcome(name_failed_service(answers, order, result), host.newest, resource_identity)
+
+
+def _quote_defect(spec: CheckSpec, error: Exception) -> str:
+    with secrets_of(spec.type, spec.params, spec.zone):
+        return quote_safely(repr(error))
 
 
 def _build_params(kind: Any, spec: CheckSpec) -> Any:
@@ -183,7 +192,7 @@ def _run_monitor(order: CheckOrder, reserve: Optional[ConnectionPool]) -> ProbeR
     except Exception as error:  # noqa: BLE001  # a defect in one type must not stop the checks of all others
         return ProbeResult(
             UNKNOWN,
-            msg("the monitor type {type} is defective: {error}", type=spec.type, error=quote_safely(repr(error))),
+            msg("the monitor type {type} is defective: {error}", type=spec.type, error=_quote_defect(spec, error)),
         )
     state = STATE_BY_CONDITION[result.condition]
     return ProbeResult(

@@ -51,6 +51,7 @@ from sundog.solaris.host import Host
 from sundog.solaris.process_contracts import STOPPED
 from sundog.system import process
 from sundog.system._known_secrets import remove_known
+from sundog.system._secret_scope import secrets_of
 from sundog.system.log import log
 from sundog.system.process import wait as wait
 from sundog.system.run import CommandFailed, CommandResult
@@ -584,7 +585,9 @@ def probe(host: Host, params: Params) -> State:
         if params.zone and state.condition is Condition.OFFLINE:
             return state
     result = _run_probe(host, params, params.probe)
-    lines = f"{remove_known(result.err)}\n{remove_known(result.out)}".splitlines()
+    with secrets_of("exec", params):
+        lines = f"{remove_known(result.err)}\n{remove_known(result.out)}".splitlines()
+        reason = find_unavailable_reason(result.said)
     output = clean(next((line for line in lines if line.strip()), ""), MAX_PROBE_OUTPUT)
     if result.flooded:
         return State(Condition.UNKNOWN, msg("the probe command prints too much output: {output}", output=output))
@@ -596,7 +599,6 @@ def probe(host: Host, params: Params) -> State:
         )
     if result.rc == 0:
         state = State(Condition.ONLINE, output)
-        reason = find_unavailable_reason(result.said)
         return state.as_unavailable("reported", reason) if reason else state
     if error_class_for(result.rc) is CommandRefused:
         return State(

@@ -28,7 +28,7 @@ from sundog.directories import make_directory
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import msg, strerror
 from sundog.secret.validation import MAX_BYTES, is_name
-from sundog.system._known_secrets import parse_values, remember
+from sundog.system._known_secrets import refresh
 
 VAR = "/var/sundog"
 MAX_SECRETS = 200
@@ -157,12 +157,12 @@ class SecretStore:
 
     def _record_earlier_values(self, name: str, previous: Optional[SecretVersion], salt: str) -> None:
         """Record the version that is about to be replaced, and the file's text, which may have been written by hand."""
+        refresh()  # A running program may still print the present value.
         values = self._read_earlier_values(name)
         if previous is not None and previous.digest:
             values.append((previous.salt, previous.digest))
         with contextlib.suppress(OSError):
             text = self._read_file(name)[0]
-            remember(parse_values(text.encode()))  # A running program may still print it.
             if not _is_among(text, values):
                 values.append((salt, _digest(salt, text)))
         if values:

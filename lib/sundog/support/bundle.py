@@ -23,6 +23,7 @@ from sundog.secret import redaction
 from sundog.support.coordinator_client import DiagnosticClient, SilentClient
 from sundog.support.message_id_removal import without_message_ids
 from sundog.system._untrusted import read_end
+from sundog.system._whole_lines import keep_end
 from sundog.system.run import run as run_command
 from sundog.terminal import formatting
 
@@ -197,9 +198,9 @@ def host_check_text() -> str:
 
 
 def read_file(path: str, max_bytes: int = 0) -> str:
-    """Read a file, or only its last `max_bytes` bytes. Raises OSError."""
+    """Read a file, or only the whole lines in its last `max_bytes` bytes. Raises OSError."""
     if max_bytes:
-        return read_end(path, max_bytes).decode("utf-8", "replace")
+        return keep_end(read_end(path, max_bytes + 1), max_bytes)
     with open(path, "rb") as file:
         return file.read().decode("utf-8", "replace")
 

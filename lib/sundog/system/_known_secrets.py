@@ -4,7 +4,10 @@ A process knows the private files in /etc/sundog and each password that it has r
 has seen earlier, because a program may still use one. Only quoted output passes here, never Sundog's own words or
 output that is parsed: a password may equal a name or a state.
 
-Remove secrets first, and cut or escape the text afterwards. SMF methods import this module, so it imports little.
+A removal confirms the text to its author. So only whole secrets match, and only those of the current scope
+(_secret_scope.py). Remove secrets first, and cut or escape the text afterwards; an earlier cut keeps whole lines.
+
+SMF methods import this module, so it imports little.
 """
 
 from __future__ import annotations
@@ -13,6 +16,8 @@ import os
 import stat
 
 from sundog.messages import Message, edit
+from sundog.system._secret_scope import CURRENT_SCOPE, SENT_TEXT
+from sundog.system._whole_lines import keep_start
 from sundog.text import DEFAULT_LIMIT, clean, printable
 
 TYPE_CHECKING = False
@@ -28,19 +33,16 @@ SEARCHED_LENGTH = 64 << 10
 #: The later lines of a file include headings and brackets.
 _MIN_LATER_LINE_LENGTH = 8
 _MAX_EARLIER_VALUES = 2000
-#: A size limit may have cut a text of this length, in the middle of a secret.
-_MAY_BE_CUT_LENGTH = 1000
 _SECRET_KEYWORDS = ("pass", "pwd", "secret", "token", "key")
 
 _files: dict[str, tuple[object, list[str]]] = {}  # by path: the file's identity and its values
-_remembered: dict[str, None] = {}  # the oldest first
+_remembered: dict[str, set[str]] = {}  # the files that have had each value, the oldest value first
 _spellings: dict[str, set[str]] = {}
 
 
 def quote_safely(output: str | bytes, limit: int = DEFAULT_LIMIT, secrets: Iterable[str] = ()) -> str:
     """Return output as `text.clean` does, without the known secrets."""
-    start = output if isinstance(output, Message) else output[:SEARCHED_LENGTH]
-    text = start.decode("utf-8", "replace") if isinstance(start, bytes) else start
+    text = output if isinstance(output, Message) else keep_start(output, SEARCHED_LENGTH)
     return clean(remove_known(text), limit, secrets)
 
 
@@ -51,26 +53,33 @@ def remove_known(output: str) -> str:
 
 def remove_known_from_quotations(message: str) -> str:
     """Return another process's message without known secrets in its `{output}`. That process may know fewer."""
-    for output in _find_quotations(message):
+    for output in find_quotations(message):
         without = remove_known(output)
         message = edit(message, lambda part: part.replace(output, without))  # noqa: B023 (called at once)
     return message
 
 
-def _find_quotations(text: object) -> Iterator[str]:
+def find_quotations(text: object) -> Iterator[str]:
     if isinstance(text, Message):
         output = text.arguments.get("output")
         if isinstance(output, str) and output:
             yield output
         for inner in (*text.parts, *text.arguments.values()):
-            yield from _find_quotations(inner)
+            yield from find_quotations(inner)
 
 
 def remember(values: Iterable[str]) -> None:
-    """Keep these values secret for as long as the process runs."""
+    """Keep these values secret for as long as the process runs. They also belong to the current scope."""
+    passwords = list(values)
+    _remember_from("", passwords)
+    scope = CURRENT_SCOPE.get()
+    if scope is not None:
+        scope.passwords.update(passwords)
+
+
+def _remember_from(path: str, values: Iterable[str]) -> None:
     for value in values:
-        _remembered.pop(value, None)
-        _remembered[value] = None
+        _remembered[value] = {path, *_remembered.pop(value, ())}
     for value in list(_remembered)[:-_MAX_EARLIER_VALUES]:
         _remembered.pop(value, None)
         _spellings.pop(value, None)
@@ -89,17 +98,33 @@ def refresh() -> None:
             identity = (info.st_ino, info.st_ctime_ns, info.st_size)
             earlier_identity, earlier_values = _files.get(path, (None, []))
             if identity != earlier_identity:
-                remember(earlier_values)
+                _remember_from(path, earlier_values)
                 _files[path] = identity, read_values(path, info)
         except OSError:
             continue
 
 
 def list_known() -> list[str]:
-    """Return every spelling of every known secret."""
+    """Return every spelling of every known secret in the current scope."""
+    scope = CURRENT_SCOPE.get()
+    if scope is None:
+        return []
     refresh()
-    values = {*list(_remembered), *(value for _, of_file in list(_files.values()) for value in of_file)}
-    return [spelling for value in values for spelling in spell(value)]
+    named = _find_named_files(scope.settings)
+    values = set(scope.passwords)
+    for value, paths in _remembered.copy().items():
+        if scope.has_all or paths & named:
+            values.add(value)
+    for path, (_, of_file) in _files.copy().items():
+        if scope.has_all or path in named:
+            values.update(of_file)
+    return [spelling for value in values for spelling in spell(value) if spelling not in SENT_TEXT.get()]
+
+
+def _find_named_files(settings: str) -> set[str]:
+    import re
+
+    return set(re.findall(rf"{re.escape(DIRECTORY)}/[\w.-]+", settings))
 
 
 def read_values(path: str, info: os.stat_result) -> list[str]:
@@ -160,7 +185,7 @@ def _encode(value: str) -> Iterator[str]:
 
 
 def remove(text: str, secrets: Iterable[str]) -> str:
-    """Return `text` with REMOVED in place of each of `secrets`, also where they overlap or the text was cut."""
+    """Return `text` with REMOVED in place of each of `secrets`, also where they overlap."""
     known = [secret for secret in secrets if secret]
     if not known:
         return text
@@ -186,15 +211,10 @@ def _replace_spans(text: str, secrets: list[str]) -> str:
 
 
 def _find_spans(text: str, secret: str) -> Iterator[tuple[int, int]]:
-    """Yield the start and end of each occurrence of the secret, and of a part of it at either end of a long text."""
+    """Yield the start and end of each occurrence of the secret."""
     offset = REMOVED.find(secret)
     start = text.find(secret)
     while start >= 0:
         if not 0 <= offset <= start or not text.startswith(REMOVED, start - offset):
             yield start, start + len(secret)
         start = text.find(secret, start + 1)
-    for length in range(MIN_SECRET_LENGTH, len(secret)) if len(text) >= _MAY_BE_CUT_LENGTH else ():
-        if text.startswith(secret[-length:]):
-            yield 0, length
-        if text.endswith(secret[:length]):
-            yield len(text) - length, len(text)

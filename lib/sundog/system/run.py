@@ -14,6 +14,7 @@ from typing import Callable, Mapping, NamedTuple, Optional, Sequence
 from sundog.errors import CHECK_MEMORY, SundogError
 from sundog.messages import msg, strerror
 from sundog.system import _known_secrets, _untrusted, host_speed, process, stuck_processes
+from sundog.system._whole_lines import keep_end, keep_start
 from sundog.text import DEFAULT_LIMIT, clean
 
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin", "LC_ALL": "C"}
@@ -54,7 +55,7 @@ class CommandResult(NamedTuple):
     def last_line(self) -> str:
         """The last line of the error output, or else of the standard output, without known secrets, for a message."""
         output = self.err.rstrip() or self.out.rstrip()
-        text = _known_secrets.remove_known(output[-_known_secrets.SEARCHED_LENGTH :])
+        text = _known_secrets.remove_known(keep_end(output, _known_secrets.SEARCHED_LENGTH))
         line = text[max(text.rfind("\n"), text.rfind("\r")) + 1 :].strip()
         return line if line.isprintable() and len(line) <= DEFAULT_LIMIT else clean(line)
 
@@ -173,7 +174,7 @@ def _append_end(parts: list[bytes], end: bytes, kept_bytes: int) -> None:
     """Add the end of a stream to its beginning. The lines at a gap are dropped, because half a secret is not known."""
     if len(end) > kept_bytes:
         beginning = b"".join(parts)
-        parts[:] = [beginning.rpartition(b"\n")[0] or beginning, b"\n...\n"]
+        parts[:] = [beginning.rpartition(b"\n")[0], b"\n...\n"]
         end = end.partition(b"\n")[2]
     parts.append(end)
 
@@ -182,7 +183,7 @@ def _decode(parts: list[bytes], flooded: bool) -> str:
     """Return the text of a stream, and free its parts. After a flood, the beginning is enough for an error."""
     data = b"".join(parts)
     parts.clear()
-    return (data[:_MIN_PIECE_BYTES] if flooded else data).decode("utf-8", "replace")
+    return keep_start(data, _MIN_PIECE_BYTES if flooded else len(data))
 
 
 def _check_stuck_limit(argv: Sequence[str]) -> None:

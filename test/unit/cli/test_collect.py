@@ -100,7 +100,7 @@ def test_bundle_has_all_parts_and_no_secret(host, coordinator, sundog):  # noqa:
     }
     assert "leader n1" in found["status.txt"] and "was asked with (removed) and (removed)" in found["journal"]
     log = found["log/system-sundog-coordinator:default.log"]
-    assert log.endswith("the end\n") and len(log) == 256 << 10
+    assert log == "the end\n"  # the long line before it was cut
     assert "hunter2" not in "".join(found.values()) and "key" not in found
 
 

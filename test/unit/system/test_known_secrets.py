@@ -1,4 +1,4 @@
-"""Known secrets are removed from all quoted output, in any spelling, and wherever the output is cut."""
+"""Known secrets are removed from the output of root's commands, in any spelling, and wherever the output is cut."""
 
 import base64
 import json
@@ -21,6 +21,7 @@ from sundog.scripts.unavailable_line import find_unavailable_reason
 from sundog.secret.store import SecretStore
 from sundog.system import _known_secrets
 from sundog.system._known_secrets import REMOVED, quote_safely, remove, remove_known, remove_known_from_quotations
+from sundog.system._secret_scope import all_secrets
 from sundog.system.run import CommandFailed, run
 
 SECRET = "Kqv Zw'Xr\"T/bän&MsLd"
@@ -31,7 +32,8 @@ def store(tmp_path, monkeypatch):
     monkeypatch.setattr(_known_secrets, "DIRECTORY", str(tmp_path / "etc"))
     made = SecretStore(str(tmp_path / "etc"), str(tmp_path / "var"))
     made.change("db", SECRET, "root")
-    return made
+    with all_secrets():
+        yield made
 
 
 def failing(output):
@@ -80,8 +82,22 @@ def test_secret_is_removed_in_other_spellings(store, printed):
     assert quote_safely(printed).strip("b'\"") == REMOVED
 
 
-def test_parts_at_the_ends_of_a_cut_output_are_removed(store):
-    assert remove_known(f"{SECRET[5:]}{'-' * 4000}{SECRET[:9]}") == f"{REMOVED}{'-' * 4000}{REMOVED}"
+def test_part_of_a_secret_is_not_confirmed(store):
+    output = f"{SECRET[5:]}{'-' * 4000}{SECRET[:9]}"
+    assert remove_known(output) == output
+
+
+@pytest.mark.parametrize("quoter, limit", [(quote_safely, _known_secrets.SEARCHED_LENGTH), (quote_output, 8192)])
+@pytest.mark.parametrize("text", [SECRET, "any other long text"])
+def test_line_that_is_cut_before_the_search_is_dropped(store, quoter, limit, text):
+    assert quoter("first\n".ljust(limit - 9) + text).strip("'") == "first"
+
+
+@pytest.mark.parametrize("most", [None, 5000, 1 << 20])
+@pytest.mark.parametrize("blanks", [4090, (32 << 10) - 6])
+def test_line_that_is_cut_from_the_output_of_a_command_is_dropped(store, most, blanks):
+    script = f"printf '%{blanks}s%s%65526s' '' {shlex.quote(SECRET)} ."
+    assert run(["/bin/sh", "-c", script], timeout_s=30, most=most).last_line in ("", "...")
 
 
 def test_overlapping_secrets_leave_nothing_and_a_second_pass_changes_nothing():
@@ -106,7 +122,7 @@ def test_secret_that_is_replaced_while_a_command_runs_is_removed(store):
     assert (result.out, result.last_line) == (f"{SECRET}\n", REMOVED)
 
 
-def test_password_from_another_directory_is_known_once_it_was_read(tmp_path):
+def test_password_from_another_directory_is_known_once_it_was_read(store, tmp_path):
     (tmp_path / "password").write_text("elsewhere\n")
     (tmp_path / "password").chmod(0o600)
     assert remove_known(read_password(str(tmp_path / "password"))) == REMOVED

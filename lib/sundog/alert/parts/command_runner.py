@@ -6,6 +6,7 @@ from typing import Sequence
 from sundog.alert.parts.reply_quoting import WITHHELD, reveals_secret
 from sundog.errors import SundogError
 from sundog.messages import msg
+from sundog.system._trusted_output import quote_trusted_last_line
 from sundog.system.run import run
 from sundog.text import MASK, clean
 
@@ -45,7 +46,7 @@ def run_to_success(name: str, argv: Sequence[str], input: str, timeout_s: float,
         if result.timed_out
         else msg("the command {name} ended with status {status}", name=name, status=result.rc)
     )
-    line = clean(result.last_line, _SEARCHED_CHARACTERS)
+    line = clean(quote_trusted_last_line(result), _SEARCHED_CHARACTERS)
     if line and reveals_secret(line, secrets):
         raise SundogError(outcome, WITHHELD)
     line = re.sub(_SECRETS_IN_OUTPUT, lambda found: (found[1] or "") + MASK, line)

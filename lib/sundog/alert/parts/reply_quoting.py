@@ -13,7 +13,8 @@ from typing import Iterable, Iterator, Union
 from urllib.parse import unquote
 
 from sundog.messages import msg
-from sundog.system._known_secrets import quote_safely
+from sundog.system._secret_scope import SENT_TEXT
+from sundog.system._trusted_output import quote_trusted
 from sundog.text import clean
 
 WITHHELD = msg("its answer is not shown, because it may repeat a secret")
@@ -32,18 +33,23 @@ def quote_answer(answer: Union[bytes, str], secrets: Iterable[str] = ()) -> str:
         return ""
     if reveals_secret(text, secrets):
         return WITHHELD
-    return msg("it says: {output}", output=quote_safely(answer, _QUOTED_CHARACTERS))
+    return msg("it says: {output}", output=quote_trusted(answer, _QUOTED_CHARACTERS))
 
 
 def reveals_secret(text: str, secrets: Iterable[str]) -> bool:
     pieces = {piece for secret in secrets if secret for piece in _pieces(secret)}
     if not pieces:
         return False
+    repeated = _find_pieces(SENT_TEXT.get(), pieces - {""})
+    return bool(_find_pieces(text, pieces - repeated))
+
+
+def _find_pieces(text: str, pieces: set[str]) -> set[str]:
     readings = latest = {text}
     for _ in range(_DEPTH):
         latest = {decoded for reading in latest for decoded in _decodings(reading)} - readings
         readings = readings | latest
-    return any(piece in letters for letters in map(_letters, readings) for piece in pieces)
+    return {piece for letters in map(_letters, readings) for piece in pieces if piece in letters}
 
 
 def _letters(text: str) -> str:

@@ -27,7 +27,7 @@ from sundog.health.problem import join_names
 from sundog.kinds import FENCES
 from sundog.messages import msg
 from sundog.secret.credential_files import credential_files_of
-from sundog.system._known_secrets import quote_safely
+from sundog.system._trusted_output import quote_trusted
 from sundog.system.async_wait import wait_for
 from sundog.system.run import CommandNotRun
 
@@ -182,7 +182,7 @@ class DeviceAccess:
                 msg(
                     "{device} cannot be used: {error} in {filename}, line {lineno}",
                     device=level_label(level),
-                    error=quote_safely(repr(error)),
+                    error=quote_trusted(repr(error)),
                     filename=frame.filename,
                     lineno=frame.lineno,
                 ),

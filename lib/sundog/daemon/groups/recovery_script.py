@@ -17,6 +17,7 @@ from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.scripts.shell_line import shell_line
 from sundog.scripts.variables import ScriptVariables
+from sundog.system._trusted_output import quote_trusted_last_line
 from sundog.system.run import CommandResult, run
 
 SHELL = "/bin/sh"
@@ -108,7 +109,7 @@ async def run_script(
 def _describe_failure(result: CommandResult) -> str:
     if result.ok:
         return ""
-    output = msg(" (output: {output})", output=result.last_line) if result.last_line else ""
+    output = msg(" (output: {output})", output=quote_trusted_last_line(result)) if result.last_line else ""
     return (
         msg("timed out after {script_timeout_s:g} s{output}", script_timeout_s=SCRIPT_TIMEOUT_S, output=output)
         if result.timed_out

@@ -9,7 +9,8 @@ from typing import Any
 from sundog.core.messages import check_result
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.messages import msg
-from sundog.system._known_secrets import remove_known_from_quotations
+from sundog.system._known_secrets import find_quotations, remove_known_from_quotations
+from sundog.system._secret_scope import SecretScope, secrets_of
 
 
 async def grant_permit(call: ClientCall, group: str, resource: str) -> Answer:
@@ -46,7 +47,9 @@ async def receive_outcome(
         call.daemon.record_identities(group, known)
     if ok and method == "start":
         await call.daemon.record_devices(group, fmri)
-    error = remove_known_from_quotations(error)  # A method has not seen the values that were replaced before it began.
+    if any(find_quotations(error)):  # A method has not seen the values that were replaced before it began.
+        with _find_secret_scope(call, group, fmri):
+            error = remove_known_from_quotations(error)
     may_retry = call.daemon.record_outcome(
         fmri,
         group,
@@ -56,6 +59,15 @@ async def receive_outcome(
         refused,
     )
     return {"ok": True, **({"again": False} if may_retry is False else {})}
+
+
+def _find_secret_scope(call: ClientCall, group: str, fmri: str) -> SecretScope:
+    configured = call.daemon.rollout.cluster.groups.get(group)
+    unit = call.daemon.execution.find_unit(fmri)
+    for resource in configured.resources if configured else ():
+        if resource.unit(group) == unit:
+            return secrets_of(resource.type, resource.params)
+    return SecretScope()
 
 
 async def stream_health_checks(call: ClientCall) -> None:

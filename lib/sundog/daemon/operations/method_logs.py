@@ -8,7 +8,7 @@ from typing import Collection, Iterable, Iterator, Sequence
 
 from sundog.config.fields import Command
 from sundog.config.install import DIRECTORY
-from sundog.config.model import Group
+from sundog.config.model import Group, Resource
 from sundog.control.replies.groups import MethodLog
 from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED, GroupEntry
 from sundog.core.messages.check_result import BAD, UNKNOWN
@@ -21,7 +21,9 @@ from sundog.messages import msg, strerror
 from sundog.platforms.service_manager import FailedRun, ServiceManager
 from sundog.resource import by_hook
 from sundog.secret import redaction
-from sundog.system._known_secrets import list_known, remove, remove_known
+from sundog.system._known_secrets import list_known, remove
+from sundog.system._secret_scope import secrets_of
+from sundog.system._whole_lines import keep_end
 from sundog.system.async_wait import wait_for
 from sundog.text import printable, shorten
 
@@ -131,46 +133,42 @@ def read_logs(
         if wants_output:
             source, output = manager.read_output(service or manager.name_of(unit))
             if any(line.strip() and not line.startswith("sundog: ") for line in output.splitlines()):
-                found.append((resource.name, source, FailedRun(OUTPUT, "", "", output)))
-        found += [(resource.name, log.source, run) for run in log.failed_runs]
-    secrets = _find_secrets(group) if found else []
+                found.append((resource, source, FailedRun(OUTPUT, "", "", output)))
+        found += [(resource, log.source, run) for run in log.failed_runs]
+    secrets = {resource.name: _find_secrets(group, resource) for resource, _, _ in found}
     return [
         {
             "node": node,
-            "resource": name,
+            "resource": resource.name,
             "method": run.method,
             "logged": run.time,
-            "result": shorten(printable(remove_known(run.result)), MAX_LINE_LENGTH),
-            "lines": _last_lines(run.output, secrets),
+            "result": shorten(printable(remove(run.result, secrets[resource.name])), MAX_LINE_LENGTH),
+            "lines": _last_lines(run.output, secrets[resource.name]),
             "file": path,
         }
-        for name, path, run in found
+        for resource, path, run in found
     ]
 
 
 def _last_lines(output: str, secrets: Sequence[str]) -> list[str]:
     output = output.replace("\r\n", "\n").replace("\r", "\n")  # A progress bar would be one endless line.
-    if len(output) > _MAX_OUTPUT_LENGTH:
-        # The rest of a line that was cut could be a secret without its keyword.
-        output = output[-_MAX_OUTPUT_LENGTH:].partition("\n")[2]
+    output = keep_end(output, _MAX_OUTPUT_LENGTH)
     lines = redaction.redact(printable(remove(output, secrets), keep="\n"), secrets).splitlines()
     return [shorten(line.rstrip(), MAX_LINE_LENGTH) for line in lines if line.strip()][-MAX_LINES:]
 
 
-def _find_secrets(group: Group) -> list[str]:
-    """Return the stored passwords, and the group's command lines with arguments, which a shell may echo."""
-    commands = [
-        str(value)
-        for resource in group.resources
-        for value in resource.param_values
-        if isinstance(value, Command) and len(value.split()) > 1
-    ]
-    return [*commands, *list_known(), *redaction.read_secrets([*glob.glob(f"{DIRECTORY}/*"), *_password_files(group)])]
+def _find_secrets(group: Group, resource: Resource) -> list[str]:
+    """Return the resource's secrets, and its command lines with arguments, which a shell may echo."""
+    commands = [str(value) for value in resource.param_values if isinstance(value, Command) and len(value.split()) > 1]
+    with secrets_of(resource.type, resource.params) as scope:
+        stored = glob.glob(f"{DIRECTORY}/*") if scope.has_all else []  # list_known follows no link
+        return [*commands, *list_known(), *redaction.read_secrets([*stored, *_password_files(group, resource)])]
 
 
-def _password_files(group: Group) -> Iterator[str]:
-    """Yield the files that the group names as passwords. Other paths may be on storage that hangs."""
-    for params in (*(one.params for one in group.resources), *(one.params for one in group.monitors)):
+def _password_files(group: Group, resource: Resource) -> Iterator[str]:
+    """Yield the files that the resource and its monitors name as passwords. Other paths may be on hung storage."""
+    monitors = [monitor for monitor in group.monitors if monitor.resource == resource.name]
+    for params in (resource.params, *(monitor.params for monitor in monitors)):
         for key in ("password_file", "key_file", "secrets"):
             value = getattr(params, key, None) or ()
             for item in value if isinstance(value, tuple) else (value,):

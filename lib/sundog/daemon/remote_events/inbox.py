@@ -27,6 +27,7 @@ from sundog.errors import SundogError
 from sundog.json_types import Answer
 from sundog.messages import join, msg
 from sundog.peer_requests import PeerClient
+from sundog.system._trusted_output import quote_trusted_last_line
 from sundog.system.run import CommandResult, run
 from sundog.text import clean, shorten_message
 
@@ -218,7 +219,7 @@ class EventInbox:
             return ""
         if not result.last_line:
             return msg("status {rc}", rc=result.rc)
-        return clean(msg("status {rc} {output}", rc=result.rc, output=result.last_line), 300)
+        return clean(msg("status {rc} {output}", rc=result.rc, output=quote_trusted_last_line(result)), 300)
 
     async def _restart_resource(self, record: EventRecord, resource: str) -> str:
         ended = self._daemon.requested_restarts.begin(

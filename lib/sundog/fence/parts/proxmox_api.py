@@ -8,7 +8,7 @@ from urllib.parse import urlencode
 from sundog.fence.parts.device import FenceFailed, LoginRefused, NoAnswer, read_password
 from sundog.fence.parts.https import HttpsServer, Response
 from sundog.messages import msg
-from sundog.system._known_secrets import quote_safely
+from sundog.system._trusted_output import quote_trusted
 
 #: A host forwards a request for a guest to the guest's host, and reports a failure to do so with these statuses.
 _FORWARDING_FAILURES = range(595, 600)
@@ -69,14 +69,14 @@ class ProxmoxApi(NamedTuple):
                     path=path,
                 ),
                 msg("check that it is a Proxmox VE host"),
-                quote_safely(response.body, 60),
+                quote_trusted(response.body, 60),
             )
         return data
 
     def _describe_refusal(self, request: str, response: Response) -> FenceFailed:
         name, host = self.server.name, self.server.host
         # All versions put the cause into the reason phrase. Only recent ones repeat it in the body.
-        detail = msg("status {status} {output}", status=response.status, output=quote_safely(response.reason, 300))
+        detail = msg("status {status} {output}", status=response.status, output=quote_trusted(response.reason, 300))
         if response.status == 401:
             return LoginRefused(
                 msg(

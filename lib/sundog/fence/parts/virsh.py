@@ -10,6 +10,7 @@ from typing import NamedTuple, Optional
 from sundog.fence.parts.device import FenceFailed, LoginRefused, NoAnswer
 from sundog.fence.parts.guest import GuestLocked, uuid_spellings
 from sundog.messages import msg
+from sundog.system._trusted_output import quote_trusted_last_line
 from sundog.system.run import CommandResult, Run
 
 SSH = "/usr/bin/ssh"
@@ -95,7 +96,7 @@ class Virsh(NamedTuple):
         return result
 
     def _to_error(self, result: CommandResult) -> FenceFailed:
-        output = result.last_line or None
+        output = quote_trusted_last_line(result) or None
         if result.rc == _SSH_FAILED and "Host key verification failed" in result.err:
             return FenceFailed(
                 msg(

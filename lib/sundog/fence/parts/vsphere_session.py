@@ -14,7 +14,7 @@ from xml.etree.ElementTree import Element
 from sundog.fence.parts.device import FenceFailed, LoginRefused, NoAnswer, read_password
 from sundog.fence.parts.https import HttpsServer, Response
 from sundog.messages import msg
-from sundog.system._known_secrets import quote_safely
+from sundog.system._trusted_output import quote_trusted
 from sundog.text import clean
 
 _ENVELOPE = (
@@ -35,7 +35,7 @@ class VsphereFault(FenceFailed):
     def __init__(self, server: HttpsServer, fault: Optional[Element], message: str) -> None:
         fault = Element("Unknown") if fault is None else fault
         self.kind = fault.get(_XSI_TYPE, fault.tag.removesuffix("Fault")).rpartition(":")[2]
-        self.details = {child.tag: quote_safely(child.text or "", 200) for child in fault}
+        self.details = {child.tag: quote_trusted(child.text or "", 200) for child in fault}
         super().__init__(
             msg(
                 "{name}: {host} reports the fault {kind}",
@@ -44,7 +44,7 @@ class VsphereFault(FenceFailed):
                 kind=clean(self.kind, 60),
             ),
             msg("see the guest's tasks and events in the vSphere Client"),
-            quote_safely(message, 400) or None,
+            quote_trusted(message, 400) or None,
         )
 
 
@@ -200,7 +200,7 @@ def parse_soap_reply(server: HttpsServer, method: str, response: Response) -> El
                 method=method,
             ),
             msg("check that it is a vCenter or an ESXi host, and that its services are running"),
-            quote_safely(f"HTTP {response.status} {response.reason}", 100),
+            quote_trusted(f"HTTP {response.status} {response.reason}", 100),
         )
     # The property collector reports an expired session or a missing privilege inside a successful reply.
     missing = reply.find("returnval/objects/missingSet/fault")

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Optional, Union
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.system._known_secrets import remove_known
+from sundog.system._whole_lines import keep_start
 from sundog.text import masked, printable, shorten
 
 if TYPE_CHECKING:
@@ -56,8 +57,7 @@ class CertificateUntrusted(SundogError):
 
 def quote_output(received: Union[bytes, str]) -> str:
     """Return server output quoted for a message: printable, shortened, and with secrets masked."""
-    start = received[:_MAX_SCANNED_LENGTH]
-    text = start.decode("utf-8", "replace") if isinstance(start, bytes) else start
+    text = keep_start(received, _MAX_SCANNED_LENGTH)
     return f"'{shorten(masked(printable(remove_known(text)).strip()), MAX_QUOTE_LENGTH)}'"
 
 

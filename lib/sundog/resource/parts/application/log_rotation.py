@@ -11,6 +11,7 @@ from fnmatch import fnmatchcase
 from sundog.errors import SundogError
 from sundog.resource.parts.application.shell import ServerShell
 from sundog.solaris.host import Host
+from sundog.system._whole_lines import keep_end
 from sundog.system.log import log
 
 LOG_PATTERN = "/var/log/sundog-*.log"
@@ -65,6 +66,8 @@ def ensure_rotation(host: Host, zone: str, log_file: str, deadline: float) -> No
 
 def read_rotated_end(shell: ServerShell, path: str, count: int) -> str:
     """Return about the last `count` bytes of a log, which continues PATH.0 if it is shorter."""
-    text = shell.read_end(path, count)
-    missing = count - len(text.encode())
-    return shell.read_end(f"{path}.0", missing) + text if missing > 0 else text
+    text = shell.read_end(path, count + 1)
+    missing = count + 1 - len(text.encode())
+    if missing > 0:
+        text = shell.read_end(f"{path}.0", missing) + text
+    return keep_end(text.encode(), count)

@@ -7,6 +7,7 @@ from sundog.errors import SundogError
 from sundog.messages import join, msg
 from sundog.resource.parts.application.server import Application, ServerSetup
 from sundog.system._known_secrets import remove_known
+from sundog.system._whole_lines import keep_end
 from sundog.text import clean
 
 #: This much of each log is searched.
@@ -60,9 +61,10 @@ def read_since(server: Application, setup: ServerSetup, before: Mapping[str, int
         # A start saves its setup in the run directory just before it launches the server.
         if size < start or server.shell.script('[ "$1.0" -nt "$2" ]', path, server.run_directory).ok:
             _, rotated_size = server.shell.read_owner_and_size(f"{path}.0") or (0, 0)
-            text = read_end(f"{path}.0", min(rotated_size - start, READ_BYTES - size))
+            text = read_end(f"{path}.0", min(rotated_size - start, READ_BYTES + 1 - size))
             start = 0
-        texts.append(text + read_end(path, min(size - start, READ_BYTES)))
+        text += read_end(path, min(size - start, READ_BYTES + 1))
+        texts.append(keep_end(text.encode(), READ_BYTES))
     return "\n".join(filter(None, texts))
 
 
@@ -73,7 +75,7 @@ def explain_failure(server: Application, problem: str, output: str, log: str = "
 
 def explain_from_output(server: Application, failure: str, output: str, log: str = "") -> ServerStartFailed:
     """Return an error that quotes the most telling line of `output`. `log` is the file that has the rest."""
-    lines = [line for line in output[-_SEARCHED_LENGTH:].splitlines() if line.strip()]
+    lines = [line for line in keep_end(output, _SEARCHED_LENGTH).splitlines() if line.strip()]
     errors = [index for index, line in enumerate(lines) if re.search(server.ERROR_LINE, line)]
     fallback = (
         msg("see {log} {where}", log=log, where=server.shell.where)

@@ -14,6 +14,7 @@ from sundog.resource.parts.application._path_access import DEFINE_CREATE_LOG
 from sundog.resource.parts.ocf._flooded_result import FloodedResult
 from sundog.resource.parts.ocf.exit_codes import ActionResult, OcfCode
 from sundog.system._known_secrets import quote_safely
+from sundog.system._secret_scope import secrets_of
 from sundog.system._untrusted import Reply, Report, find_limits
 from sundog.system.run import CommandFailed, CommandResult, run, spawn
 from sundog.text import format_bytes
@@ -63,8 +64,8 @@ _RUN = 'exec "$@"'
 _RUN_LOGGED = (
     f'{DEFINE_CREATE_LOG}(umask 77; create_log "$log" && echo "{_LOG_HEADER} $action at `date`" >>"$log") '
     f"2>/dev/null || {_RUN}; "
-    '"$@" >>"$log" 2>&1; s=$?; for f in "$log.0" "$log"; do tail -c 16000 "$f" || tail -16000c "$f"; done '
-    "2>/dev/null | tail -40 >&2; "
+    '"$@" >>"$log" 2>&1; s=$?; for f in "$log.0" "$log"; do { tail -c 16000 "$f" || tail -16000c "$f"; } | '
+    '{ [ -z "$(find "$f" -size +16000c)" ] || read -r cut_line; cat; }; done 2>/dev/null | tail -40 >&2; '
     '[ $s -lt 256 ] || s="$((s % 128 + 128))"; exit $s'
 )
 _SCRIPTS = {
@@ -122,7 +123,9 @@ class OcfAgent:
         else:
             start = partial(spawn, environment=environment)
             result = run(limits(argv), timeout_s=timeout_s, start=start)
-        reason = quote_safely(find_exit_reason(result), MAX_REASON_LENGTH, secrets.values())
+        with secrets_of("ocf", self.params) as scope:
+            scope.passwords.update(secrets.values())
+            reason = quote_safely(find_exit_reason(result), MAX_REASON_LENGTH, secrets.values())
         kind = FloodedResult if result.flooded else ActionResult
         return kind(self.name, action, None if result.timed_out else result.rc, reason, result.out, timeout_s)
 
