@@ -43,7 +43,10 @@ FS_IOC_SHUTDOWN = 0x8004587D  # FS_IOC_SHUTDOWN (linux/fs.h) flushes pending wri
 
 def main(argv: list[str]) -> int:
     if argv[:1] == ["-l"] and os.path.realpath(f"/proc/{os.getppid()}/exe") in ZFS_FUSE_COMMANDS:
-        os.execv("/bin/umount", ["umount", *argv])
+        named = mount_table.find_newest(mount_table.read(), point=argv[-1])
+        if named is None or named.kind != "zfs":  # zfs-fuse takes a loopback mount of a dataset for its own
+            os.execv("/bin/umount", ["umount", *argv])
+        argv = ["-f", *argv[1:]]
     try:
         pairs, operands = getopt.getopt(argv, "ao:Vf")
     except getopt.GetoptError as error:
@@ -121,22 +124,22 @@ def unmount_zfs(mounted: mount_table.MnttabEntry, by_force: bool) -> None:
     As on Solaris, the call returns when the file system is written and closed, so it can be destroyed at once.
     """
     served = ZfsFuseMounts()
-    try:
-        if mounted.device in mount_table.devices_in_zones():
-            raise OSError(errno.EBUSY, mounted.point)
-        linux.umount(mounted.place)
-    except OSError as error:
-        if not by_force or error.errno != errno.EBUSY:
-            raise
-        # A process that has a file open also keeps the file system open in zfs-fuse.
-        linux.umount(mounted.place, linux.MNT_DETACH)
+    if by_force:
+        # The dataset is released although vnodes are held, and their users get errors (zfs_vfsops.c, zfs_umount).
+        linux.umount(mounted.place, linux.MNT_DETACH | linux.MNT_FORCE)
+        served.wait_for_unmounts(1)
         return
+    if mounted.device in mount_table.devices_in_zones():
+        raise OSError(errno.EBUSY, mounted.point)
+    linux.umount(mounted.place)
     if all(other.device != mounted.device for other in mount_table.read()):
         served.wait_for_devices([mounted.device])
 
 
 def force_unmount(mounted: mount_table.MnttabEntry) -> None:
     """Force an unmount, after which processes with open files get EIO. Raise OSError on failure."""
+    if mounted.kind == "lofs":  # lofs_vfsops.c, lo_unmount
+        raise OSError(errno.ENOTSUP, mounted.point)
     if mounted.kind == "ufs":
         descriptor = os.open(mounted.place, os.O_RDONLY | os.O_DIRECTORY)
         try:

@@ -259,6 +259,9 @@ def export_or_destroy(argv: list[str]) -> int:
             time.sleep(0.5)
         sys.stderr.write(f"cannot unmount '{busy[1]}': Device busy\ncannot {argv[0]} '{busy[0]}': pool is busy\n")
         return 1
+    for mount in reversed(mount_table.read()) if busy else ():
+        if mount.kind == "zfs" and mount.special.split("/")[0] in pools:
+            run("-f", mount.point, program="/usr/sbin/umount")
     if os.path.exists(OPEN_VOLUMES):
         from sunlab.storage import comstar  # imported late: few hosts serve a volume
 

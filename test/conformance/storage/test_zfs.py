@@ -387,6 +387,31 @@ def test_a_file_system_in_use_is_unmounted_only_by_force(host: Target, pool: str
 
 
 @both
+@row("ZFS-BUSY-02", "zfs_vfsops.c, zfs_umount and zfsvfs_teardown; libzfs_mount.c, zpool_disable_datasets")
+@pytest.mark.parametrize(
+    "export", ["zpool export -f {0}", "zfs unmount -f {0} && zpool export {0}", "umount -f /{0} && zpool export {0}"]
+)
+def test_a_forced_unmount_frees_the_pool_and_fails_later_writes(host: Target, pool: str, export: str) -> None:
+    holding = f"exec 7> /{pool}/log && echo early >&7"
+    assert host.do(f"{holding} && {export.format(pool)} && (/usr/bin/echo late >&7 || echo no) 2>/dev/null") == "no\n"
+    host.do(f"zpool import {pool}")
+    assert host.do(f"cat /{pool}/log") == "early\n"
+
+
+@both
+@row("ZFS-BUSY-03", "lofs_vfsops.c, lo_unmount; zfs_vfsops.c, zfs_umount")
+def test_a_loopback_mount_cannot_be_forced_but_its_pool_can(host: Target, pool: str) -> None:
+    place = f"/var/tmp/{pool}-loop"
+    host.do(f"mkdir -p {place} && mount -F lofs /{pool} {place}")
+    try:
+        assert "not supported" in host.fails(f"umount -f {place}")
+        host.do(f"zpool export -f {pool}")
+    finally:
+        host.do(f"umount {place}; rmdir {place}")
+    host.do(f"zpool import {pool}")
+
+
+@both
 @row("ZFS-MOUNT-01", "zfs(8), mount")
 def test_zfs_mount_refuses_a_mounted_or_missing_file_system(host: Target, pool: str) -> None:
     assert host.fails(f"zfs mount {pool}") == f"cannot mount '{pool}': filesystem already mounted\n"
