@@ -31,6 +31,7 @@ class GroupExecutor(GroupRunner):
         collaborators = Collaborators(
             has_leader=lambda: self.has_leader(),
             is_wanted=lambda group: self.is_wanted(group),
+            list_stopping=list,
             is_failing=lambda group: self.is_failing(group),
             check_target=self._check_target,
             confirm_stop=lambda group, gentle: self.confirmation(group, gentle),

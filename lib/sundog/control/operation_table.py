@@ -805,8 +805,9 @@ OPERATIONS: dict[str, Operation] = {
     "obstacles": Operation(
         COMMAND,
         READ,
-        {"group": TEXT, "resources": RequestField("list", ())},
-        "Lists the processes that would block the stop of the group on this node, or of these resources",
+        {"group": TEXT, "resources": RequestField("list", ()), "stopping": RequestField("list", ())},
+        "Lists the processes that would block the stop of the group on this node, or of these resources, "
+        "if the groups in `stopping` stop too",
     ),
     "preflight": Operation(
         COMMAND,

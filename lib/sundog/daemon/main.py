@@ -23,7 +23,7 @@ from sundog.config.model import Cluster
 from sundog.config.shared_pools import has_own_pool
 from sundog.core.ledger import incarnation
 from sundog.core.ledger._features import Feature, supports
-from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STOPPING
 from sundog.core.member.join import is_member
 from sundog.core.messages.events import Boot
 from sundog.core.node import Node
@@ -596,6 +596,7 @@ class DaemonRun:
         collaborators = Collaborators(
             has_leader=lambda: self.node.leader is not None,
             is_wanted=lambda group: self.node.ledger.groups.get(group, NEW_ENTRY).wanted == ONLINE,
+            list_stopping=lambda: [name for name, entry in self.node.ledger.groups.items() if entry.state == STOPPING],
             is_failing=lambda group: daemon.health_tracker.is_failing(group),
             check_target=TargetChecker(daemon).find_objection,
             confirm_stop=lambda group, is_graceful: daemon.confirmer.after_stop(group, is_graceful),

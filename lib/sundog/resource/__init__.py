@@ -70,6 +70,8 @@ The other optional hooks take part in starting, stopping and cleaning up:
   to be stopped. Without this hook, `stop` is called again and must succeed.
 * `end_holders(host, params) -> Iterator[str]`: after a failed stop, ends what `holders` lists, and yields a sentence
   for each. `stop` is then called again.
+* `force_unmount(host, params) -> Iterator[str]`: if that stop fails too, takes the storage from its remaining holders,
+  and yields a sentence for each. If it has yielded any, `stop` is called for the last time.
 * `has_ended(host, params) -> bool`: whether the resource has stopped by itself; called in the stop method.
 * `stopped_within_s(params)`: the longest time that a successful stop takes.
 * `started_within_s(params)`: the longest time that the start method may take.

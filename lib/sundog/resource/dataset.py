@@ -12,7 +12,14 @@ from sundog.errors import ConfigProblem
 from sundog.kinds import Activity, Condition, Permit, Problem, State
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
-from sundog.resource.parts import _blocked_mounts, host_dependencies, mount_operations, pool_mount_check, pool_mounting
+from sundog.resource.parts import (
+    _blocked_mounts,
+    host_dependencies,
+    mount_operations,
+    pool_mount_check,
+    pool_mounting,
+    stop_blockers,
+)
 from sundog.resource.parts.mount_operations import Mountpoint
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab, zfs, zpool
@@ -207,7 +214,7 @@ def stop(host: Host, params: Params) -> None:
                 if "busy" not in failed.done.said.lower():
                     raise
                 if pause_s is None:
-                    raise mount_operations.busy_error(host, mount.source, mount.place, params.dataset.pool) from None
+                    raise mount_operations.busy_error(host, mount.source, mount.place, params.dataset) from None
             time.sleep(pause_s)
 
 
@@ -242,12 +249,8 @@ def probe(host: Host, params: Params) -> State:
 
 
 def holders(host: Host, params: Params) -> list[str]:
-    return [
-        text
-        for mount in list_mounts(host, params)
-        if mount.source == params.dataset
-        for text in mount_operations.list_blockers(host, mount.place, params.dataset.pool)
-    ]
+    mountpoints = [mount.place for mount in list_mounts(host, params)]
+    return stop_blockers.describe_holders(host, mountpoints, params.dataset)
 
 
 def end_holders(host: Host, params: Params) -> Iterator[str]:
@@ -255,6 +258,12 @@ def end_holders(host: Host, params: Params) -> Iterator[str]:
 
     mountpoints = [mount.place for mount in list_mounts(host, params)]
     return _storage_holders.end_mount_holders(host, mountpoints, params.dataset)
+
+
+def force_unmount(host: Host, params: Params) -> Iterator[str]:
+    from sundog.resource.parts import _forced_unmount
+
+    return _forced_unmount.unmount_all(host, list_mounts(host, params), params.dataset)
 
 
 def leaves(params: Params) -> Problem:

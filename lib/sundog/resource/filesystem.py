@@ -231,6 +231,12 @@ def end_holders(host: Host, params: Params) -> Iterator[str]:
     return _storage_holders.end_mount_holders(host, list_mountpoints(host, params))
 
 
+def force_unmount(host: Host, params: Params) -> Iterator[str]:
+    from sundog.resource.parts import _forced_unmount
+
+    return _forced_unmount.unmount_all(host, list_mounts(host, params))
+
+
 def came_up(host: Host, params: Params) -> bool:
     """Return whether this host mounted the file system at boot, without a permit."""
     return bool(list_mountpoints(host, params))

@@ -15,6 +15,7 @@ from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import host_dependencies, mount_operations
 from sundog.resource.parts.mount_operations import MountOptions, Mountpoint
 from sundog.solaris.host import Host
+from sundog.solaris.storage import mnttab
 from sundog.system.run import CommandFailed
 
 TITLE = "NFS mount"
@@ -86,6 +87,12 @@ def stop(host: Host, params: Params) -> None:
     mount_operations.unmount(host, params.source, params.mountpoint, UNMOUNT_TIMEOUT_S, deaf=True)
 
 
+def _list_mounts(host: Host, params: Params) -> list[mnttab.Mount]:
+    """Return the export's mounts on its mount point, also under another mount. Raises CommandFailed."""
+    wanted = (params.source, params.mountpoint)
+    return [mount for mount in mnttab.list_mounts(host.run) if (mount.source, mount.place) == wanted]
+
+
 def probe(host: Host, params: Params) -> State:
     return mount_operations.check_mount(host, params.source, params.mountpoint)
 
@@ -131,6 +138,12 @@ def end_holders(host: Host, params: Params) -> Iterator[str]:
 
     mount = mount_operations.find_mount(host, params.mountpoint)
     return _storage_holders.end_mount_holders(host, [mount.place] if mount and mount.source == params.source else [])
+
+
+def force_unmount(host: Host, params: Params) -> Iterator[str]:
+    from sundog.resource.parts import _forced_unmount
+
+    return _forced_unmount.unmount_all(host, _list_mounts(host, params))
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:

@@ -194,8 +194,7 @@ def holders(host: Host, params: Params) -> list[str]:
     """Describe the processes, mounts and logical units that would block the stop."""
     mountpoints = [mount.place for mount in list_mounts(host, params.dataset)]
     return [
-        *stop_blockers.blocking_processes(host, mountpoints),
-        *stop_blockers.blocking_mounts(host, mountpoints, params.dataset),
+        *stop_blockers.describe_holders(host, mountpoints, params.dataset),
         *stop_blockers.blocking_volumes(host, params.dataset),
     ]
 
@@ -206,6 +205,12 @@ def end_holders(host: Host, params: Params) -> Iterator[str]:
     mountpoints = [mount.place for mount in list_mounts(host, params.dataset)]
     yield from _storage_holders.end_mount_holders(host, mountpoints, params.dataset)
     yield from _storage_holders.end_logical_units(host, params.dataset)
+
+
+def force_unmount(host: Host, params: Params) -> Iterator[str]:
+    from sundog.resource.parts import _forced_unmount
+
+    return _forced_unmount.unmount_all(host, list_mounts(host, params.dataset), params.dataset)
 
 
 def known(host: Host, params: Params) -> dict[str, str]:

@@ -627,6 +627,13 @@ def end_holders(host: Host, params: Params) -> Iterator[str]:
     return _storage_holders.end_file_users(host, mountpoints)
 
 
+def force_unmount(host: Host, params: Params) -> Iterator[str]:
+    from sundog.resource.parts import _forced_unmount
+
+    existing = zones.list_zones(host.run).get(params.zone)
+    return _forced_unmount.unmount_zone_root(host, existing.path) if existing else iter(())
+
+
 def known(host: Host, params: Params) -> dict[str, str]:
     """Return the zone's requirements of a host and its ID, if the zone runs here."""
     from sundog.resource.parts import zone_requirements

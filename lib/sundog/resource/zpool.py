@@ -517,6 +517,12 @@ def end_holders(host: Host, params: Params) -> Iterator[str]:
     return _storage_holders.end_pool_holders(host, params.pool, stop_blockers.pool_mountpoints(host, params.pool))
 
 
+def force_unmount(host: Host, params: Params) -> Iterator[str]:
+    from sundog.resource.parts import _forced_unmount
+
+    return _forced_unmount.export_pool(host, params.pool, EXPORT_TIMEOUT_S)
+
+
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
     """Detect whether the group's pool is imported here, under any name. Another pool with its name does not count."""
     guid = known.get(identity_key(params), "")

@@ -4,7 +4,7 @@ A `Host` has no mutable state, so SMF methods and the daemon's threads can share
 """
 
 from contextlib import contextmanager
-from typing import Any, Iterator, Mapping, Sequence
+from typing import Any, Collection, Iterator, Mapping, Optional, Sequence
 
 from sundog.system.prefetch import Prefetcher, Query
 from sundog.system.run import CommandFailed, CommandResult, Run, run
@@ -20,7 +20,7 @@ class Host:
     `fmri` is the SMF instance of the resource in question, if the caller has set it. `stretch` is the timeout
     multiplier, which `run` applies by itself. `variables` are those that the coordinator gives to an operator's
     commands. `check_timeout_s` is the timeout of one health check, and `check_interval_s` the interval of a
-    recurring one.
+    recurring one. `stopping_groups` are the groups that stop together, in a search for holders; None means all.
     """
 
     fmri = ""
@@ -29,6 +29,7 @@ class Host:
     surroundings: Mapping[str, Any] = {}  # see resource/parts/group_surroundings.py
     check_timeout_s = 30.0
     check_interval_s = 0.0
+    stopping_groups: Optional[Collection[str]] = None
 
     def __init__(self, run: Run = run) -> None:
         self.run = run

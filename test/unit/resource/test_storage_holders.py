@@ -6,14 +6,16 @@ import zlib
 import pytest
 
 from sundog.config.fields import PoolName, ZoneName
+from sundog.method_args import build_params
+from sundog.resource import dataset, filesystem, nas, zfs_replica, zone, zpool
 from sundog.resource import exec as exec_type
-from sundog.resource import zone, zpool
 from sundog.resource.parts import _storage_holders
 from sundog.solaris.storage import _kernel_users, _zfs_transfers, comstar
 from sundog.system.run import CommandResult
 from unit.scripted import contract, host
 
 NOTHING = (0, "", "")
+POOL_BUSY = (1, "", "cannot export 'tank': pool is busy\n")
 POOL = zpool.Params(PoolName("tank"))
 OURS = "svc:/system/sundog/"
 
@@ -95,8 +97,16 @@ def test_daemons_zones_and_mounts_of_the_cluster_are_spared(signals):
         fuser=(0, " 1 20 21 22", "/tank: c(root)o(root)o(root)c(ann)\n"),
         ctstat=(0, contract(1, f"{OURS}coordinator:default", 20), ""),
     )
-    script.answers["svcprop -f -p sundog/zone"] = (0, f"{OURS}z/:properties/sundog/zone astring ours\n", "")
-    script.answers["svcprop -f -p sundog/pool"] = (0, f"{OURS}p/:properties/sundog/pool astring more\n", "")
+    script.answers["svcprop -f -p sundog/zone"] = (
+        0,
+        f"{OURS}resource/zone:a,z/:properties/sundog/zone astring ours\n",
+        "",
+    )
+    script.answers["svcprop -f -p sundog/pool"] = (
+        0,
+        f"{OURS}resource/zpool:a,p/:properties/sundog/pool astring more\n",
+        "",
+    )
     script.answers.update({"pgrep -z ours": (0, "21\n", ""), "pgrep -f": (1, "", "")})
     list(zpool.end_holders(here, POOL))
     assert {pid for pid, _ in signals} == {22}
@@ -157,6 +167,119 @@ def test_users_of_volumes_are_named_and_released_but_the_dump_device_stays(signa
         "lofiadm -d /dev/lofi/1",
         f"swap -d {volumes}/tank/swap",
     ]
+
+
+def configure(script, kind, key, **values_by_group):
+    rows = (
+        f"{OURS}resource/{kind}:{group},r/:properties/sundog/{key} astring {value}\n"
+        for group, value in values_by_group.items()
+    )
+    script.answers[f"svcprop -f -p sundog/{key}"] = (0, "".join(rows), "")
+
+
+def list_unmounts(script):
+    return [line for line in script.asked if line.startswith(("umount", "zfs unmount", "zpool export"))]
+
+
+def test_holders_of_other_groups_are_named_with_their_group_and_only_lose_the_storage(signals):
+    services = (f"{OURS}resource/exec:own,app", f"{OURS}resource/exec:mail,app", "svc:/application/db:default")
+    here, script = make_host(
+        "/tank/www - /zones/wiki/root/www lofs - no rw\nmore - /tank/more zfs - no rw\n",
+        zoneadm_list=(0, "1:wiki:running:/zones/wiki:u:sparse:shared\n", ""),
+        fuser=(0, " 20 21 22", "/tank: c(ann)c(ann)c(ann)\n"),
+        ctstat=(0, "".join(contract(pid, fmri, pid) for pid, fmri in enumerate(services, 20)), ""),
+        pgrep=(1, "", ""),
+        zpool=NOTHING,
+    )
+    configure(script, "service", "fmri", db=services[2])
+    configure(script, "zone", "zone", web="wiki")
+    configure(script, "zpool", "pool", own="tank", logs="more")
+    here.stopping_groups = {"own", "mail", "db", "web", "logs"}
+    assert zpool.holders(here, POOL) == []
+    here.stopping_groups = {"own"}
+    others = [
+        "group web: zone wiki uses this storage",
+        "group mail: process 21 of ann sits in /tank",
+        "group db: process 22 of ann sits in /tank",
+        "group logs: more is mounted on /tank/more (zfs)",
+    ]
+    assert zpool.holders(here, POOL) == others
+    list(zpool.end_holders(here, POOL))
+    assert list(zpool.force_unmount(here, POOL)) == others
+    assert {pid for pid, _ in signals} == {20} and list_unmounts(script) == ["zpool export -f tank"]
+
+
+def test_volume_user_in_the_zone_of_another_group_is_ended_last(signals, tmp_path):
+    (tmp_path / "zvol").mkdir()
+    here, script = make_host(
+        zoneadm_list=(0, "1:vm:running:/zones/vm:u:bhyve:excl\n", ""),
+        zfs=(0, "tank/raw\n", ""),
+        ps=(0, " 30 bhyve\n", ""),
+        swap=NOTHING,
+        dumpadm=NOTHING,
+        zpool=[POOL_BUSY, NOTHING],
+    )
+    script.answers.update({"fuser -f": (0, " 30", ""), "pgrep -z vm": (0, "30\n", ""), "pgrep -f": (1, "", "")})
+    configure(script, "zone", "zone", guest="vm")
+    here.stopping_groups = {"own"}
+    holder = "group guest: process 30 (bhyve) has a volume of pool tank open"
+    assert zpool.holders(here, POOL) == [holder]
+    assert not list(zpool.end_holders(here, POOL)) and not signals
+    assert holder in list(zpool.force_unmount(here, POOL)) and {pid for pid, _ in signals} == {30}
+
+
+def test_each_transfer_of_a_backup_script_is_ended_until_the_export_succeeds(signals):
+    pids = range(11, 17)
+    here, script = make_host(
+        pgrep=[(0, f"{pid}\n", "") for pid in pids],
+        pargs=print_arguments("zfs send tank@1"),
+        zpool=[*(POOL_BUSY for _ in pids), NOTHING],
+    )
+    list(zpool.force_unmount(here, POOL))
+    assert {pid for pid, _ in signals} == set(pids) and len(list_unmounts(script)) == len(pids) + 1
+
+
+@pytest.mark.parametrize(
+    ("kind", "values", "commands"),
+    [
+        (dataset, {"dataset": "tank/a"}, ["zfs unmount -f tank/a/old", "umount -f /a/old", "zfs unmount -f tank/a"]),
+        (zfs_replica, {"dataset": "tank/b"}, ["zfs unmount -f tank/b"]),
+        (filesystem, {"device": "/dev/dsk/c0t1d0s0", "mountpoint": "/u"}, ["umount -f /u"]),
+        (nas, {"source": "filer:/x", "mountpoint": "/n"}, ["umount -f /n"]),
+        (nas, {"source": "filer:/y", "mountpoint": "/covered"}, []),
+    ],
+)
+def test_each_type_forces_only_its_own_mounts(signals, kind, values, commands):
+    here, script = make_host(
+        "tank/a - /a zfs - no rw\ntank/a/old - /a/old zfs - no rw\ntank/b - /b zfs - no rw\n"
+        "/dev/dsk/c0t1d0s0 - /u ufs - no rw\nfiler:/x - /n nfs - no rw\n"
+        "filer:/y - /covered nfs - no rw\nswap - /covered tmpfs - no rw\n",
+        zfs=NOTHING,
+    )
+    script.answers["zfs unmount -f tank/a/old"] = (1, "", "cannot unmount 'tank/a/old': legacy mountpoint\n")
+    assert list(kind.force_unmount(here, build_params(kind.Params, values)))
+    assert list_unmounts(script) == commands
+
+
+@pytest.mark.parametrize(("zonepath", "group"), [("/tank/wiki", "own"), ("/tank/wiki", "web"), ("/zones/wiki", "own")])
+def test_nothing_is_forced_under_a_zone_that_has_not_stopped(signals, zonepath, group):
+    here, script = make_host(
+        f"/tank/www - {zonepath}/root/www lofs - no rw\n{zonepath[1:]}/zbe - {zonepath}/root zfs - no rw\n",
+        zoneadm_list=(0, f"2:wiki:down:{zonepath}:u:sparse:shared\n", ""),
+    )
+    configure(script, "zone", "zone", **{group: "wiki"})
+    here.stopping_groups = {"own"}
+    assert not list(zone.force_unmount(here, zone.Params(ZoneName("wiki"), "wiki.cfg")))
+    assert not list(zpool.force_unmount(here, POOL)) and not list_unmounts(script)
+
+
+def test_mount_point_that_has_become_a_link_is_neither_searched_nor_unmounted(signals, tmp_path):
+    (tmp_path / "link").symlink_to(tmp_path / "elsewhere")
+    here, script = make_host(f"tank/a - {tmp_path}/link zfs - no rw\n", zfs=(1, "", "legacy mountpoint"))
+    params = build_params(dataset.Params, {"dataset": "tank/a"})
+    list(dataset.end_holders(here, params))
+    list(dataset.force_unmount(here, params))
+    assert not [line for line in script.asked if "/link" in line]
 
 
 @pytest.mark.parametrize(

@@ -53,7 +53,7 @@ def test_only_what_is_outside_the_clusters_zones_blocks_their_storage(type_name,
     script.answers["pgrep -f zoneadmd -z (web1)$"] = (0, "90\n", "")
     module = resource.module(type_name)
     assert module.holders(here, build_params(module.Params, values)) == [
-        *(["zone other runs on this storage, and is not a resource"] if type_name == "zpool" else []),
+        "zone other runs on this storage, and is not a resource",
         "process 312 (sh) of ann sits in /tank/z",
         "/tank/z/www is mounted on /zones/other/root/www (lofs)",
     ]

@@ -169,6 +169,45 @@ def test_planned_move_ends_no_holder_that_appears_during_it(play):
     play(scene)
 
 
+def test_holder_that_returns_loses_the_storage_by_force(play):
+    async def scene(cluster, owner):
+        owner.resource("web", "data").holders = [SEND]
+        owner.smf.force_unmount = owner.smf.end_holders
+        owner.smf.end_holders = lambda group, resource, report: report("its predecessor")
+        await move(cluster, "--force")
+        assert_forced_without_harm(owner)
+        assert count_stops(owner, "data") == 3
+        assert any(SEND in entry["text"] for entry in owner.entries if entry["code"] == "STOP-FORCED")
+
+    play(scene)
+
+
+@pytest.mark.parametrize("stop_s", [0, 10])
+def test_storage_is_not_forced_under_a_resource_that_has_not_stopped(play, stop_s):
+    async def scene(cluster, owner):
+        steps = []
+        owner.smf.end_holders = owner.smf.force_unmount = lambda group, resource, report: steps.append(resource.name)
+        owner.resource("web", "data").holders = ["the batch, which lacks `needs`"]
+        owner.resource("web", "batch").stop_error = "status 1"
+        owner.resource("web", "batch").stop_s = stop_s
+        await move(cluster, "--force", within_s=200)
+        assert owner.resets and not steps
+
+    play(scene)
+
+
+def test_check_and_its_dry_run_exempt_only_the_groups_that_stop(play):
+    async def scene(cluster, owner):
+        exempted = []
+        owner.smf.bind_holders = lambda stopping: exempted.append(set(stopping)) or owner.smf.holders
+        await cluster["n2"].sundog("node", "drain", "n1", "--dry-run")
+        await cluster["n2"].sundog("group", "move", "web", "--dry-run")
+        await move(cluster)
+        assert exempted == [{"web", "other"}, {"web", "other"}, {"web"}, {"web"}]
+
+    play(scene)
+
+
 async def begin_move_that_is_aborted(cluster, owner):
     """Begin a switchover whose first stop of the pool fails after 5 s. The group then needs 5 s to start again."""
     pool = owner.resource("web", "data")

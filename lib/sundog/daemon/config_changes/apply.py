@@ -186,7 +186,11 @@ class ConfigChange:
             if not resources:
                 continue
             blockers = await group_request_preview.blockers_on_node(
-                self.daemon, self.plan.old.groups[name], impact.owner(self.daemon.node.ledger, name), resources
+                self.daemon,
+                self.plan.old.groups[name],
+                impact.owner(self.daemon.node.ledger, name),
+                resources,
+                self.plan.resources_to_stop,
             )
             if blockers:
                 raise SundogError(

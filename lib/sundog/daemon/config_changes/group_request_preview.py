@@ -177,9 +177,9 @@ async def blockers_by_group(
 
     async def ask_owner(name: str) -> list[str]:
         if owner(ledger, name) == daemon.name:
-            return await local_blockers(daemon, cluster.groups[name])
+            return await local_blockers(daemon, cluster.groups[name], stopping=names)
         async with semaphore:
-            return await blockers_on_node(daemon, cluster.groups[name], owner(ledger, name))
+            return await blockers_on_node(daemon, cluster.groups[name], owner(ledger, name), stopping=names)
 
     async def blockers_of(name: str) -> list[str]:
         within_s = host_speed.scale(_BLOCKERS_TIMEOUT_S)
@@ -191,26 +191,31 @@ async def blockers_by_group(
     return dict(zip(names, await asyncio.gather(*map(blockers_of, names))))
 
 
-async def local_blockers(daemon: BlockerContext, group: Group, only: Sequence[str] = ()) -> list[str]:
-    """Return the processes that would block the stop of the group on this node, or of `only` these resources."""
+async def local_blockers(
+    daemon: BlockerContext, group: Group, only: Sequence[str] = (), stopping: Collection[str] = ()
+) -> list[str]:
+    """Return the processes that would block the stop of the group on this node, or of `only` these resources.
+
+    `stopping` are the other groups that would stop too.
+    """
     if group.name not in daemon.execution.active():
         return []
     if only:
         group = replace(group, resources=tuple(resource for resource in group.resources if resource.name in only))
-    result = await StopChecker(daemon.loop, daemon.execution.host).check_before_stop(group)
+    result = await StopChecker(daemon.loop, daemon.execution.host).check_before_stop(group, stopping)
     return [*filter(None, [result.lost]), *result.holders]
 
 
 async def blockers_on_node(
-    daemon: BlockerContext, group: Group, node: Optional[str], only: Sequence[str] = ()
+    daemon: BlockerContext, group: Group, node: Optional[str], only: Sequence[str] = (), stopping: Collection[str] = ()
 ) -> list[str]:
     """Return the blocking processes of the group on `node`. An unreachable node counts as a blocker."""
     if node is None or node == daemon.name:
-        return await local_blockers(daemon, group, only)
+        return await local_blockers(daemon, group, only, stopping)
     try:
         answer = await daemon.peers.ask(
             node,
-            {"op": "obstacles", "group": group.name, "resources": list(only)},
+            {"op": "obstacles", "group": group.name, "resources": list(only), "stopping": list(stopping)},
             host_speed.scale(_BLOCKERS_TIMEOUT_S),
         )
     except SundogError as error:

@@ -9,6 +9,8 @@ class Collaborators(NamedTuple):
     has_leader: Callable[[], bool]
     #: Returns whether the ledger wants the group online.
     is_wanted: Callable[[str], bool]
+    #: Returns the groups that the leader has ordered to stop.
+    list_stopping: Callable[[], list[str]]
     #: Returns whether a health check or a unit of the group is failing.
     is_failing: Callable[[str], bool]
     #: Returns why the group should not stop for its target, or "" (daemon/config_changes/target_checks.py).

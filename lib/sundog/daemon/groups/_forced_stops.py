@@ -14,14 +14,12 @@ from sundog.daemon.groups.layered_stop import RETRY_PERIOD_S
 from sundog.daemon.groups.state_machine_types import DirectStop
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.platforms.processes import ProcessStuck
 from sundog.resource import hook, trait
 from sundog.system.run import CommandMissing, CommandNotRun
 
-#: A backup script may begin its next transfer when one has been ended.
-MAX_HOLDER_ROUNDS = 3
-#: Further holders of one round are only counted in the journal.
+#: Further holders of one step are only counted in the journal.
 MAX_LOGGED_HOLDERS = 20
 #: The time that an application's own stop gets to end a slow start, before that start is killed.
 _OWN_STOP_S = 10.0
@@ -100,24 +98,8 @@ class ForcedStopper(DirectStopper):
         return True
 
     async def _stop_without_holders(self, group: Group, resource: Resource) -> None:
-        """End the resource's holders, and stop it. Raises SundogError."""
-        for rounds_left in reversed(range(MAX_HOLDER_ROUNDS)):
-            ended: list[str] = []
-            with contextlib.suppress(SundogError):  # the stop shows whether a holder is left
-                await self._call(partial(self._host.end_holders, report=ended.append), group, resource)
-            self._log_holders(group, resource, ended)
-            try:
-                await self.stop_resource(group.name, resource.name)
-                return
-            except SundogError:
-                if not ended or not rounds_left:
-                    raise
-
-    def _log_holders(self, group: Group, resource: Resource, ended: list[str]) -> None:
-        listed = ended[:MAX_LOGGED_HOLDERS]
-        if len(ended) > len(listed):
-            listed.append(msg("{count} more processes use it", count=len(ended) - len(listed)))
-        for holder in listed:
+        """End the resource's holders, and stop it. If that fails, unmount it by force. Raises SundogError."""
+        for holder in await self._free_storage(self._host.end_holders, group, resource):
             text = msg(
                 "ended what kept {resource} of group {group} from stopping: {holder}",
                 resource=resource.name,
@@ -125,6 +107,30 @@ class ForcedStopper(DirectStopper):
                 holder=holder,
             )
             self._write_entry(group, text)
+        try:
+            await self.stop_resource(group.name, resource.name)
+        except SundogError:
+            holders = await self._free_storage(self._host.force_unmount, group, resource)
+            if not holders:
+                raise
+            text = msg(
+                "{resource} of group {group} did not stop, so it is unmounted by force: {holders}",
+                resource=resource.name,
+                group=group.name,
+                holders=join(", ", holders),
+            )
+            self._write_entry(group, text)
+            await self.stop_resource(group.name, resource.name)
+
+    async def _free_storage(self, step: Callable[..., None], group: Group, resource: Resource) -> list[str]:
+        """Run a step against the resource's holders, and return their descriptions for the journal."""
+        holders: list[str] = []
+        with contextlib.suppress(SundogError):  # the next stop shows whether a holder is left
+            await self._call(partial(step, report=holders.append), group, resource)
+        listed = holders[:MAX_LOGGED_HOLDERS]
+        if len(holders) > len(listed):
+            listed.append(msg("{count} more processes use it", count=len(holders) - len(listed)))
+        return listed
 
     def _write_entry(self, group: Group, text: str) -> None:
         self._log("STOP-FORCED", "warning", text, group=group.name)

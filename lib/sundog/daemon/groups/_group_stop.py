@@ -114,7 +114,9 @@ class GroupStop:
         if not self._order.graceful:
             return _NO_OBSTACLES
         stopping = runner.collaborators.without_released(self._track.group)
-        return await self._await_check(runner.stop_checker.check_before_stop(stopping))
+        return await self._await_check(
+            runner.stop_checker.check_before_stop(stopping, runner.collaborators.list_stopping())
+        )
 
     async def _find_target_obstacles(self) -> StopObstacles:
         """Check the target of a move. That can take minutes, so a new failure of the group ends the wait."""

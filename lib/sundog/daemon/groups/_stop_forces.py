@@ -30,6 +30,9 @@ class StopForces:
     def end_holders(self, group: Group, resource: Resource, report: Callable[[str], None]) -> None:
         """End whatever keeps the resource from stopping, and pass a description of each to `report`."""
 
+    def force_unmount(self, group: Group, resource: Resource, report: Callable[[str], None]) -> None:
+        """Take the resource's storage from its remaining holders, and pass a description of each to `report`."""
+
 
 class LocalStopForces(StopForces):
     host: Host
@@ -54,8 +57,17 @@ class LocalStopForces(StopForces):
             return bool(hook(resource.type, "is_stopped")(host, resource.params))
 
     def end_holders(self, group: Group, resource: Resource, report: Callable[[str], None]) -> None:
+        self._free_storage("end_holders", group, resource, report)
+
+    def force_unmount(self, group: Group, resource: Resource, report: Callable[[str], None]) -> None:
+        self._free_storage("force_unmount", group, resource, report)
+
+    def _free_storage(self, hook_name: str, group: Group, resource: Resource, report: Callable[[str], None]) -> None:
+        step = hook(resource.type, hook_name)
+        host = copy.copy(self.host)
+        host.stopping_groups = {group.name, *group.pool_users}
         with raising_sundog_errors(resource):
-            for holder in hook(resource.type, "end_holders")(self.host, resource.params):
+            for holder in step(host, resource.params) if step else ():
                 report(holder)
 
 

@@ -3,8 +3,8 @@
 1. The resource's processes are killed, and evidence decides whether it has stopped.
 2. A resource in a zone needs no evidence if the zone stops too. The stop continues in its layers, so the zone's other
    resources stop cleanly. The zone's own stop then shuts it down or halts it, and fails unless the zone is down.
-3. If the stop must finish, whatever holds the group's storage is ended. That waits until nothing else is stopping,
-   because a resource that is still shutting down may be the holder.
+3. If the stop must finish, whatever holds the group's storage is ended, and the storage is unmounted by force if that
+   does not help. This requires that all applications have stopped, because any of them may be the holder.
 
 If none of this helps, the resource is given up. A stop that can be aborted fails at once. One that must finish first
 stops the other applications, because a reset would give them no time. daemon/groups/_forced_stops.py carries the steps
@@ -155,10 +155,11 @@ class StopLadder:
                 continue
             if not self._can_force(unit, failure):
                 self._given_up[unit] = now
-            elif self.is_application(unit) or is_rest_down:
+            elif self.is_application(unit):
                 return self._force(now, unit, failure)
         if not self._given_up:
-            return None
+            storage = next(iter(self._failures), None)
+            return self._force(now, storage, self._failures[storage]) if storage and is_rest_down else None
         first, given_up_at = next(iter(self._given_up.items()))
         # The service manager may never carry out a stop beside one that hangs.
         patience_s = max(map(progress.stop_timeout_s, self._resources.values()), default=0.0)

@@ -4,7 +4,7 @@ import contextlib
 import copy
 import threading
 from functools import cache, partial
-from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
+from typing import Any, Callable, Collection, Iterator, Mapping, Optional, Sequence
 
 from sundog import platforms, resource, runtime
 from sundog.config.fields import PoolName
@@ -174,8 +174,14 @@ class LocalHostOperations(LocalStopForces, HostOperations):
             host.variables = self._command_variables(group.name, name, "stop")
             _stop_resource(host, target, self.manager.name_of(target.unit(group.name)))
 
-    def holders(self, group: Group, name: str) -> list[str]:
-        return stop_blockers.find_blocking_processes(self._shared, group, name)
+    def holders(self, group: Group, name: str, stopping: Collection[str] = ()) -> list[str]:
+        host = Host(self._shared.run)
+        later = {group.pool_group, *group.rules.after}  # their stops wait for this one
+        host.stopping_groups = {group.name, *group.pool_users, *stopping} - later
+        return stop_blockers.find_blocking_processes(host, group, name)
+
+    def bind_holders(self, stopping: Collection[str]) -> Callable[[Group, str], list[str]]:
+        return partial(self.holders, stopping=stopping)
 
     def lost(self, group: Group) -> str:
         return stop_blockers.find_unstoppable(self._shared, group)

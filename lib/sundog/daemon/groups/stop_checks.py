@@ -5,7 +5,7 @@ Each check runs in its own thread, because a hung device may block that thread f
 
 import asyncio
 from functools import partial
-from typing import Any, Callable, NamedTuple, Optional
+from typing import Any, Callable, Collection, NamedTuple, Optional
 
 from sundog.config.model import Group
 from sundog.daemon.tasks import SharedCheck, in_thread, sleep_aligned
@@ -26,6 +26,10 @@ class StopQueries:
     def holders(self, group: Group, name: str) -> list[str]:
         """Return the processes that would block the stop of a resource."""
         return []
+
+    def bind_holders(self, stopping: Collection[str]) -> Callable[[Group, str], list[str]]:
+        """Return `holders` for the case that these other groups stop too. This call does not block."""
+        return self.holders
 
     def lost(self, group: Group) -> str:
         """Return the reason why the group can no longer stop on this host, or "" if it can stop."""
@@ -61,14 +65,16 @@ class StopChecker:
         self.lingering: dict[str, dict[str, str]] = {}
         self._rounds = SharedCheck(self._begin_round)
 
-    async def check_before_stop(self, group: Group) -> StopObstacles:
-        """Return the obstacles to a stop. A check that fails or times out has not passed."""
+    async def check_before_stop(self, group: Group, stopping: Collection[str] = ()) -> StopObstacles:
+        """Return the obstacles to a stop, which the groups in `stopping` share.
+
+        A check that fails or times out has not passed.
+        """
+        find_holders = self.queries.bind_holders(stopping)
         timeout_s = host_speed.scale(CHECK_TIMEOUT_S)
         deadline = self.loop.time() + timeout_s
         lost = self._begin_check(partial(_try_twice, self.queries.lost, group))
-        checks = [
-            self._begin_check(partial(_try_twice, self.queries.holders, group, one.name)) for one in group.resources
-        ]
+        checks = [self._begin_check(partial(_try_twice, find_holders, group, one.name)) for one in group.resources]
         await asyncio.wait([lost], timeout=timeout_s)
         reason = _result_or_default(lost, "")
         if checks and not reason:  # a search for processes may hang on a lost pool

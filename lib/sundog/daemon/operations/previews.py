@@ -2,6 +2,7 @@
 
 import asyncio
 from dataclasses import replace
+from typing import Sequence
 
 from sundog.config.model import Group
 from sundog.control.operation_table import BadRequest
@@ -39,10 +40,12 @@ async def preview_request(call: ClientCall, group: str, request: str, node: str)
     return {"ok": True, "preview": {**result, "others": others}}
 
 
-async def find_blockers(call: ClientCall, group: str, resources: list[str]) -> Answer:
+async def find_blockers(call: ClientCall, group: str, resources: list[str], stopping: Sequence[str] = ()) -> Answer:
     return {
         "ok": True,
-        "obstacles": await group_request_preview.local_blockers(call.daemon, _require_group(call, group), resources),
+        "obstacles": await group_request_preview.local_blockers(
+            call.daemon, _require_group(call, group), resources, stopping
+        ),
     }
 
 

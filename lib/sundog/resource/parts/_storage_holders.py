@@ -1,8 +1,9 @@
 """Ends whatever holds a pool or file system that must stop, and names the holders that have no open file.
 
-The alternative is a reset of the host, which would end all of them too. The cluster's zones, its daemons and the mounts
-of its resources are never touched. Each `end_` function yields a sentence for each holder that it has tried to end, and
-may raise SundogError. Only the next stop of the storage shows whether that has helped.
+The alternative is a reset of the host, which would end all of them too. The cluster's zones, its daemons, the mounts
+of its resources and the servers of other groups are left to resource/parts/_forced_unmount.py. Each `end_` function
+yields a sentence for each holder that it has tried to end, and may raise SundogError. Only the next stop of the storage
+shows whether that has helped.
 """
 
 import contextlib
@@ -14,14 +15,12 @@ from typing import Collection, Iterable, Iterator, Mapping, NamedTuple, Sequence
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.platforms.processes import send_signal, wait_for_exit
-from sundog.resource.parts import _holder_search as search
+from sundog.resource.parts import _holder_groups as search
 from sundog.resource.parts.mount_operations import UMOUNT
-from sundog.solaris import process_contracts, smf
+from sundog.solaris import process_contracts
 from sundog.solaris.host import Host
 from sundog.solaris.storage import _kernel_users, _zfs_transfers, comstar, fuser, mnttab
-from sundog.solaris.storage.dataset_trees import is_in_tree
 from sundog.solaris.storage.path_sets import PathSet
-from sundog.solaris.storage.pool_disk_cache import is_below
 from sundog.solaris.zone import zones
 
 #: From SIGTERM to SIGKILL.
@@ -41,32 +40,47 @@ def describe_pool_holders(host: Host, pool: str, mountpoints: Sequence[str], eve
     devices = _kernel_users.list_volume_devices(host.run, pool)
     commands = _zfs_transfers.list_zfs_processes(host.run)
     users = _kernel_users.list_device_users(host.run, devices)
-    pids = commands | users if everybody else search.select_unmanaged(host, commands | users)
+    if everybody:
+        senders = dict.fromkeys(commands, "")
+        writers = dict.fromkeys(users, "")
+    else:
+        senders = search.select_staying(host, search.find_process_groups(host, commands))
+        writers = search.find_staying_volume_users(host, users)
     return [
-        *map(_describe_zone, _find_foreign_zones(host, mountpoints, pool)),
-        *_describe_transfers(host, pool, commands & pids).values(),
-        *_describe_volume_users(host, pool, users & pids).values(),
+        *search.describe_staying_zones(host, mountpoints, pool),
+        *_describe_transfers(host, pool, senders).values(),
+        *_describe_volume_users(host, pool, writers).values(),
         *(holder.description for holder in _find_kernel_holders(host, mountpoints, devices)),
     ]
 
 
 def end_pool_holders(host: Host, pool: str, mountpoints: Sequence[str]) -> Iterator[str]:
-    yield from _end_processes(_describe_transfers(host, pool, _zfs_transfers.list_zfs_processes(host.run)))
+    yield from _end_transfers(host, pool)
     yield from end_mount_holders(host, mountpoints, pool)
     yield from end_logical_units(host, pool)
     devices = _kernel_users.list_volume_devices(host.run, pool)
     users = _select_expendable(host, _kernel_users.list_device_users(host.run, devices))
-    yield from _end_processes(_describe_volume_users(host, pool, users))
+    yield from _end_processes(_describe_volume_users(host, pool, dict.fromkeys(users, "")))
     yield from _release(host, _find_kernel_holders(host, (), devices))
+
+
+def end_direct_users(host: Host, pool: str) -> Iterator[str]:
+    """End the processes that hold a pool even after a forced unmount, whichever group they belong to."""
+    users = _kernel_users.list_device_users(host.run, _kernel_users.list_volume_devices(host.run, pool))
+    groups = search.find_staying_volume_users(host, users - {0, 1, os.getpid()})
+    yield from _end_processes(_describe_volume_users(host, pool, groups))
+    yield from _end_transfers(host, pool)
 
 
 def end_mount_holders(host: Host, mountpoints: Sequence[str], tree: str = "") -> Iterator[str]:
     """End the holders of these mounted file systems. `tree` is their pool or dataset, if they have one."""
-    for zone in _find_foreign_zones(host, mountpoints, tree):
-        yield _describe_zone(zone)
-        _take_down_zone(host, zone)
-    trusted = _list_trusted_mountpoints(host)
-    nested = [one for one in search.find_nested_mounts(host, mountpoints, tree, False) if one.place in trusted]
+    for zone, group in search.find_zones(host, mountpoints, tree).items():
+        if not group:
+            yield search.describe_zone(zone, group)
+            _take_down_zone(host, zone)
+    groups = search.find_mount_groups(host, search.list_nested_mounts(host, mountpoints, tree))
+    trusted = select_trusted(host, [mount.place for mount, group in groups.items() if not group])
+    nested = [mount for mount in groups if mount.place in trusted]
     yield from end_file_users(host, [*mountpoints, *(mount.place for mount in nested if mount.kind == "lofs")])
     for mount in reversed(nested):
         yield search.describe_mount(mount)
@@ -77,9 +91,7 @@ def end_mount_holders(host: Host, mountpoints: Sequence[str], tree: str = "") ->
 
 
 def end_file_users(host: Host, mountpoints: Sequence[str]) -> Iterator[str]:
-    trusted = _list_trusted_mountpoints(host)
-    places = [place for place in mountpoints if place in trusted]
-    users = {user.pid: user for user in fuser.find_processes(host.run, places)}
+    users = {user.pid: user for user in fuser.find_processes(host.run, select_trusted(host, mountpoints))}
     pids = sorted(_select_expendable(host, set(users)))
     names = fuser.command_names(host.run, pids)
     yield from _end_processes({pid: search.describe_process(users[pid], names) for pid in pids})
@@ -100,25 +112,36 @@ def end_logical_units(host: Host, tree: str) -> Iterator[str]:
 # ---- processes
 
 
-def _describe_transfers(host: Host, pool: str, pids: Collection[int]) -> dict[int, str]:
-    transfers = (_zfs_transfers.read_transfer(host.run, pid) for pid in sorted(pids))
+def _end_transfers(host: Host, pool: str) -> Iterator[str]:
+    pids = _zfs_transfers.list_zfs_processes(host.run)
+    groups = {**dict.fromkeys(pids, ""), **search.select_staying(host, search.find_process_groups(host, pids))}
+    yield from _end_processes(_describe_transfers(host, pool, groups))
+
+
+def _describe_transfers(host: Host, pool: str, groups: Mapping[int, str]) -> dict[int, str]:
+    transfers = {pid: _zfs_transfers.read_transfer(host.run, pid) for pid in sorted(groups)}
     return {
-        one.pid: msg("process {pid} ({command}) uses pool {pool}", pid=one.pid, command=one.command, pool=pool)
-        for one in transfers
-        if one is not None and one.pool == pool
+        pid: search.name_group(
+            msg("process {pid} ({command}) uses pool {pool}", pid=pid, command=transfer.command, pool=pool), groups[pid]
+        )
+        for pid, transfer in transfers.items()
+        if transfer is not None and transfer.pool == pool
     }
 
 
-def _describe_volume_users(host: Host, pool: str, pids: Collection[int]) -> dict[int, str]:
+def _describe_volume_users(host: Host, pool: str, groups: Mapping[int, str]) -> dict[int, str]:
     """A process that has exited meanwhile is left out."""
     return {
-        pid: msg("process {pid} ({command}) has a volume of pool {pool} open", pid=pid, command=name, pool=pool)
-        for pid, name in fuser.command_names(host.run, sorted(pids)).items()
+        pid: search.name_group(
+            msg("process {pid} ({command}) has a volume of pool {pool} open", pid=pid, command=name, pool=pool),
+            groups.get(pid, ""),
+        )
+        for pid, name in fuser.command_names(host.run, sorted(groups)).items()
     }
 
 
 def _select_expendable(host: Host, pids: set[int]) -> set[int]:
-    """Leave out the kernel, init, Sundog's daemons, and the processes of the cluster's zones."""
+    """Leave out the kernel, init, Sundog's daemons, and the processes of the cluster's zones and of other groups."""
     if not pids:
         return pids
     daemons = {
@@ -126,7 +149,9 @@ def _select_expendable(host: Host, pids: set[int]) -> set[int]:
         for pid, owner in process_contracts.instances_by_pid(host.run).items()
         if owner.startswith(search.SUNDOG_PREFIX) and not owner.startswith(f"{search.SUNDOG_PREFIX}resource/")
     }
-    return pids - {0, 1, os.getpid()} - daemons - search.list_zone_processes(host)
+    staying = search.select_staying(host, search.find_process_groups(host, pids))
+    in_zones = search.list_zone_processes(host, search.list_cluster_zones(host))
+    return {pid for pid in pids - {0, 1, os.getpid()} - daemons - in_zones if not staying.get(pid)}
 
 
 def _end_processes(descriptions: Mapping[int, str]) -> Iterator[str]:
@@ -140,41 +165,20 @@ def _end_processes(descriptions: Mapping[int, str]) -> Iterator[str]:
 # ---- zones
 
 
-def _find_foreign_zones(host: Host, mountpoints: Sequence[str], tree: str) -> list[str]:
-    """Return the zones outside the cluster that are up, and have their files or one of their mounts on this storage."""
-    places = PathSet(mountpoints)
-    up = {name: zone for name, zone in zones.list_zones(host.run).items() if zone.state in search.UP_STATES}
-    if not up:
-        return []
-    managed = smf.read_property_of_instances(host.run, "sundog/zone", search.ZONE_INSTANCES).values()
-    # A zone's own loopback mounts are no evidence: their sources are directories of the zone.
-    borrowed = [
-        mount.place
-        for mount in mnttab.list_mounts(host.run)
-        if (mount.kind == "lofs" and not mount.in_zone and places.covers(mount.source))
-        or (mount.kind == "zfs" and tree and is_in_tree(mount.source, tree))
-    ]
-    return [
-        name
-        for name, zone in up.items()
-        if name not in managed
-        and (places.covers(zone.path) or any(is_below(place, f"{zone.path}/root") for place in borrowed))
-    ]
+def select_trusted(host: Host, mountpoints: Sequence[str]) -> list[str]:
+    """Return the mount points that still lead to their mounts, except those inside the root of a zone that is up.
 
-
-def _list_trusted_mountpoints(host: Host) -> set[str]:
-    """Return the present mount points, except those inside the root of a zone that is up.
-
-    The zone's root can rename a parent of such a mount point, and put a link to the host's / in its place. The halt
-    then fails, and fuser(8) would follow the link (utssys.c, uts_fusers) and list every process of the host.
+    Whoever can rename a parent of a mount point can put a link to the host's / in its place. fuser(8) would follow the
+    link (utssys.c, uts_fusers) and list every process of the host, and umount(8) would follow it too (umount.c, main).
     """
-    up = [zone for zone in zones.list_zones(host.run).values() if zone.state in search.UP_STATES]
-    roots = tuple(f"{zone.path}/root/" for zone in up)
-    return {mount.place for mount in mnttab.list_mounts(host.run) if not mount.place.startswith(roots)}
-
-
-def _describe_zone(zone: str) -> str:
-    return msg("zone {zone} runs on this storage, and is not a resource", zone=zone)
+    roots = tuple(f"{zone.path}/root/" for zone in search.list_up_zones(host).values())
+    # The mount point of NFS is not examined, because its server may not respond.
+    paths = {
+        mount.place: os.path.dirname(mount.place) if mount.kind == "nfs" else mount.place
+        for mount in mnttab.list_mounts(host.run)
+        if not mount.place.startswith(roots)
+    }
+    return [place for place in mountpoints if place in paths and os.path.realpath(paths[place]) == paths[place]]
 
 
 def _take_down_zone(host: Host, zone: str) -> None:

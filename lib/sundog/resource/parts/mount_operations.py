@@ -167,10 +167,7 @@ def list_blockers(host: Host, mountpoint: str, pool: str = "", everybody: bool =
     """
     if find_mount(host, mountpoint) is None:
         return []
-    return [
-        *stop_blockers.blocking_processes(host, [mountpoint], everybody),
-        *stop_blockers.blocking_mounts(host, [mountpoint], pool, everybody),
-    ]
+    return stop_blockers.describe_holders(host, [mountpoint], pool, everybody)
 
 
 def check_mount(host: Host, source: str, mountpoint: str) -> State:

@@ -1,6 +1,6 @@
 """Finds the processes, mounts and logical units that would block the stop of a pool, file system or zone.
 
-Before a stop, those that belong to the cluster's own resources are omitted, because they stop with the group. After a
+Before a stop, those of `Host.stopping_groups` are omitted, and those of another group are named with it. After a
 failed stop, the caller passes `everybody` to list them all.
 """
 
@@ -8,13 +8,13 @@ from typing import Sequence
 
 from sundog.errors import SundogError
 from sundog.messages import join, msg
-from sundog.resource.parts import _holder_search as search
-from sundog.resource.parts._holder_search import POOL_INSTANCES as POOL_INSTANCES
-from sundog.resource.parts._holder_search import RESOURCE_INSTANCES as RESOURCE_INSTANCES
-from sundog.resource.parts._holder_search import SERVICE_INSTANCES as SERVICE_INSTANCES
-from sundog.resource.parts._holder_search import SUNDOG_PREFIX as SUNDOG_PREFIX
-from sundog.resource.parts._holder_search import ZONE_INSTANCES as ZONE_INSTANCES
-from sundog.resource.parts._holder_search import configured_values as configured_values
+from sundog.resource.parts import _holder_groups as search
+from sundog.resource.parts._holder_groups import POOL_INSTANCES as POOL_INSTANCES
+from sundog.resource.parts._holder_groups import RESOURCE_INSTANCES as RESOURCE_INSTANCES
+from sundog.resource.parts._holder_groups import SERVICE_INSTANCES as SERVICE_INSTANCES
+from sundog.resource.parts._holder_groups import SUNDOG_PREFIX as SUNDOG_PREFIX
+from sundog.resource.parts._holder_groups import ZONE_INSTANCES as ZONE_INSTANCES
+from sundog.resource.parts._holder_groups import configured_values as configured_values
 from sundog.resource.parts.iscsi import coverage
 from sundog.solaris.host import Host
 from sundog.solaris.storage import comstar, fuser, mnttab
@@ -27,16 +27,20 @@ MAX_LISTED = 5
 
 def blocking_processes(host: Host, mountpoints: Sequence[str], everybody: bool = False) -> list[str]:
     """Describe each process that uses one of the mount points, with its ID, name and user. Raises SundogError."""
+    suspects: dict[int, str] = {}
     if everybody or not mountpoints:
         blockers = fuser.find_processes(host.run, mountpoints)
     else:
-        suspects = ask_together(host.run, _find_unmanaged_users, mountpoints)
+        suspects = search.select_staying(host, ask_together(host.run, _find_user_groups, mountpoints))
         # A suspect may use the file systems of another group. It may also have exited, as a health check's process
         # does, and be unmanaged only because the later lists do not have it.
         users = fuser.find_processes(host.run, mountpoints) if suspects else []
         blockers = [user for user in users if user.pid in suspects]
+        blockers.sort(key=lambda user: not suspects[user.pid])  # the list is cut, and must still name another group
     names = fuser.command_names(host.run, [user.pid for user in blockers])
-    descriptions = [search.describe_process(user, names) for user in blockers]
+    descriptions = [
+        search.name_group(search.describe_process(user, names), suspects.get(user.pid, "")) for user in blockers
+    ]
     return (
         [*descriptions[:MAX_LISTED], msg("{count} more processes use it", count=len(descriptions) - MAX_LISTED)]
         if len(descriptions) > MAX_LISTED + 1
@@ -44,14 +48,27 @@ def blocking_processes(host: Host, mountpoints: Sequence[str], everybody: bool =
     )
 
 
-def _find_unmanaged_users(run: Run, mountpoints: Sequence[str]) -> set[int]:
-    """Return the processes that use one of the mount points, and do not stop with a resource. Raises SundogError."""
-    return search.select_unmanaged(Host(run), {user.pid for user in fuser.find_processes(run, mountpoints)})
+def _find_user_groups(run: Run, mountpoints: Sequence[str]) -> dict[int, str]:
+    """Map the processes that use one of the mount points to their groups. Raises SundogError."""
+    return search.find_process_groups(Host(run), {user.pid for user in fuser.find_processes(run, mountpoints)})
 
 
 def blocking_mounts(host: Host, mountpoints: Sequence[str], pool: str, everybody: bool = False) -> list[str]:
     """Describe the other mounts below these mount points, and loopback mounts of them. Raises SundogError."""
-    return list(map(search.describe_mount, search.find_nested_mounts(host, mountpoints, pool, everybody)))
+    nested = search.list_nested_mounts(host, mountpoints, pool)
+    if everybody:
+        return list(map(search.describe_mount, nested))
+    staying = search.select_staying(host, search.find_mount_groups(host, nested))
+    return [search.name_group(search.describe_mount(mount), group) for mount, group in staying.items()]
+
+
+def describe_holders(host: Host, mountpoints: Sequence[str], tree: str, everybody: bool = False) -> list[str]:
+    """Describe the zones, processes and mounts that would block these unmounts. Raises SundogError."""
+    return [
+        *(() if everybody else search.describe_staying_zones(host, mountpoints, tree)),
+        *blocking_processes(host, mountpoints, everybody),
+        *blocking_mounts(host, mountpoints, tree, everybody),
+    ]
 
 
 def blocking_volumes(host: Host, pool: str, everybody: bool = False) -> list[str]:

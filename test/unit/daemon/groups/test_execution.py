@@ -98,6 +98,7 @@ class Stage:
             Collaborators(
                 has_leader=lambda: True,
                 is_wanted=lambda group: False,
+                list_stopping=list,
                 is_failing=lambda group: False,
                 check_target=lambda group: asyncio.sleep(0, ""),
                 confirm_stop=lambda group, is_graceful: None,
