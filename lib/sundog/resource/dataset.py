@@ -216,6 +216,7 @@ def stop(host: Host, params: Params) -> None:
                 if pause_s is None:
                     raise mount_operations.busy_error(host, mount.source, mount.place, params.dataset) from None
             time.sleep(pause_s)
+    mount_operations.require_unmounted(list_mounts(host, params))
 
 
 def list_mounts(host: Host, params: Params) -> list[mnttab.Mount]:

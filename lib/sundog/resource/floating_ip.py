@@ -270,9 +270,9 @@ def poll_intervals() -> Iterator[float]:
 
 def stop(host: Host, params: Params) -> None:
     """Remove the address if it is present. An address that was configured outside the cluster is left alone."""
-    existing = find_address_object(params, ipadm.list_addresses(host.run))
-    if existing is not None:
-        ipadm.delete_address(host.run, existing.name)
+    for entry in ipadm.list_addresses(host.run):
+        if find_address_object(params, [entry]):
+            ipadm.delete_address(host.run, entry.name)
 
 
 def probe(host: Host, params: Params) -> State:

@@ -85,6 +85,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
 def stop(host: Host, params: Params) -> None:
     """Unmount the export, by force if the server does not respond. Raises FileSystemBusy, CommandFailed."""
     mount_operations.unmount(host, params.source, params.mountpoint, UNMOUNT_TIMEOUT_S, deaf=True)
+    mount_operations.require_unmounted(_list_mounts(host, params))
 
 
 def _list_mounts(host: Host, params: Params) -> list[mnttab.Mount]:

@@ -172,7 +172,8 @@ def stop(host: Host, params: Params) -> None:
             ),
             msg("find its users with 'ipadm show-addr' and 'zoneadm list -v'"),
         )
-    if not result.ok and params.vnic in listed:  # otherwise it was a zone's own link of the same name
+    # A link that only a zone lists, and that dladm refuses to delete, is that zone's own.
+    if result.timed_out or result.rc < 0 or not result.ok and params.vnic in listed:
         raise CommandFailed(result)
 
 

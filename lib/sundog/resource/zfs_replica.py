@@ -122,6 +122,9 @@ def stop(host: Host, params: Params) -> None:
             _refuse_served_volumes(host, dataset)
             for mount in reversed(list_mounts(host, dataset)):
                 _unmount(host, dataset, mount)
+            # No export follows that would fail for a dataset which a zone has mounted.
+            mounts = [mount for mount in mnttab.list_mounts(host.run) if mount.kind == "zfs"]
+            mount_operations.require_unmounted([mount for mount in mounts if dataset.contains(mount.source)])
     guard.drop_claim()
 
 

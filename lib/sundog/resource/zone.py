@@ -348,7 +348,7 @@ def take_down(host: Host, params: Params, existing: zones.Zone) -> None:
     try:
         retry_while_busy(host, params, existing.path, "detach", ATTACH_TIMEOUT_S)
     except ZoneFailed as failed:
-        if failed.is_busy:
+        if failed.is_busy or is_up(host, params.zone):
             raise
         # A detach writes to the zone's pool, which may be full. The next owner can attach the zone without it.
         release_zone(host, params.zone, rules)

@@ -241,9 +241,11 @@ def test_nfs_export_is_mounted_and_a_failure_names_the_server(place: Mountpoint)
 
 
 def test_mount_of_unresponsive_server_is_unmounted_by_force() -> None:
-    script = Script({"mount": mount_table("filer:/export/db /far nfs"), "umount": (-9, "", ""), "umount -f": NOTHING})
+    script = Script(
+        {"mount": [mount_table("filer:/export/db /far nfs"), NOTHING], "umount": (-9, "", ""), "umount -f": NOTHING}
+    )
     nas.stop(Host(script), nas_params())
-    assert script.asked[-2:] == ["umount /far", "umount -f /far"]
+    assert script.asked[-3:] == ["umount /far", "umount -f /far", "mount -p"]
 
 
 def test_busy_mount_is_forced_only_if_it_does_not_respond() -> None:
@@ -260,8 +262,9 @@ def test_busy_mount_is_forced_only_if_it_does_not_respond() -> None:
         nas.stop(Host(script), nas_params())
     for df in ((-9, "", ""), (1, "", "df: cannot statvfs /far: Stale NFS file handle")):
         script.answers["df"] = df
+        script.answers["mount"] = [mount_table("filer:/export/db /far nfs")] * 2 + [NOTHING]
         nas.stop(Host(script), nas_params())
-        assert script.asked[-1] == "umount -f /far"
+        assert script.asked[-2] == "umount -f /far"
 
 
 def test_background_mount_option_is_refused() -> None:
@@ -392,9 +395,9 @@ def test_missing_dataset_is_not_created() -> None:
 
 def test_dataset_is_unmounted_with_its_descendants_and_reports_blocking_processes() -> None:
     mounted = mount_table("tank/orders /o zfs", "tank/orders/a /o/a zfs", "tank/ordersx /x zfs")
-    here, script = host(mount=mounted, zfs_unmount=NOTHING)
+    here, script = host(mount=[mounted, mount_table("tank/ordersx /x zfs")], zfs_unmount=NOTHING)
     dataset.stop(here, ORDERS)
-    assert script.asked[1:] == ["zfs unmount tank/orders/a", "zfs unmount tank/orders"]
+    assert script.asked[1:-1] == ["zfs unmount tank/orders/a", "zfs unmount tank/orders"]
     here, script = host(
         mount=mounted,
         zfs_unmount=(1, "", "cannot unmount '/o/a': Device busy\n"),

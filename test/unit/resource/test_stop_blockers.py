@@ -74,7 +74,7 @@ def path(tmp_path: Path) -> Path:
 
 
 def test_zone_on_full_pool_is_released_without_writing_to_the_pool(path: Path) -> None:
-    here, script = host(zoneadm_list=zone_listing("running", path), zoneadm=NOTHING)
+    here, script = host(zoneadm_list=[zone_listing("running", path), zone_listing("installed", path)], zoneadm=NOTHING)
     script.answers["zoneadm -z web1 detach"] = (1, "", f"{path}/SUNWdetached.xml: No space left on device\n")
     zone.stop(here, ZONE)
     assert script.asked[-1] == "zoneadm -z web1 mark -F configured"

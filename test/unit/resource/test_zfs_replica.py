@@ -76,6 +76,7 @@ def test_stop_unmounts_only_its_tree_and_allows_receives_again(guard):
     with guard.claiming(3):
         pass
     here, script = scripted()
+    script.answers["mount -p"] = [script.answers["mount -p"], (0, "tank/shop2 - /tank/shop2 zfs - no rw\n", "")]
     zfs_replica.stop(here, SHOP)
     assert changes(script) == ["zfs unmount tank/shop/db", "zfs unmount tank/shop"]
     assert not guard.is_claimed(0)

@@ -8,7 +8,7 @@ file system can hang it.
 import os
 import re
 import time
-from typing import Optional
+from typing import Optional, Sequence
 
 from sundog._cautions import interrupting_users
 from sundog.config.fields import Field, TablePath, strangers
@@ -143,6 +143,15 @@ def unmount(host: Host, source: str, mountpoint: str, timeout_s: float = UNMOUNT
         # Processes that were just signalled may not have exited yet.
         time.sleep(pause_s)
     raise busy_error(host, source, mountpoint)
+
+
+def require_unmounted(remaining: Sequence[mnttab.Mount]) -> None:
+    """Raise FileSystemBusy if a stop has left mounts. An unmount takes the topmost mount, whichever that is."""
+    if remaining:
+        raise FileSystemBusy(
+            msg("{source} is still mounted on {mountpoint}", source=remaining[0].source, mountpoint=remaining[0].place),
+            msg("look in 'mount -p' for a file system that covers it, or a zone that has mounted it"),
+        )
 
 
 def busy_error(host: Host, source: str, mountpoint: str, pool: str = "") -> FileSystemBusy:

@@ -179,7 +179,9 @@ def delete_interface(run: Run, name: str) -> None:
 def delete_address(run: Run, name: str) -> None:
     """Delete an address object if it exists. Raises CommandFailed."""
     result = run([IPADM, "delete-addr", name], timeout_s=COMMAND_TIMEOUT_S)
-    if not result.ok and "not found" not in result.said:
+    if result.ok:
+        return
+    if "not found" not in result.said or any(entry.name == name and entry.address for entry in list_addresses(run)):
         raise CommandFailed(result)
 
 

@@ -32,13 +32,14 @@ class LogicalUnit(NamedTuple):
 
 def logical_units_of_pool(run: Run, pool: str) -> dict[str, str]:
     """Like `list_logical_units`, for the volumes of one pool or dataset tree. The result is empty if the host has no
-    COMSTAR. Raises CommandFailed after a timeout.
+    COMSTAR. Raises CommandFailed if the listing is incomplete.
     """
     if not os.path.exists(STMFADM):
         return {}
     result = run([STMFADM, "list-lu", "-v"], timeout_s=QUERY_TIMEOUT_S)
-    if result.timed_out:
+    if result.timed_out or result.rc < 0:
         raise CommandFailed(result)
+    _require_complete(result)
     return {
         volume: unit for volume, unit in _parse_logical_units(result).items() if f"{volume}/".startswith(f"{pool}/")
     }
@@ -57,10 +58,14 @@ def read_units(run: Run) -> list[LogicalUnit]:
     result = run([STMFADM, "list-lu", "-v"], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result, "svcadm enable svc:/system/stmf:default")
+    _require_complete(result)
+    return _parse_units(result.out)
+
+
+def _require_complete(result: CommandResult) -> None:
     if BUSY in result.err or "properties failed" in result.err:
         # the exit status covers only the last unit, and a busy unit is listed without its file
         raise CommandFailed(result._replace(rc=1))
-    return _parse_units(result.out)
 
 
 def _parse_logical_units(result: CommandResult, online: bool = False) -> dict[str, str]:

@@ -3,7 +3,7 @@
 from typing import NamedTuple
 
 from sundog.errors import SundogError
-from sundog.messages import msg
+from sundog.messages import msg, strerror
 from sundog.system.run import CommandFailed, Run
 
 SHARETAB = "/etc/dfs/sharetab"
@@ -32,12 +32,15 @@ class Share(NamedTuple):
 
 
 def list_shares() -> list[Share]:
-    """Return all shares, or an empty list if sharetab does not exist yet."""
+    """Return all shares, or an empty list if sharetab does not exist yet. Raises SundogError."""
     try:
         with open(SHARETAB, encoding="utf-8", errors="replace") as file:
             rows = [line.rstrip("\n").split("\t") for line in file]
-    except OSError:
+    except FileNotFoundError:
         return []
+    except OSError as error:
+        what = msg("cannot read {path}: {error}", path=SHARETAB, error=strerror(error))
+        raise SundogError(what, f"cat {SHARETAB}") from error
     return [Share(row[0], _parse_name(row[1]), row[2], row[3] if len(row) > 3 else "") for row in rows if len(row) > 2]
 
 
