@@ -6,6 +6,8 @@ import zlib
 import pytest
 
 from sundog.config.fields import PoolName, ZoneName
+from sundog.config.model import Group, Resource
+from sundog.daemon.groups._stop_forces import LocalStopForces
 from sundog.method_args import build_params
 from sundog.resource import dataset, filesystem, nas, zfs_replica, zone, zpool
 from sundog.resource import exec as exec_type
@@ -271,6 +273,16 @@ def test_nothing_is_forced_under_a_zone_that_has_not_stopped(signals, zonepath, 
     here.stopping_groups = {"own"}
     assert not list(zone.force_unmount(here, zone.Params(ZoneName("wiki"), "wiki.cfg")))
     assert not list(zpool.force_unmount(here, POOL)) and not list_unmounts(script)
+
+
+@pytest.mark.parametrize(("lost", "commands"), [("", ["zpool export -f tank"]), ("it is suspended", [])])
+def test_suspended_pool_is_not_forced(signals, monkeypatch, lost, commands):
+    monkeypatch.setattr(zpool, "lost", lambda *_: lost)
+    forces = LocalStopForces()
+    forces.host, script = make_host(zpool=NOTHING)
+    pool = Resource("data", "zpool", (), POOL)
+    forces.force_unmount(Group("own", ("n1",), (pool,)), pool, lambda holder: None)
+    assert list_unmounts(script) == commands
 
 
 def test_mount_point_that_has_become_a_link_is_neither_searched_nor_unmounted(signals, tmp_path):

@@ -6,6 +6,7 @@ from typing import Callable, Iterator, Mapping
 
 from sundog import platforms
 from sundog.config.model import Group, Resource
+from sundog.daemon.groups.stop_blockers import find_unstoppable
 from sundog.errors import SundogError
 from sundog.kinds import defect
 from sundog.messages import msg, strerror
@@ -60,6 +61,9 @@ class LocalStopForces(StopForces):
         self._free_storage("end_holders", group, resource, report)
 
     def force_unmount(self, group: Group, resource: Resource, report: Callable[[str], None]) -> None:
+        with contextlib.suppress(SundogError):
+            if find_unstoppable(self.host, group):  # the unmount of a suspended pool would hang
+                return
         self._free_storage("force_unmount", group, resource, report)
 
     def _free_storage(self, hook_name: str, group: Group, resource: Resource, report: Callable[[str], None]) -> None:
