@@ -24,7 +24,7 @@ from sundog.control.connection import CONTROL, TIMEOUT_MULTIPLIER_FILE, Connecti
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
 from sundog.messages import msg
 from sundog.method_args import build_params, parse_args
-from sundog.method_files import RELEASE_HINT_FILE, wait_for_worker
+from sundog.method_files import read_released, wait_for_worker
 from sundog.system._secret_scope import secrets_of
 from sundog.system.log import log, sanitize
 
@@ -177,9 +177,13 @@ class MethodCall:
             resource_type.stop(host, params)
 
     def _is_released(self) -> bool:
-        """Only the coordinator can spare a resource its stop (daemon/config_changes/_release.py)."""
-        if not os.path.exists(os.path.join(os.path.dirname(self.coordinator.path), RELEASE_HINT_FILE)):
+        """Return whether the resource has left the cluster, and keeps running (daemon/config_changes/_release.py)."""
+        released = read_released(os.path.dirname(self.coordinator.path))
+        if released is None:
             return False
+        if "{group}.{resource}".format(**self.request_fields) in released:
+            return True
+        # The file is empty if its file system is full, or if a coordinator of 0.5.0 has created it.
         try:
             reply = self.coordinator.request({"op": "released", **self.request_fields}, 0.0)
         except CoordinatorUnavailable:

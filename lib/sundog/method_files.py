@@ -10,7 +10,7 @@ REQUESTS = "requests.1"
 FAILED = "failed"
 #: An operator creates this file to turn the server off. smf/sundog-resource has the same path.
 TURNED_OFF = "/etc/sundog/no-method-server"
-#: While this file is beside the control socket, a stop method first asks whether its resource leaves the cluster.
+#: Beside the control socket: the resources that have left the cluster and keep running, as lines of GROUP.RESOURCE.
 RELEASE_HINT_FILE = "releasing"
 
 
@@ -32,3 +32,12 @@ def wait_for_worker(fmri: str, directory: str = DIRECTORY) -> None:
         os.close(lock_instance(fmri, directory, 0))
     except OSError:
         pass  # no worker has served the instance since the boot, or the caller is not root
+
+
+def read_released(run_directory: str) -> "list[str] | None":
+    """Return the complete lines of RELEASE_HINT_FILE, or None without that file."""
+    try:
+        with open(os.path.join(run_directory, RELEASE_HINT_FILE), encoding="utf-8") as file:
+            return file.read().split("\n")[:-1]
+    except OSError:
+        return None

@@ -664,13 +664,13 @@ OPERATIONS: dict[str, Operation] = {
             "version": RequestField("number", 0),
             "digest": OPTIONAL_TEXT,
         },
-        "Between nodes: the change from `version` to `digest` leaves these resources running. None cancels that",
+        "Between nodes: a node of 0.5.0 announces a release. It is refused unless `resources` is empty",
     ),
     "release-finish": Operation(
         COMMAND,
         ROOT,
         {"owners": TEXT_MAPPING, "boots": RequestField("flag", False)},
-        "Between nodes: the owners get the released pools and zones back, and the other nodes forget the zones",
+        "Between nodes: waits until this node has taken back or forgotten the released pools and zones",
     ),
     "node-replace": Operation(
         COMMAND,

@@ -9,7 +9,7 @@ from sundog.core.group import permits
 from sundog.core.group.failfast_deadline import FailfastDeadline
 from sundog.core.ledger.ledger import STARTING
 from sundog.core.messages import events
-from sundog.core.messages.effects import JournalMessage
+from sundog.core.messages.effects import Effect, JournalMessage
 from sundog.core.node_state import NodeState
 from sundog.core.proof_handlers import ProofHandlers
 from sundog.core.replica_handlers import ReplicaHandlers
@@ -54,9 +54,19 @@ class GroupHandlers:
             announcement = self._proofs.build_announcement()
             self._out += [] if announcement is None else [announcement]
         self._out += self._standing.update(now, self._agent, self._following.lease_until, self.detached)
-        self._out += orders
+        self._out += self._without_false_stops(orders)
         if self._state.ledger.long_leases:
             self._confirm_short_lease(now)
+
+    def _without_false_stops(self, effects: list[Effect]) -> list[Effect]:
+        """Leave out the journal entries for the stop of a group whose released resources keep running."""
+        return [
+            effect
+            for effect in effects
+            if not isinstance(effect, JournalMessage)
+            or effect.code not in ("GROUP-STOPPING", "GROUP-STOPPED")
+            or not self._state.ledger.list_released(effect.group)
+        ]
 
     def _confirm_short_lease(self, now: float) -> None:
         state = self._state
@@ -131,7 +141,7 @@ class GroupHandlers:
         self._out += self._agent.handle_activated(event, now)
 
     def on_deactivated(self, now: float, event: events.Deactivated) -> None:
-        self._out += self._agent.handle_deactivated(event)
+        self._out += self._without_false_stops(self._agent.handle_deactivated(event))
 
     def on_group_failed(self, now: float, event: events.GroupFailed) -> None:
         self._out += self._agent.handle_group_failed(now, event, self._state.ledger)

@@ -428,7 +428,6 @@ class Node:
 
     def on_strays_found(self, now: float, event: events.StraysFound) -> None:
         self._heartbeats.strays = event.reports
-        self._agent._set_spared(event._has_spared)
 
     def on_clock_jumped(self, now: float, event: events.ClockJumped) -> None:
         self._state.log("CLOCK-JUMPED", "warning", clock_jumps.describe_jump(self.name, event.by_s))

@@ -4,6 +4,7 @@ from typing import Callable, Protocol
 
 from sundog.config.model import Cluster
 from sundog.daemon.config.secret_replication import SecretReplicator
+from sundog.daemon.config_changes._release import Releases
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.methods.host_service_restarts import HostServices
 from sundog.daemon.methods.suspensions import Suspensions
@@ -22,6 +23,7 @@ class PropagationContext(Coordinator, Protocol):
     node_timestamps: NodeTimestamps
     pinger: Pinger
     quorum_devices: QuorumDevices
+    _releases: Releases
     replication: ReplicationComponent
     secrets: SecretReplicator
     suspensions: Suspensions
@@ -34,6 +36,7 @@ def propagate_config(daemon: PropagationContext, old: Cluster) -> None:
     daemon.lan.ledger_format = daemon.node.ledger.format
     daemon.timeout_multipliers.follow()
     daemon.suspensions.follow()
+    daemon._releases.follow()
     daemon.host_services.follow()
     daemon.secrets.wake()
     daemon.ledger_changed()

@@ -622,9 +622,7 @@ class DaemonRun:
         daemon.strays.changed = self.readiness.start_preflight
         daemon.survey = StraySurvey(daemon, daemon.strays, daemon.peers)
         daemon.confirmer = StopConfirmer(daemon, daemon.strays)
-        daemon._releases = Releases(daemon, self.host, self.paths.run)
-        daemon.execution.snapshots.listeners.append(daemon._releases.follow_step)
-        daemon.confirmer._report_released = daemon._releases.report_strays
+        daemon._releases = Releases(daemon, self.host, self.paths.run, self.paths.var)
 
     # ---- in a thread
 

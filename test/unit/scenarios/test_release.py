@@ -1,14 +1,18 @@
 """Resources leave the cluster without a stop: by `group remove --keep-running`, and by a rollback that adopted them."""
 
 import asyncio
+import contextlib
 import json
+from functools import partial
 
 import pytest
 
-from sundog.control.operation_table import OPERATIONS
-from sundog.daemon.config_changes import _release, apply
+from sundog.core.ledger import formats
+from sundog.core.ledger._features import Feature
+from sundog.daemon.config_changes import apply
 from sundog.errors import SundogError
 from sundog.kinds import Activity
+from virtual import threads
 from virtual.host_operations import InMemoryHost
 from virtual.site import VirtualSite, scenario
 
@@ -65,6 +69,15 @@ class Operator:
             return (group["state"], group["owner"], set(group["resources"].values())) == ("online", node, {"online"})
 
         self.site.until("the group is online", is_online, 60)
+
+    @contextlib.contextmanager
+    def blocked_rollout(self, monkeypatch):
+        async def refuse(order):
+            raise SundogError("the configuration cannot be fetched")
+
+        with monkeypatch.context() as patch:
+            patch.setattr(self.site["n2"].run.daemon.rollout, "_get_bundle", refuse)
+            yield
 
     def stopped(self):
         names = ("data", "ip", "app", "logs")
@@ -125,7 +138,7 @@ def test_group_with_a_command_is_removed_only_with_a_stop(tmp_path):
 
 
 @scenario
-def test_release_that_fails_after_its_stop_leaves_a_group_that_stops_for_a_move(tmp_path, monkeypatch):
+def test_refused_release_leaves_a_group_that_stops_for_a_move(tmp_path, monkeypatch):
     async def refuse(*arguments, **options):
         raise SundogError("the leader has refused it")
 
@@ -140,7 +153,7 @@ def test_release_that_fails_after_its_stop_leaves_a_group_that_stops_for_a_move(
 
 
 @scenario
-def test_group_is_adopted_where_it_runs_if_the_applying_node_dies_during_a_release(tmp_path, monkeypatch):
+def test_group_stays_where_it_runs_if_the_applying_node_dies_during_a_release(tmp_path, monkeypatch):
     reached = []
 
     async def hang(*arguments, **options):
@@ -152,71 +165,115 @@ def test_group_is_adopted_where_it_runs_if_the_applying_node_dies_during_a_relea
     ann.applies(FILES.replace("[n2, n1]", "[n1, n2]"))
     monkeypatch.setattr(apply, "submit", hang)
     with ann.site.control("n3").open(op="apply", source=ann.text, keep_running=["files.data", "files.ip"]):
-        ann.site.until("the units have stopped", lambda: reached)
+        ann.site.until("the change is about to be submitted", lambda: reached)
     ann.site.lab.kill("n3")
     ann.sees_online("n2")
     assert ann.stopped() == [] and not ann.resource("data", "n1").runs
 
 
-@pytest.mark.parametrize("is_stop_reported", [False, True])
 @scenario
-def test_owner_that_is_cut_off_during_a_release_is_reset_before_the_failover(tmp_path, monkeypatch, is_stop_reported):
-    holder, name = (apply, "submit") if is_stop_reported else (_release.Releases, "is_released")
-    step = getattr(holder, name)
-
-    def cut_off_first(*arguments, **options):
-        ann.site.lab.cut("n2")
-        return step(*arguments, **options)
-
+def test_release_whose_owner_reboots_is_no_success(tmp_path, monkeypatch):
     ann = Operator(tmp_path)
     ann.applies(FILES)
-    monkeypatch.setattr(holder, name, cut_off_first)
-    with ann.site.control("n2").open(op="apply", source=ann.text, keep_running=["files.data", "files.ip"]):
-        ann.site.until("n1 has the pool", lambda: ann.resource("data", "n1").is_active, 60)
-    assert ann.site["n2"].resets
-
-
-def restart_owner_after(ann, monkeypatch, holder, name):
-    step = getattr(holder, name)
-
-    async def restart_owner(*arguments, **options):
-        result = await step(*arguments, **options)
-        ann.site["n2"].kill()
-        await asyncio.sleep(3)
-        return result
-
-    monkeypatch.setattr(holder, name, restart_owner)
-
-
-@scenario
-def test_group_stays_in_the_cluster_if_its_owner_has_lost_the_order(tmp_path, monkeypatch):
-    ann = Operator(tmp_path)
-    ann.applies(FILES)
-    restart_owner_after(ann, monkeypatch, _release.Releases, "send_order")
-    assert "nothing was applied" in ann.types("group remove files --keep-running --yes")["error"]
-    ann.sees_online("n2")
-
-
-@scenario
-def test_release_that_its_owner_does_not_confirm_is_no_success(tmp_path, monkeypatch):
-    ann = Operator(tmp_path)
-    ann.applies(FILES)
-    restart_owner_after(ann, monkeypatch, apply, "submit")
+    ann.site["n2"].reboot_s = 1
+    owner = ann.site["n2"]
+    reset_soon = partial(ann.site.cluster.scheduler.call_later, 0, owner.reset)
+    monkeypatch.setattr(owner.run.daemon.execution, "deactivate", lambda order: reset_soon())
     assert "may have stopped" in ann.types("group remove files --keep-running --yes")["error"]
+    ann.site.until("n2 has the configuration", lambda: "files" not in ann.site.status("n2").get("groups", ["files"]))
+    assert not ann.site.said("RELEASED")
 
 
 @scenario
-def test_release_is_refused_if_the_owner_runs_an_earlier_release(tmp_path, monkeypatch):
+def test_nothing_is_released_or_stopped_while_versions_are_mixed(tmp_path, monkeypatch):
     ann = Operator(tmp_path)
     ann.applies(FILES)
-    monkeypatch.delitem(OPERATIONS, "release")
-    assert "upgrade" in ann.types("group remove files --keep-running --yes")["remedy"]
+    monkeypatch.setattr(Feature, "RESOURCE_RELEASES", formats.NEWEST + 1)
+    assert "upgrade" in ann.types("group remove files --keep-running --yes")["error"]
+    assert "upgrade" in ann.types("rollback --yes")["error"]
+    with pytest.raises(SundogError, match="earlier version"):
+        ann.site.control("n2").ask(op="release", resources=["files.data"], sender="n3", version=2, digest="0")
     ann.sees_online("n2")
     assert ann.stopped() == []
 
 
+@pytest.mark.parametrize("are_versions_mixed", [False, True])
 @scenario
-def test_pool_whose_stop_was_skipped_is_not_started_elsewhere_if_a_command_ends_the_release(tmp_path):
+def test_automatic_rollback_never_stops_what_its_change_adopted(tmp_path, monkeypatch, are_versions_mixed):
+    async def find_unhealthy(verification, *arguments):
+        await asyncio.sleep(3)
+        return results.pop() if results else {}
+
+    ann = Operator(tmp_path)
+    results = [{"tcp": "it has failed"}]
+    monkeypatch.setattr(apply.Verification, "wait_for_result", find_unhealthy)
+    if are_versions_mixed:
+        monkeypatch.setattr(Feature, "RESOURCE_RELEASES", formats.NEWEST + 1)
+    reply = ann.site.control("n3").ask(op="apply", source=ann.text + FILES)
+    assert ("not_rolled_back" in reply) == are_versions_mixed
+    assert ann.stopped() == ([] if are_versions_mixed else ["ip"])
+
+
+@scenario
+def test_release_is_refused_if_the_owner_has_missed_a_version(tmp_path, monkeypatch):
+    ann = Operator(tmp_path)
+    ann.applies(FILES)
+    with ann.blocked_rollout(monkeypatch):
+        ann.site.control("n3").ask(op="apply", source=ann.text + FILES.replace("[n2, n1]", "[n2, n3]"))
+        assert "does not have configuration 3" in ann.types("group remove files --keep-running --yes")["error"]
+    assert ann.stopped() == []
+
+
+@scenario
+def test_next_change_waits_for_the_owner_and_adopts_the_resources_under_another_name(tmp_path, monkeypatch):
+    ann = Operator(tmp_path)
+    ann.applies(FILES)
+    renamed = ann.text + FILES.replace("files:", "docs:").replace("[n2, n1]", "[n1, n2]")
+    with ann.blocked_rollout(monkeypatch):
+        assert not ann.types("group remove files --keep-running --yes")["ok"]
+        with pytest.raises(SundogError, match="has not finished the release"):
+            ann.site.control("n3").ask(op="apply", source=renamed)
+    ann.site.until("n2 has finished", lambda: not ann.site["n3"].run.node.ledger.release.pending)
+    ann.site.control("n3").ask(op="apply", source=renamed, check=False)
+    ann.site.until("the group is online", lambda: ann.site.status("n3")["groups"]["docs"]["state"] == "online")
+    assert ann.site.status("n3")["groups"]["docs"]["owner"] == "n2"
+    assert ann.stopped() == [] and not ann.site.said("GROUP-STOPPED") and not ann.site.said("STRAY-ACTIVE")
+
+
+@scenario
+def test_failed_stop_beside_a_released_resource_is_repeated_without_a_reset(tmp_path):
+    ann = Operator(tmp_path)
+    ann.applies(FILES + APP)
+    ann.resource("ip").stop_error = "the address is busy"
+    assert not ann.types("rollback --yes")["ok"]
+    ann.resource("ip").stop_error = ""
+    ann.site.until("n2 has finished", lambda: ann.site.said("RELEASED"), 120)
+    assert [name for name in ("data", "ip", "app") if ann.resource(name).is_active] == ["data"]
+    assert "data" not in ann.stopped() and not ann.site["n2"].resets
+
+
+@scenario
+def test_rollback_keeps_an_adopted_group_that_runs_after_one_that_stops(tmp_path):
+    ann = Operator(tmp_path)
+    base = "  base:\n    nodes: [n1]\n    resources:\n      job: {type: exec, start: /opt/job}\n"
+    ann.applies(base + FILES.replace("    resources:", "    after: [base]\n    resources:"))
+    ann.resource("ip").stop_s = 2
+    assert ann.types("rollback --yes")["kept_running"] == ["files.data"]
+    assert ann.stopped() == ["ip"] and not ann.site["n1"].resource("base", "job").is_active
+
+
+@scenario
+def test_resources_are_handed_back_only_once(tmp_path):
+    ann = Operator(tmp_path)
+    ann.applies(FILES)
+    assert ann.types("group remove files --keep-running --yes")["ok"]
+    ann.site["n2"].kill()
+    threads.sleep(10)
+    assert len(ann.site.said("RELEASED")) == 1
+
+
+@scenario
+def test_pool_whose_stop_was_skipped_is_not_started_elsewhere_by_a_command(tmp_path):
     def has_pool_unit_stopped():
         return ann.site.status("n2")["groups"]["files"]["resources"]["data"] == "disabled"
 
@@ -227,3 +284,62 @@ def test_pool_whose_stop_was_skipped_is_not_started_elsewhere_if_a_command_ends_
         ann.site.until("the pool's unit has stopped", has_pool_unit_stopped)
         ann.types("group online files --node n1")
     assert "data" not in ann.stopped() and not ann.resource("data", "n1").runs
+
+
+def begin_release_without_submitting(ann, monkeypatch, node):
+    """Take a release as far as it gets before the leader hears of its configuration."""
+    reached = []
+
+    async def hang(*arguments, **options):
+        reached.append(True)
+        await asyncio.sleep(3600)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(apply, "submit", hang)
+        with ann.site.control(node).open(op="apply", source=ann.text, keep_running=["files.data", "files.ip"]):
+            ann.site.until("the change is about to be submitted", lambda: reached)
+
+
+@scenario
+def test_failed_release_does_not_spare_the_resources_a_later_stop(tmp_path, monkeypatch):
+    ann = Operator(tmp_path)
+    ann.applies(FILES)
+    begin_release_without_submitting(ann, monkeypatch, "n3")
+    ann.site["n3"].kill()
+    ann.site.until("n3 is back", lambda: ann.site.status("n3").get("lease_s"))
+    ann.sees_online("n2")
+    assert ann.types("group remove files --yes")["ok"]
+    assert ann.stopped() == ["data", "ip"]
+
+
+@scenario
+def test_owner_that_restarts_and_is_cut_off_before_the_change_is_reset(tmp_path, monkeypatch):
+    ann = Operator(tmp_path)
+    ann.applies(FILES)
+    begin_release_without_submitting(ann, monkeypatch, "n2")
+    ann.site["n2"].kill()
+    ann.site.lab.cut("n2")
+    ann.site.until("n1 has the pool", lambda: ann.resource("data", "n1").is_active, 90)
+    assert ann.site["n2"].resets
+
+
+@scenario
+def test_rollback_that_would_stop_a_resource_needs_consent(tmp_path):
+    ann = Operator(tmp_path)
+    ann.applies(FILES)
+    with pytest.raises(SundogError, match="not offline"):
+        ann.site.control("n3").ask(op="rollback")
+    assert ann.stopped() == []
+
+
+@scenario
+def test_neighbours_keep_running_if_the_owner_restarts_after_it_has_dropped_a_unit(tmp_path):
+    ann = Operator(tmp_path)
+    ann.applies(FILES + SECOND_POOL)
+    ann.site["n2"].smf.definition_s = 3
+    with ann.site.control("n3").open(op="apply", source=ann.text + FILES, keep_running=["files.logs"]):
+        ann.site.until("n2 is redefining its units", lambda: "logs" not in ann.site.configuration("n2"))
+        ann.site["n2"].kill()
+        ann.site.until("n2 has finished", lambda: ann.site.said("RELEASED"))
+    ann.sees_online("n2")
+    assert ann.stopped() == []

@@ -128,7 +128,6 @@ class GroupAgent:
         self._cluster = cluster
         self.local: dict[str, LocalGroup] = {}
         self.active = False  # some group is, or may be, active on this node
-        self._has_spared = False  # as in StraysFound
         self.reports: tuple[GroupReport, ...] = ()  # the group reports for the next heartbeat
         self.has_adopted = False  # the coordinator has reported which groups were running at startup
         self.unsure = not sure  # a newer ledger may assign more groups to this boot than the local one
@@ -156,19 +155,11 @@ class GroupAgent:
             self.local[group] = record
         if record is None or record.state != "online":
             self._partly_started.discard(group)
-        self._update_active()
+        self.active = any(other.state != "stopped" for other in self.local.values())
         unchanged = {report.group: report for report in self.reports if report.group != group}
         self.reports = tuple(
             unchanged.get(name) or self._build_report(name, other) for name, other in sorted(self.local.items())
         )
-
-    def _set_spared(self, has_spared: bool) -> None:
-        """Spared resources need the lease as an active group does, because the cluster may still fail them over."""
-        self._has_spared = has_spared
-        self._update_active()
-
-    def _update_active(self) -> None:
-        self.active = self._has_spared or any(record.state != "stopped" for record in self.local.values())
 
     def _build_report(self, group: str, record: LocalGroup) -> GroupReport:
         report = self._devices.attach(record.to_report(group))

@@ -17,6 +17,7 @@ from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group import exclusive_resources, pool_device_records
 from sundog.core.lead import (
     _host_loss_records,
+    _releases,
     abandoned_takeover,
     cluster_stop,
     config_change_probation,
@@ -104,6 +105,7 @@ def make_plan(
     _evict_silent_nodes(view, draft)
     fencing.plan_fencing(view, draft)
     _record_reports(view, draft)
+    draft.ledger = _releases.update_release(view.cluster, view.peers, draft.ledger)
     # An absent node may return with an older configuration, so changed groups stay marked until all nodes are back.
     away = any(node not in ledger.members or not ledger.members[node].joined for node in view.cluster.nodes)
     draft.ledger = exclusive_resources.follow_configuration(view.cluster, draft.ledger, present.agreed and not away)

@@ -13,7 +13,7 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group import exclusive_resources
-from sundog.core.lead import forgotten_copies
+from sundog.core.lead import _releases, forgotten_copies
 from sundog.core.ledger import formats, state_change_causes
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
@@ -142,11 +142,15 @@ def apply_configuration(
                 "edited by hand on that node, apply that file first"
             ),
         )
+    release = request.release
+    problem = _releases.refuse_if_pending(ledger) or _releases.refuse_unless_running(release, ledger)
+    if problem is not None:
+        return RequestOutcome(ledger, False, problem.what, problem.remedy)
+    stopped_later = [name for name, part in release.groups.items() if part.stops_group] if release else []
     changed = [name for name in request.changed_groups if name]
     extends = exclusive_resources.changeable_online(request.live_groups, ledger)
-    refused = refuse_if_active([name for name in changed if name not in extends], ledger) or _refuse_removal(
-        removed_nodes(request.nodes, ledger), ledger
-    )
+    replaced = [name for name in changed if name not in extends and name not in stopped_later]
+    refused = refuse_if_active(replaced, ledger) or _refuse_removal(removed_nodes(request.nodes, ledger), ledger)
     if refused is not None:
         return refused
     reason = voter_changes.check_configuration(ledger, request.voters, present.answering) if request.voters else None
@@ -176,6 +180,7 @@ def apply_configuration(
         )
     version = ledger.config_version + 1
     ledger = exclusive_resources.reserve_added(extends, ledger)
+    ledger = _releases.record_release(release, version, ledger)
     return RequestOutcome(
         replace(
             exclusive_resources.mark_changed(changed, without_members(removed_nodes(request.nodes, ledger), ledger)),

@@ -88,6 +88,9 @@ class Feature:
     SERVICE_RECORDS = 6  # an owner keeps a cumulative record of downtime, and the ledger has its failed checks
     ZONE_FILE_MEANING = 6  # a zone keeps running if its file is only written differently, or changes at the next boot
 
+    # Version 0.6.0
+    RESOURCE_RELEASES = 7  # a configuration change records the removed resources that keep running
+
 
 def supports(format_number: int, since: int) -> bool:
     """Return whether a format has what format `since` introduced: a `Feature`, a setting, or another node's ledger."""

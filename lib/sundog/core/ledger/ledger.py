@@ -17,6 +17,7 @@ from sundog.core.ledger import failure_causes, formats
 from sundog.core.ledger._features import is_newest
 from sundog.core.ledger._host_loss import HostLoss
 from sundog.core.ledger._patch_run import PatchRun
+from sundog.core.ledger._release import Release
 from sundog.core.ledger.fence_records import FenceRecord
 from sundog.core.ledger.forced_quorum_generations import ForcedQuorum
 from sundog.core.ledger.maintenance import MaintenanceRecord
@@ -308,6 +309,8 @@ class Ledger:
     # The site that has the votes in place of the configured voters (core/vote/site_votes.py).
     vote_site: str = field(default="", metadata=formats.IN_FIFTH)
     patch: Optional[PatchRun] = field(default=None, metadata=formats.IN_SIXTH)  # the last `sundog upgrade --os`
+    # The resources that the active configuration has removed without a stop (core/lead/_releases.py).
+    release: Optional[Release] = field(default=None, metadata=formats.IN_SEVENTH)
 
     @property
     def voter_names(self) -> set[str]:
@@ -360,6 +363,11 @@ class Ledger:
     def active_owners(self) -> set[Optional[str]]:
         """Return the nodes that have a group which is not offline."""
         return {entry.owner for entry in self.groups.values() if entry.state != OFFLINE}
+
+    def list_released(self, group: str) -> tuple[str, ...]:
+        """Return the resources that have left the group without a stop, and whose units may still exist."""
+        part = self.release.groups.get(group) if self.release else None
+        return part.resources if part is not None and part.is_pending else ()
 
     def is_detached(self, node: str, boot_id: str) -> bool:
         return node in self.detached and self.detached[node].boot_id == boot_id

@@ -299,8 +299,7 @@ class StraysFound:
     """All groups that have resources active on this node without a permit. Replaces the previous list."""
 
     reports: tuple[StrayReport, ...]
-    #: Some are left from a stop that this node has reported, although it spared them for a release.
-    _has_spared: bool = False
+    _has_spared: bool = False  # unused; part of the released interface
 
 
 @dataclass(frozen=True)

@@ -12,6 +12,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.ledger import formats
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._patch_run import PatchRun
+from sundog.core.ledger._release import Release
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.forced_quorum_generations import Abandonment
 from sundog.core.ledger.ledger import Ledger
@@ -236,6 +237,7 @@ class Ask:
     base: str = ""
     extends: Mapping[str, tuple[str, ...]] = field(default_factory=dict, metadata=formats.IN_SECOND)
     patch: Optional[PatchRun] = field(default=None, metadata=formats.IN_SIXTH)
+    release: Optional[Release] = field(default=None, metadata=formats.IN_SEVENTH)
 
 
 @dataclass(frozen=True)

@@ -187,7 +187,7 @@ def _decode_stretch(values: tuple[str, ...]) -> Optional[TimeoutMultiplier]:
 
 def _decode_apply(ask: Ask, changes_members: bool) -> requests.ApplyConfiguration:
     return requests.ApplyConfiguration(
-        ask.digest, _split(ask.group), _split(ask.node), ask.voters, ask.extends, changes_members
+        ask.digest, _split(ask.group), _split(ask.node), ask.voters, ask.extends, changes_members, ask.release
     )
 
 
@@ -250,6 +250,7 @@ _ENCODERS: Mapping[type, Callable[[Any], Ask]] = {
         request.digest,
         request.voters,
         extends=request.live_groups,
+        release=request.release,
     ),
     requests.BeginProbation: lambda request: Ask("", "probation-begin", _join(request.groups), digest=request.mark),
     requests.EndProbation: lambda request: Ask("", "probation-end", _join(request.groups), digest=request.mark),

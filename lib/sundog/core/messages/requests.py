@@ -8,6 +8,7 @@ from dataclasses import field
 from typing import Mapping, Optional, Union
 
 from sundog.core.ledger._patch_run import PatchRun
+from sundog.core.ledger._release import Release
 from sundog.core.ledger.fence_records import FenceRecord
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
@@ -190,6 +191,7 @@ class ApplyConfiguration:
     live_groups: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     # Nodes are added or removed. A leader of the first release cannot judge that, and refuses the request as unknown.
     changes_members: bool = False
+    release: Optional[Release] = None  # the removed resources that keep running
 
 
 @dataclass(frozen=True)

@@ -11,6 +11,7 @@ from sundog.config.model import Cluster
 from sundog.core.cause import codes
 from sundog.core.group import exclusive_resources
 from sundog.core.ledger._features import Feature, supports
+from sundog.core.ledger._release import Release
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.requests import ApplyConfiguration, LeaderRequest, VacateNodes
 from sundog.core.vote import voters
@@ -44,9 +45,10 @@ class ConfigProposer:
         self._proposed: set[str] = set()
 
     def prune_bundles(self, active_digest: str) -> None:
-        """Remove old bundles, except the active one and those that are still proposed."""
+        """Remove old bundles, except the active one, those still proposed, and the one with released resources."""
         self._proposed.discard(active_digest)
-        self._bundles.prune(keep={active_digest, *self._proposed})
+        release = self._ledger().release
+        self._bundles.prune(keep={active_digest, release.base_digest if release else "", *self._proposed})
 
     async def propose_removal_step(self, active: Cluster, types: Mapping[str, type], leaving: Sequence[str]) -> Answer:
         """Propose the active configuration, with the nodes in `leaving` stripped of their groups and votes."""
@@ -75,6 +77,7 @@ class ConfigProposer:
         bundle: Bundle,
         extends: Mapping[str, tuple[str, ...]],
         shown: Optional[ConfigDiff] = None,
+        release: Optional[Release] = None,
     ) -> Answer:
         """Store a validated configuration, and ask the leader to activate it.
 
@@ -86,7 +89,9 @@ class ConfigProposer:
         self._proposed.add(bundle.digest)
         self._bundles.put(bundle)
         voter_names = voters.configured_names(new)
-        request = ApplyConfiguration(bundle.digest, change.removed + change.changed, live_groups=extends)
+        request = ApplyConfiguration(
+            bundle.digest, change.removed + change.changed, live_groups=extends, release=release
+        )
         if change.coming or change.going:
             reply = await self._request_membership_change(
                 replace(request, nodes=tuple(new.nodes), voters=voter_names, changes_members=True)

@@ -25,7 +25,8 @@ from sundog.config.sections import heartbeat_links
 from sundog.control.client import STOP_COMMAND
 from sundog.core.group import exclusive_resources
 from sundog.core.ledger._features import Feature, supports
-from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger._release import Release
+from sundog.core.ledger.ledger import STOPPING, Ledger
 from sundog.core.messages.effects import FetchConfig
 from sundog.core.messages.events import Configured, Event, RolloutFailed
 from sundog.daemon.config import change_validation, retries
@@ -267,10 +268,15 @@ class ConfigRollout:
         return await self._proposer.propose_removal_step(self.cluster, self.types, leaving)
 
     async def propose(
-        self, new: Cluster, change: ConfigDiff, bundle: Bundle, extends: Mapping[str, tuple[str, ...]]
+        self,
+        new: Cluster,
+        change: ConfigDiff,
+        bundle: Bundle,
+        extends: Mapping[str, tuple[str, ...]],
+        release: Optional[Release] = None,
     ) -> Answer:
         shown = self.visible_change(new, change)
-        return await self._proposer.propose(self.cluster, new, change, bundle, extends, shown)
+        return await self._proposer.propose(self.cluster, new, change, bundle, extends, shown, release)
 
     async def wait_until_active(self, digest: str) -> int:
         """Wait a limited time until the configuration with `digest` is active on this node.
@@ -399,6 +405,8 @@ class ConfigRollout:
                     )
                 ),
             )
+        while self._is_stopping_for_release():
+            await asyncio.sleep(host_speed.scale(_POLL_S))
         active = set(self.execution.active())
         live = change.changed if supports(self.ledger().format, Feature.LIVE_RESOURCE_REMOVAL) else change.extended
         extended = {
@@ -432,6 +440,12 @@ class ConfigRollout:
                 self._report_failure(order, change.changed)
             raise
         return bundle, new, change, refused
+
+    def _is_stopping_for_release(self) -> bool:
+        """Return whether a group of this node is going offline after the change, which needs its present units."""
+        ledger = self.ledger()
+        pending = ledger.release.pending if ledger.release else {}
+        return any(ledger.groups[name].state == STOPPING for name, part in pending.items() if part.node == self.name)
 
     def _report_failure(self, order: FetchConfig, outdated: tuple[str, ...]) -> None:
         self._set_outdated_groups(outdated)

@@ -9,9 +9,12 @@ from typing import Collection, Mapping, Optional, Protocol
 from sundog import polling
 from sundog._cautions import forcing_a_stop
 from sundog.core.lead import config_change_probation, operator_requests
+from sundog.core.ledger._release import Release
 from sundog.daemon.config import unit_setup_failures
+from sundog.daemon.config.rollout import LAYOUT_TIMEOUT_S
 from sundog.daemon.config.unit_setup_failures import LayoutReports
 from sundog.daemon.config_changes import group_request_preview, impact, version_list_sync
+from sundog.daemon.config_changes._adopted_resources import AdoptionContext, find_adopted
 from sundog.daemon.config_changes._release import Releases
 from sundog.daemon.config_changes.group_restart import GroupRestart, GroupRestartContext
 from sundog.daemon.config_changes.plan import ChangePlan, submit
@@ -25,11 +28,12 @@ from sundog.messages import join, msg
 from sundog.system import host_speed
 
 _POLL_S = 0.05
+_OWNER_POLL_S = 0.2
 #: The leader needs a heartbeat or two to learn that an owner has released a resource.
 _RELEASE_TIMEOUTS = 3  # multiples of timing.timeout
 
 
-class ChangeContext(GroupRestartContext, ResourceStartContext, VerificationContext, Protocol):
+class ChangeContext(AdoptionContext, GroupRestartContext, ResourceStartContext, VerificationContext, Protocol):
     layouts: LayoutReports
     _releases: Releases
 
@@ -48,6 +52,7 @@ class ConfigChange:
         stop: bool,
         in_steps: bool = False,
         undone: "Optional[ConfigChange]" = None,
+        is_rollback: bool = False,
     ) -> None:
         self.daemon = daemon
         self.plan = plan
@@ -55,18 +60,21 @@ class ConfigChange:
         self._may_stop = stop
         #: The added resources that were running before the change, as GROUP.RESOURCE.
         self._adopted: list[str] = []
-        self._release_owners: dict[str, str] = {}
         ledger = plan.ledger
         self.verification: Verification = Verification(daemon, undone.verification.ignored if undone else {})
         if plan.conflict is not None:
             raise plan.conflict
         self._failures = {name: config_change_probation.failure_keys(ledger.groups[name]) for name in plan.live_groups}
         refusal = None if stop else operator_requests.refuse_if_active(plan.resources_to_stop, ledger)
+        if refusal is None and not stop and plan._resources.kept:  # the leader would stop these after the change
+            refusal = operator_requests.refuse_if_active(plan.groups_to_stop, ledger)
         if refusal is not None:
             raise ConfigProblem(refusal.text, refusal.remedy)
         # With a leader of an earlier version, nodes first give up their groups through an intermediate configuration
         # that stops nothing else.
         self._is_removal_step = in_steps and bool(plan.busy_nodes())
+        self._released = {} if self._is_removal_step else plan.list_releases()
+        self._is_rollback = is_rollback
         groups_to_restart: list[str] = []
         if stop and not self._is_removal_step:
             if plan.refusal is not None:
@@ -112,23 +120,23 @@ class ConfigChange:
         restart = self.restart
         previous_digest = self.daemon.node.ledger.config_digest
         shown = daemon.rollout.visible_change(self.plan.new, self.plan.diff)
+        release = Release(daemon.name, self.plan.old.digest, self.plan.new.digest, self._is_rollback, self._released)
         try:
+            await self._check_owners_are_current()
             await self._check_no_blockers()
-            self._adopted = await daemon._releases.find_adopted(self.plan)
-            if self.plan._resources.kept:
-                self._release_owners = await daemon._releases.send_order(self.plan)
+            self._adopted = await find_adopted(daemon, self.plan)
             await self.verification.begin(self.plan.base or 0)
-            await restart.stop()
-            daemon._releases.check_owners(self.plan, self._release_owners)
+            await restart.stop(later=self._released)
             reply = await submit(
                 daemon.rollout,
                 self.plan,
                 in_steps=self._is_removal_step,
                 stops_later=self._may_stop and self._is_removal_step,
+                release=release if self._released else None,
             )
         except SundogError as error:
-            if self.plan._resources.kept:
-                await daemon._releases.cancel_order()
+            # The leader may have accepted a request whose reply is lost.
+            restart.forget([name for name in self._released if not daemon.node.ledger.groups[name].restarter])
             await self.verification.end()
             failed = await restart.start()
             error.what += join(
@@ -150,7 +158,8 @@ class ConfigChange:
         If `unhealthy` is set afterwards, the caller rolls the change back (auto_rollback.py).
         """
         restart = self.restart
-        self.unhealthy = await self._wait_for_owners(version, self.plan.resources_to_stop)
+        self.unhealthy = await self._wait_for_dropped_units(version)
+        self.unhealthy = self.unhealthy or await self._wait_for_owners(version, self.plan.resources_to_stop)
         if self.unhealthy:
             return {"failed": self.unhealthy, "layout_failures": []}
         await self._wait_for_release()
@@ -163,11 +172,10 @@ class ConfigChange:
             self._failures[name] &= config_change_probation.failure_keys(self.daemon.node.ledger.groups[name])
         return await self._start_and_verify(version)
 
-    async def _finish_release(self, reply: Answer, boots: bool) -> None:
-        """Give the kept resources to their hosts, and report that in the reply. Call this after `finish`."""
+    async def report_release(self, reply: Answer) -> None:
+        """Add to the reply what the nodes have done with the kept resources. Call this after `finish`."""
         if self.plan._resources.kept and not self.unhealthy:
-            await self.daemon.layouts.wait_for_nodes(reply["version"])
-            result = await self.daemon._releases.finish_everywhere(self.plan, self._release_owners, boots)
+            result = await self.daemon._releases.collect_results(self.plan)
             reply.update(result, failed={**result["failed"], **reply["failed"]})
 
     async def abandon(self) -> None:
@@ -177,12 +185,39 @@ class ConfigChange:
         others = [name for name in self.restart.original_nodes if entries[name].restarter not in ("", self.daemon.name)]
         await self.restart.request_starts([*self.plan.diff.removed, *others])
 
+    async def _check_owners_are_current(self) -> None:
+        """Raise SundogError unless the owners of the released resources run the configuration that names them."""
+        daemon = self.daemon
+        version = self.plan.ledger.config_version
+        owners = {impact.owner(self.plan.ledger, name) or "" for name in self._released} - {daemon.name}
+        if not owners:
+            return
+        await daemon.layouts.wait_for_nodes(version, owners)
+        for node, reply in (await daemon.peers.ask_all({"op": "versions", "here": True}, sorted(owners))).items():
+            if reply.get("here") != version:
+                lag = msg("{node} does not have configuration {version}", node=node, version=version)
+                raise SundogError(
+                    msg("nothing was applied: {reason}", reason=reply.get("error", lag)), msg("see 'sundog status'")
+                )
+
+    async def _wait_for_dropped_units(self, version: int) -> dict[str, str]:
+        """Wait for the owners of the released resources, even if one restarts. Return, by group, why one has failed."""
+        async for _ in polling.attempts_async(host_speed.scale(LAYOUT_TIMEOUT_S), host_speed.scale(_OWNER_POLL_S)):
+            release = self.daemon.node.ledger.release
+            if release is None or not release.pending:
+                break
+            if failures := await self._wait_for_owners(version, release.pending):
+                return failures
+        return {}
+
     async def _check_no_blockers(self) -> None:
         """Raise SundogError if blocking processes use a resource that must stop, as before the stop of a
         whole group.
         """
-        for name in () if self._is_removal_step else self.plan.resources_to_stop:
-            resources = self.plan._resources.list_stopped(name)
+        groups = (*self.plan.resources_to_stop, *self._released)
+        stopping = {name: self.plan._resources.list_stopped(name) for name in groups}
+        for name in () if self._is_removal_step else stopping:
+            resources = stopping[name]
             if not resources:
                 continue
             blockers = await group_request_preview.blockers_on_node(
@@ -190,7 +225,7 @@ class ConfigChange:
                 self.plan.old.groups[name],
                 impact.owner(self.daemon.node.ledger, name),
                 resources,
-                self.plan.resources_to_stop,
+                stopping,
             )
             if blockers:
                 raise SundogError(

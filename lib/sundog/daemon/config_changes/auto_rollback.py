@@ -4,16 +4,21 @@ The coordinator does this, so the rollback also happens if the operator's termin
 has adopted keep running. If they cannot, the change stays.
 """
 
+from sundog import polling
 from sundog.control._change_effects import describe_effects
+from sundog.core.ledger.ledger import NEW_ENTRY, STOPPING
 from sundog.daemon.config_changes.apply import ConfigChange
+from sundog.daemon.config_changes.group_restart import RESTART_TIMEOUT_S
 from sundog.daemon.config_changes.plan import make_plan
 from sundog.daemon.config_changes.version_list_sync import ChangeOrigin
 from sundog.errors import ConfigProblem, SundogError
 from sundog.json_types import Answer
 from sundog.messages import join, msg
+from sundog.system import host_speed
 
 #: A group may change its state between the planning of the rollback and the leader's reply.
 _ATTEMPTS = 3
+_POLL_S = 0.05
 
 
 async def roll_back_change(change: ConfigChange, version: int, author: str) -> Answer:
@@ -61,7 +66,13 @@ async def _apply_previous(change: ConfigChange, version: int, origin: ChangeOrig
         raise SundogError(msg("the change adds or removes nodes"))
     previous = await daemon.rollout.parse_config(failed_plan.old.source, failed_plan.old.files)
     own_groups = {*change.restart.original_nodes, *change.verification.ignored}
+    adopters = {path.partition(".")[0] for path in change._adopted}
     while True:
+        await polling.wait_until_async(  # a stop that has begun cannot become a release
+            lambda: all(daemon.node.ledger.groups.get(name, NEW_ENTRY).state != STOPPING for name in adopters),
+            RESTART_TIMEOUT_S,
+            host_speed.scale(_POLL_S),
+        )
         if daemon.node.ledger.config_version > version:
             raise SundogError(
                 msg(
@@ -73,7 +84,7 @@ async def _apply_previous(change: ConfigChange, version: int, origin: ChangeOrig
         if plan._resources.obstacles:
             reason = plan._resources.describe_obstacles()
             raise SundogError(msg("it would stop resources that ran before the change: {reason}", reason=reason))
-        rollback = ConfigChange(daemon, plan, stop=True, undone=change)
+        rollback = ConfigChange(daemon, plan, stop=True, undone=change, is_rollback=True)
         try:
             reply = await rollback.commit(origin)
             break
@@ -82,7 +93,7 @@ async def _apply_previous(change: ConfigChange, version: int, origin: ChangeOrig
             if attempts == _ATTEMPTS:
                 raise
     reply.update(await rollback.finish(reply["version"]))
-    await rollback._finish_release(reply, boots=False)
+    await rollback.report_release(reply)
     reply["stopped"] = list(plan._resources.stopped)
     if rollback.unhealthy:
         await rollback.abandon()

@@ -77,14 +77,15 @@ class GroupRestart:
             name: entry for name, entry in daemon.node.ledger.groups.items() if _is_down_by_failures(entry)
         }
 
-    async def stop(self) -> None:
-        """Stop the groups. Raises SundogError if one does not stop."""
+    async def stop(self, later: Collection[str] = ()) -> None:
+        """Stop the groups, except those that the leader stops `later`. Raises SundogError if one does not stop."""
         daemon = self._daemon
+        groups = tuple(name for name in self._entries_before if name not in later)
         failed = await self._request_all(
-            OfflineGroups(tuple(self._entries_before), daemon.name),
-            self._entries_before,
+            OfflineGroups(groups, daemon.name),
+            groups,
             lambda name: daemon.request(OfflineGroup(name, restarter=daemon.name)),
-        ) or await self._wait_for_state(self._entries_before, _check_stopped, all_or_none=True)
+        ) or await self._wait_for_state(groups, _check_stopped, all_or_none=True)
         wanted = [name for name in failed if daemon.node.ledger.groups[name].cause.code == codes.ONLINE_REQUESTED]
         if wanted:
             raise SundogError(
@@ -109,6 +110,10 @@ class GroupRestart:
                     msg("fix the cause, or first run 'sundog group offline {failed} --force'", failed=min(failed))
                 ),
             )
+
+    def forget(self, groups: Collection[str]) -> None:
+        """Leave these groups alone, because they were not stopped after all."""
+        self._entries_before = {name: entry for name, entry in self._entries_before.items() if name not in groups}
 
     async def prepare_start(self, version: int, replaced: Collection[str]) -> None:
         """Prepare the start with the new configuration. Failures of the old resources must not keep a group down."""

@@ -10,21 +10,25 @@ Other nodes never get the plan. The leader judges the request by its own ledger 
 each node compares the new configuration with the one that it has, which may be an older one (daemon/config/rollout.py).
 """
 
+from dataclasses import replace
 from typing import Any, Collection, Mapping, Optional, Sequence
 
 from sundog.config.diff import ConfigDiff, resources_to_stop
 from sundog.config.model import Cluster
-from sundog.core.lead import operator_requests
+from sundog.core.lead import _releases, ledger_size, operator_requests
 from sundog.core.ledger import maintenance
+from sundog.core.ledger._features import Feature, supports
+from sundog.core.ledger._release import GroupRelease, Release
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.placement import pending_restart_marks
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config_changes import impact
-from sundog.daemon.config_changes._kept_resources import KeptResources, correct_impact, select_kept
+from sundog.daemon.config_changes._kept_resources import KeptResources, correct_impact, names_in_group, select_kept
 from sundog.daemon.config_changes.node_removal import check_fenced
 from sundog.errors import ConfigProblem, SundogError
 from sundog.incident.start_stop_durations import GroupDurations
 from sundog.messages import msg
+from sundog.net.codec import measure_ledger
 from sundog.records import dataclass
 
 LinkStatesByNode = Mapping[str, Mapping[str, str]]
@@ -88,6 +92,19 @@ class ChangePlan:
         found = impact.forecast_impacts(self.old, self.new, self.diff, self.ledger, self.live_groups, times, not_ready)
         return [correct_impact(one, self._resources) for one in found]
 
+    def list_releases(self) -> dict[str, GroupRelease]:
+        """Return the running groups that release resources, and those whose stop would also stop one of them."""
+        running = (*self.groups_to_stop, *self.resources_to_stop)
+        kept = {name: names for name in running if (names := names_in_group(self._resources.kept, name))}
+        beneath = [
+            name
+            for name in self.groups_to_stop
+            if kept and name not in kept and kept.keys() & impact.running_dependents(self.old, self.ledger, [name])
+        ]
+        return {
+            name: GroupRelease(tuple(kept.get(name, ())), name in self.groups_to_stop) for name in (*kept, *beneath)
+        }
+
     def busy_nodes(self) -> dict[str, str]:
         """Return the nodes to be removed that still have a group or a vote, each with the reason."""
         reasons = {node: operator_requests.removal_obstacle(node, self.ledger) for node in self.diff.going}
@@ -107,7 +124,11 @@ def make_plan(
 
 
 async def submit(
-    rollout: ConfigRollout, plan: ChangePlan, in_steps: bool = False, stops_later: bool = False
+    rollout: ConfigRollout,
+    plan: ChangePlan,
+    in_steps: bool = False,
+    stops_later: bool = False,
+    release: Optional[Release] = None,
 ) -> dict[str, Any]:
     """Ask the leader to activate the new configuration. Raises SundogError.
 
@@ -120,15 +141,16 @@ async def submit(
     plan = plan.updated(rollout)
     if plan.invalid is not None:
         raise plan.invalid
-    refused = operator_requests.refuse_if_active(
-        impact.groups_to_stop(plan.diff, plan.ledger, plan.live_groups), plan.ledger
-    )
+    if (overtaken := _releases.refuse_unless_running(release, plan.ledger)) is not None:
+        raise overtaken
+    running = [*plan.live_groups, *(release.groups if release else ())]
+    refused = operator_requests.refuse_if_active(impact.groups_to_stop(plan.diff, plan.ledger, running), plan.ledger)
     if refused is not None and not stops_later:
         raise ConfigProblem(refused.text, refused.remedy)
     leaving = plan.busy_nodes()
     if leaving and in_steps:
         return {**await rollout.propose_removal_step(list(leaving)), "leaving": leaving}
-    return await rollout.propose(plan.new, plan.diff, bundle, plan.live_groups)
+    return await rollout.propose(plan.new, plan.diff, bundle, plan.live_groups, release)
 
 
 def _evaluate(
@@ -154,7 +176,7 @@ def _evaluate(
     # A suspension forbids only real stops.
     stopping = {name: outcome.list_stopped(name) for name in resources} if outcome.kept else resources
     stopping_groups = [name for name in groups if not outcome.kept or outcome.list_stopped(name)]
-    return ChangePlan(
+    plan = ChangePlan(
         old=old,
         new=new,
         base=base,
@@ -166,12 +188,30 @@ def _evaluate(
         live_groups=live_groups,
         groups_to_stop=tuple(groups),
         resources_to_stop=resources,
-        conflict=_find_conflict(rollout, ledger, own_groups),
+        conflict=_releases.refuse_if_pending(ledger) or _find_conflict(rollout, ledger, own_groups),
         invalid=_validate(rollout, new, base, diff),
         blocked=_find_blocker(ledger, diff, stopping_groups, {name: each for name, each in stopping.items() if each}),
         _keep=keep,
         _resources=outcome,
     )
+    return replace(plan, invalid=plan.invalid or _validate_release(plan))
+
+
+def _validate_release(plan: ChangePlan) -> Optional[SundogError]:
+    """Return an error if the ledger cannot record the resources that keep running."""
+    groups = plan.list_releases()
+    if not groups:
+        return None
+    if not supports(plan.ledger.format, Feature.RESOURCE_RELEASES):
+        return _releases.refuse_mixed_versions()
+    release = Release("", plan.old.digest, plan.new.digest, False, groups)
+    projected = _releases.record_release(release, 0, ledger_size.project_ledger(plan.ledger, plan.new))
+    if measure_ledger(projected) > ledger_size.MAX_BYTES:
+        return ConfigProblem(
+            msg("the ledger has no room to record so many resources that keep running"),
+            msg("release one group at a time with 'sundog group remove --keep-running'"),
+        )
+    return None
 
 
 def _link_states(rollout: ConfigRollout, old: Cluster, diff: ConfigDiff) -> LinkStatesByNode:

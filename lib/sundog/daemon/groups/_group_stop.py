@@ -89,7 +89,8 @@ class GroupStop:
                 return
             self._stop_units()
         await self._units_stopped.wait()
-        confirmation = runner.collaborators.confirm_stop(track.group, track.was_graceful)
+        managed = runner.collaborators.without_released(track.group)
+        confirmation = runner.collaborators.confirm_stop(managed, track.was_graceful)
         failure = "" if confirmation is None else await confirmation
         if failure:
             runner.carry_out(track, track.fail_unconfirmed_stop(failure))

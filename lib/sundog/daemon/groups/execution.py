@@ -163,11 +163,20 @@ class GroupRunner:
         `assigned` is as in `Node.assigned`.
         """
         states = await self.loop.run_in_executor(self.pool, self.manager.states)
-        adopted = {name: track.adopt(states, assigned.get(name)) for name, track in self.tracks.items()}
+        adopted = {name: self._adopt(track, states, assigned.get(name)) for name, track in self.tracks.items()}
         self.snapshots.refresh(*self.tracks)
         self.poller.begin()
         self.service_watch.read_soon()
         return {name: state for name, state in adopted.items() if state is not None}
+
+    def _adopt(self, track: GroupStateMachine, states: UnitStates, assigned: Optional[str]) -> Optional[str]:
+        """A group is online without the units of its released resources, as it is without suspended ones."""
+        suspended = track.starts.suspended
+        managed = {resource.name for resource in self.collaborators.without_released(track.group).resources}
+        track.starts.suspended = suspended | (set(track.names.values()) - managed)
+        state = track.adopt(states, assigned)
+        track.starts.suspended = suspended
+        return state
 
     def adopt_assigned(self, assigned: Mapping[str, str]) -> None:
         """Adopt the idle groups that may be active here according to the first ledger received after `adopt`."""

@@ -7,9 +7,11 @@ from typing import Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster
 from sundog.control._change_effects import describe_effects
+from sundog.core.lead._releases import refuse_mixed_versions
 from sundog.core.messages.requests import QueryQuorum
 from sundog.daemon.components import Daemon
 from sundog.daemon.config_changes import impact, node_checks, past_versions_and_durations, version_list_sync
+from sundog.daemon.config_changes._adopted_resources import list_running
 from sundog.daemon.config_changes._zone_changes import list_deferrable_zones, prepare_files
 from sundog.daemon.config_changes.apply import ConfigChange
 from sundog.daemon.config_changes.auto_rollback import roll_back_change
@@ -165,6 +167,8 @@ async def _list_adopted_since(daemon: Daemon, version: int) -> list[str]:
 def _refuse_stops(plan: ChangePlan) -> Optional[ConfigProblem]:
     """Return an error if a change that is meant to leave everything running would stop a resource."""
     resources = plan._resources
+    for name in {path.partition(".")[0] for path in resources.kept} - plan.list_releases().keys():
+        return ConfigProblem(msg("group {group} is not online, so it cannot keep running", group=name))
     if not resources.obstacles and not resources.stopped:
         return None
     reason = resources.describe_obstacles() or msg("{names} would stop", names=", ".join(resources.stopped))
@@ -244,14 +248,14 @@ async def _execute_plan(
             if leaving:
                 return {"ok": True, "text": msg("nothing was applied"), "version": plan.base, "leaving": leaving}
             plan = plan.updated(daemon.rollout)
-        change = ConfigChange(daemon, plan, stop, removal.in_steps)
+        change = ConfigChange(daemon, plan, stop, removal.in_steps, is_rollback=is_rollback)
         if undoes:
             await change.protect_healthy_groups()
         reply = await change.commit(origin)
     if reply.get("leaving"):
         return reply
     reply.update(await change.finish(reply["version"]), rolled_back=None)
-    await change._finish_release(reply, boots=not is_rollback)
+    await change.report_release(reply)
     if is_rollback:
         reply["stopped"] = list(plan._resources.stopped)
     reply["text"] = join("; ", [reply["text"], *describe_effects(reply)])
@@ -266,22 +270,24 @@ async def _execute_plan(
 
 async def _list_adoptable(call: ClientCall, source: str, files: dict[str, str]) -> Answer:
     new = await call.daemon.rollout.parse_config(source, files)
-    return {"ok": True, "resources": await call.daemon._releases.list_running(new)}
+    return {"ok": True, "resources": await list_running(call.daemon, new)}
 
 
 async def _receive_release_order(
     call: ClientCall, resources: list[str], sender: str, version: int, digest: str
 ) -> Answer:
-    call.daemon._releases.receive_order(resources, sender, version, digest)
+    """Only 0.5.0 sends this. It gives its change up if an owner refuses."""
+    if resources:
+        raise refuse_mixed_versions()
     return {"ok": True}
 
 
 async def _finish_release(call: ClientCall, owners: dict[str, str], boots: bool) -> Answer:
-    return {"ok": True, "notes": await call.daemon._releases.finish(owners, boots)}
+    return {"ok": True, "notes": await call.daemon._releases.wait_for_notes(owners)}
 
 
 async def _is_released(call: ClientCall, group: str, resource: str) -> Answer:
-    return {"ok": True, "released": call.daemon._releases.skip_stop(group, resource)}
+    return {"ok": True, "released": call.daemon._releases.is_released(group, resource)}
 
 
 HANDLERS = {

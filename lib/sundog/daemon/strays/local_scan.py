@@ -68,7 +68,6 @@ class StrayScanner:
         self._reported: Optional[StraysFound] = None
         self._found: tuple[StrayReport, ...] = ()  # the reports without those made in advance
         self._expected_at: dict[Key, float] = {}  # when a resource of a proposed group was found to be adoptable
-        self._spared: set[str] = set()  # groups whose strays are left from a stop for a release
         self._is_started = False
         self._states: dict[str, tuple[str, int, int]] = {}  # group -> state, epoch, first tick with them
         self._began_at: dict[Key, float] = {}  # start time of the newest check
@@ -121,8 +120,7 @@ class StrayScanner:
         found = self.register.reports(groups)
         expected = sorted(self._expected_groups() - self.register.groups())
         reports = (*found, *(StrayReport(group, True, "") for group in expected))
-        self._spared.intersection_update(groups, (report.group for report in reports))
-        event = StraysFound(reports, bool(self._spared))
+        event = StraysFound(reports)
         if event != self._reported:
             self._reported = event
             self._daemon.submit(event)
@@ -136,11 +134,6 @@ class StrayScanner:
         self._expected_at = {key: at for key, at in self._expected_at.items() if key[0] not in adoptable}
         self._expected_at.update({(group, name): now for group, names in adoptable.items() for name in names})
         self.report()
-
-    def _report_spared(self, group: str, names: Collection[str]) -> None:
-        """Report the resources that a stop has left running, and keep failfast armed while the group has them."""
-        self._spared.add(group)
-        self.expect_adoptions({group: names})
 
     def _expected_groups(self) -> set[str]:
         return {group for group, _ in self._expected_at}
@@ -216,6 +209,8 @@ class StrayScanner:
         return is_needed or not probe_command(one) or since_s + TICK_S >= one.watch.every_s
 
     def _is_checked(self, group: Group, one: Resource) -> bool:
+        if one.name in self._daemon.node.ledger.list_released(group.name):
+            return False
         if self._daemon.name in group.nodes:
             return has_activity_check(one) or bool(probe_command(one))
         if one.exclusive_names("pool") and has_own_pool(self._daemon.cluster, group, self._daemon.name):

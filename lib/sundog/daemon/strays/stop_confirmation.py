@@ -4,7 +4,7 @@ The service manager knows only its own processes. A server that an operator has 
 """
 
 import asyncio
-from typing import Any, Callable, Coroutine, Optional, Protocol
+from typing import Any, Coroutine, Optional, Protocol
 
 from sundog import polling
 from sundog.config.model import Group, Resource
@@ -45,14 +45,12 @@ class StopConfirmer:
         self._daemon = daemon
         self._scanner = scanner
         self._probes = scanner.probes
-        self._report_released: Callable[[Group], None] = lambda group: None
 
     def after_stop(self, group: Group, gentle: bool) -> Optional[Coroutine[Any, Any, str]]:
         """Return the confirmation of a stop that has finished, or None if it needs none.
 
         The coroutine returns why the stop has failed, or "".
         """
-        self._report_released(group)
         probed = [one for one in group.resources if self._probes.is_trusted(group.name, one)]
         # A graceful stop applies to a healthy group, so it has stopped the cluster's own copies.
         missed = [

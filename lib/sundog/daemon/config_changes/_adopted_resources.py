@@ -1,0 +1,83 @@
+"""Finds the resources that a change adds, and that already run. A rollback of that change leaves them running."""
+
+import asyncio
+from functools import partial
+from typing import Protocol
+
+from sundog.config.model import Cluster, Resource
+from sundog.control.operation_table import UNKNOWN_OP
+from sundog.core.cause import legacy
+from sundog.core.group import readiness
+from sundog.daemon.config.rollout import ConfigRollout
+from sundog.daemon.config_changes._kept_resources import list_missing, names_in_group
+from sundog.daemon.config_changes._release import Releases
+from sundog.daemon.config_changes.node_checks import CHECK_TIMEOUT_S, limit_check_time
+from sundog.daemon.config_changes.plan import ChangePlan
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.strays.local_scan import StrayScanner
+from sundog.daemon.tasks import in_thread
+from sundog.errors import SundogError
+from sundog.json_types import Answer
+from sundog.peer_requests import PeerClient
+from sundog.resource import RESOURCES
+from sundog.system import host_speed
+
+_ADOPTION_CHECK_S = 20.0
+
+
+class AdoptionContext(Coordinator, Protocol):
+    peers: PeerClient
+    _releases: Releases
+    rollout: ConfigRollout
+    strays: StrayScanner
+
+
+async def find_adopted(daemon: AdoptionContext, plan: ChangePlan) -> list[str]:
+    """Return the resources that the change adds, and that already run on some node."""
+    added = _list_adoptable(plan.old, plan.new)
+    if not added:
+        return []
+    texts = {"source": plan.new.source, "files": dict(plan.new.files)}
+    timeout_s = host_speed.scale(CHECK_TIMEOUT_S)
+    found, replies = await asyncio.gather(
+        list_running(daemon, plan.new),
+        daemon.peers.ask_all({"op": "adoptable", **texts}, daemon.peers.up(), timeout_s),
+    )
+    found += [path for reply in replies.values() for path in reply.get("resources", ())]
+    # An earlier release tells this only as a part of its full check.
+    earlier = [node for node, reply in replies.items() if _is_from_earlier_release(reply)]
+    for reply in (await daemon.peers.ask_all({"op": "check", **texts}, earlier, timeout_s)).values():
+        for group, findings in reply.get("check", {}).get("findings", {}).items():
+            found += [f"{group}.{one['resource']}" for one in findings if one["code"] == readiness.ADOPTABLE]
+    return sorted(added.keys() & found)
+
+
+async def list_running(daemon: AdoptionContext, new: Cluster) -> list[str]:
+    """Return the resources that `new` would adopt on this node, and have their new groups start here."""
+    await daemon._releases.wait_until_idle()  # `new` may add what this node is still handing back
+    added = _list_adoptable(daemon.rollout.cluster, new.at_node(daemon.name))
+    paths = [path for path in added if daemon.name in new.groups[path.partition(".")[0]].nodes]
+    check = in_thread(daemon.loop, partial(daemon._releases.host.check_activity, [(added[path], {}) for path in paths]))
+    try:
+        results = await limit_check_time(daemon.name, check, limit_s=_ADOPTION_CHECK_S)
+    except SundogError:
+        results = {}
+    running = [paths[position] for position, activity in results.items() if activity and activity.adoptable]
+    new_groups = new.groups.keys() - daemon.rollout.cluster.groups.keys()
+    daemon.strays.expect_adoptions({name: names for name in new_groups if (names := names_in_group(running, name))})
+    # A resource that could not be checked may be running, so a rollback leaves it alone.
+    return [path for position, path in enumerate(paths) if position not in results or path in running]
+
+
+def _list_adoptable(old: Cluster, new: Cluster) -> dict[str, Resource]:
+    """Return the added resources whose type can find them running. A replica is never released, so it is left out."""
+    replicas = {f"{group.name}.{group.replica.resource}" for group in new.groups.values() if group.replica}
+    return {
+        path: one
+        for path, one in list_missing(new, old).items()
+        if one.type in RESOURCES.names() and RESOURCES.hook(one.type, "activity") and path not in replicas
+    }
+
+
+def _is_from_earlier_release(reply: Answer) -> bool:
+    return bool(reply.get("older")) or legacy.refusal_code(reply.get("code", ""), reply.get("error", "")) == UNKNOWN_OP
