@@ -1,5 +1,6 @@
 """Keeps unit tests from changing their host: state files go to a temporary directory, and no daemon can reset it."""
 
+import itertools
 from typing import Iterator
 
 import pytest
@@ -8,12 +9,14 @@ from sundog import platforms
 from sundog.daemon import main
 from sundog.replication.zfs import hidden_properties
 from sundog.resource import nfs_share, zone
-from sundog.resource.parts import smb_server_state
+from sundog.resource.parts import _start_marker, smb_server_state
 from sundog.solaris import virtual_machine
 from sundog.solaris.net import address_conflicts
 from sundog.solaris.storage import pool_disk_cache
 from sundog.system import _known_secrets
 from unit.replies import checked_replies
+
+_test_numbers = itertools.count()
 
 
 @pytest.fixture(autouse=True)
@@ -24,6 +27,7 @@ def notes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
         patch.setattr(pool_disk_cache, "CACHE_DIRECTORY", str(folder / "pools"))
         patch.setattr(hidden_properties, "DIRECTORY", str(folder / "private" / "properties"))
         patch.setattr(smb_server_state, "DIRECTORY", str(folder / "smb"))
+        patch.setattr(_start_marker, "DIRECTORY", str(folder / f"starts{next(_test_numbers)}"))
         patch.setattr(nfs_share, "RESTORED_DIR", str(folder / "nfs"))
         patch.setattr(address_conflicts, "CACHE_DIRECTORY", str(folder / "addresses"))
         patch.setattr(zone, "LOCK_DIR", str(folder.parent))

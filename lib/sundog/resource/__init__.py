@@ -30,6 +30,9 @@ These optional hooks must not change anything:
 * `can_die(params) -> bool`: whether SMF restarts the instance when its processes exit. Such a restart counts against
   `recovery.restarts`.
 * `is_oneshot(params) -> bool`: whether the start is not meant to leave a process that SMF monitors.
+* `outlives_processes(params) -> bool`: whether the resource may remain after its processes have ended, in a way that
+  its type cannot see. Such a type keeps a marker from its start to its successful stop (parts/_start_marker.py).
+* `can_kill_start(host, params) -> bool`: whether a stop may kill a slow start. Without this hook, it may.
 * `stands_for(params) -> str`: the host's own SMF instance that contains the resource's processes.
 * `newer_keys(params)` and `format_4_keys(params)`: called only for a type without `SINCE` and `KEYS_SINCE`.
 * `lacks(params, files) -> list[Problem]`: the missing prerequisites that follow from the configuration alone.
@@ -66,8 +69,7 @@ The other optional hooks take part in starting, stopping and cleaning up:
 * `end(host, params, fmri)`: stops an instance that SMF has given up. Without this hook, its processes are killed and
   then `stop` is called.
 * `kill_processes(host, params)`: after a failed stop, kills the processes that are not in the resource's own unit.
-* `is_stopped(host, params) -> bool`: after a failed stop and the kill of its processes, whether the resource is proven
-  to be stopped. Without this hook, `stop` is called again and must succeed.
+  `stop` is then called again, and must succeed.
 * `end_holders(host, params) -> Iterator[str]`: after a failed stop, ends what `holders` lists, and yields a sentence
   for each. `stop` is then called again.
 * `force_unmount(host, params) -> Iterator[str]`: if that stop fails too, takes the storage from its remaining holders,
@@ -103,6 +105,7 @@ RESOURCES = Family(
         "STOPPING": msg("is stopping"),
         "IN_CONTRACT": False,  # its processes stay in the contract of its SMF instance, and SMF kills them
         "MAY_RUN_SERVER": False,  # it may start a server that is not in that contract
+        "RECOVERS_AT_START": False,  # its start may be a crash recovery, which would begin again after a kill
         "CARRIES": False,  # it may store the programs of resources that depend on it
         "ASKS_ALONE": False,  # its probe runs a command that no other health check shares
         "RUNS_COMMANDS": False,  # it runs an operator's commands, and finds their variables in `host.variables`

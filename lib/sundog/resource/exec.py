@@ -13,6 +13,7 @@ health check does.
 
 import contextlib
 import os
+import pwd
 import signal
 import time
 from typing import TYPE_CHECKING, AbstractSet, Annotated, Mapping, NamedTuple, Optional
@@ -27,6 +28,7 @@ from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
 from sundog.platforms.processes import StoppedProcesses, as_all_stopped, wait_for_exit
 from sundog.resource.parts import exec_environment, host_dependencies
+from sundog.resource.parts._start_marker import StartMarker
 from sundog.resource.parts.exec_shell import (
     SHELL,
     error_class_for,
@@ -84,6 +86,8 @@ KILL_BEFORE_S = 2.0  # SIGKILL is sent this long before the stop times out
 #: `State.code` of a resource whose processes are stopped by a signal or a debugger.
 HALTED = STOPPED
 MAX_PROBE_OUTPUT = 200  # characters kept of the probe command's first line
+#: A stop command that is one call of such a program can undo nothing but processes.
+_SIGNAL_SENDERS = ("kill", "pkill", "pg_ctl")
 
 
 class CommandTimeout(Duration):
@@ -176,6 +180,18 @@ def is_oneshot(params: Params) -> bool:
 
 def can_die(params: Params) -> bool:
     return not is_oneshot(params) and not params.zone
+
+
+def outlives_processes(params: Params) -> bool:
+    """A stop command may also undo mounts, addresses or other services. In a zone, all those end with the zone."""
+    if params.stop is None or params.zone:
+        return False
+    only_signals = _is_one_call(params.stop) and os.path.basename(program_name(params.stop)) in _SIGNAL_SENDERS
+    return is_oneshot(params) or not only_signals
+
+
+def _is_one_call(command: str) -> bool:
+    return set(command.rstrip("& ").replace(">&", ">")).isdisjoint(";&|\n")
 
 
 def format_4_keys(params: Params) -> list[str]:
@@ -277,8 +293,11 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         return
     if params.environment == CLUSTERPRO:
         exec_environment.save_variables(fmri, host.variables)
+    if params.user is not None and params.stop is not None and not params.zone:
+        exec_environment.save_account(fmri, look_up_user(params.user))
     try:
-        _start_instance(host, params, fmri, permit)
+        with StartMarker(fmri).starting() if _may_leave_effects(host, params) else contextlib.nullcontext():
+            _start_instance(host, params, fmri, permit)
     except (SundogError, OSError) as error:
         # svc.startd ignores the processes of a failed start, and would run the command again beside them.
         try:
@@ -294,6 +313,17 @@ def start(host: Host, params: Params, permit: Permit) -> None:
                     error.remedy,
                 ) from None
         raise
+
+
+def _may_leave_effects(host: Host, params: Params) -> bool:
+    """Return whether only the stop command could undo this start. One that cannot run at all sets nothing up."""
+    if not outlives_processes(params):
+        return False
+    try:
+        check_start(host, params, {})
+    except ConfigProblem:
+        return not _is_one_call(params.start)
+    return True
 
 
 def _start_instance(host: Host, params: Params, fmri: str, permit: Permit) -> None:
@@ -399,6 +429,9 @@ def _run(host: Host, action: str, command: Command, params: Params, fmri: str) -
             variables["SUNDOG_PID"] = str(_main_pid(host, params, fmri) or "")
         if params.environment == CLUSTERPRO:
             variables["CLP_PID"] = variables.get("SUNDOG_PID", "")
+    if action == "stop" and _has_lost_user(params):
+        account = exec_environment.read_account(fmri, params.user)
+        return run_command(action, command, params, host.stretch, variables, account)
     if not params.zone:
         return run_command(action, command, params, host.stretch, variables)
     commands = _in_zone(host, params, fmri)
@@ -426,7 +459,10 @@ def _has_left_processes(host: Host, fmri: str, process_group: int) -> bool:
 
 def stop(host: Host, params: Params) -> None:
     """Run the stop command, then terminate the remaining processes. Raises CommandStatus, ProcessStuck."""
-    _stop(host, params, own_unit())
+    fmri = own_unit()
+    if _is_exec_unit(fmri) and outlives_processes(params):
+        StartMarker(fmri).adopt()
+    _stop(host, params, fmri)
 
 
 def _stop(host: Host, params: Params, fmri: str) -> None:
@@ -456,21 +492,6 @@ def end(host: Host, params: Params, fmri: str) -> None:
         kill_all(host.run, fmri)
 
 
-def is_stopped(host: Host, params: Params) -> bool:
-    """The effect of a one-shot outlasts its processes. A probe command must say that the server is down.
-
-    One that hangs or cannot run proves nothing: a hung server outside the unit would fail both it and the stop.
-    """
-    if params.stop is None:  # its stop does nothing but end the processes
-        return True
-    if is_oneshot(params):
-        return False
-    if params.probe is None:
-        return True
-    result = _run_probe(host, params, params.probe)
-    return not (result.timed_out or result.flooded) and error_class_for(result.rc) is CommandRefused
-
-
 def has_ended(host: Host, params: Params) -> bool:
     """Return whether all processes of the instance have exited. Raises CommandFailed."""
     return can_die(params) and not signal_members(host.run, own_unit())
@@ -497,7 +518,7 @@ def _request_stop_in_zone(host: Host, params: Params, fmri: str, deadline: float
 
 def _request_stop(host: Host, params: Params, fmri: str, deadline: float) -> None:
     """Run the stop command. Without one, send SIGTERM to the process in the pid file and wait until `deadline`."""
-    if params.stop is None or _has_lost_user(params, fmri):
+    if params.stop is None or _cannot_run_stop(params, fmri):
         pid = _main_pid(host, params, fmri) if _is_exec_unit(fmri) else 0
         if pid:
             with contextlib.suppress(ProcessLookupError):
@@ -506,10 +527,11 @@ def _request_stop(host: Host, params: Params, fmri: str, deadline: float) -> Non
             wait_for_exit([pid], deadline)
         return
     has_exited = False
+    is_legacy_oneshot = False
     _remove_reused_pidfile(host, params, fmri)
     if _is_exec_unit(fmri) and not is_oneshot(params):
         with contextlib.suppress(SundogError):
-            if exec_environment.read_placeholder_pid(fmri):
+            if is_legacy_oneshot := bool(exec_environment.read_placeholder_pid(fmri)):
                 from sundog.resource.parts import exec_legacy
 
                 exec_legacy.end_placeholder(host.run, fmri)
@@ -520,24 +542,31 @@ def _request_stop(host: Host, params: Params, fmri: str, deadline: float) -> Non
                 and not _main_pid(host, params, fmri)
             )
     try:
-        _run(host, "stop", params.stop, params, fmri)
+        with StartMarker(fmri).stopping() if _is_exec_unit(fmri) else contextlib.nullcontext():
+            _run(host, "stop", params.stop, params, fmri)
     except CommandRefused:
-        # Many stop commands report a failure if the server has already exited.
+        # Many stop commands report a failure if the server has already exited. That does not prevent a restart on
+        # this host. But the marker stays, and keeps the group from starting on another.
+        if is_legacy_oneshot:
+            StartMarker(fmri).remove()  # as in 0.1.0, any exit status of its stop command counts as a success
         if not has_exited and not (
             is_oneshot(params) and params.probe is not None and probe(host, params).condition is Condition.OFFLINE
         ):
             raise
 
 
-def _has_lost_user(params: Params, fmri: str) -> bool:
-    """Return whether signals must stop a server, because its user is unknown, as while a name service is down."""
+def _has_lost_user(params: Params) -> bool:
+    """Return whether the host does not know the commands' user, as while a name service is down."""
     try:
-        if can_die(params) and _is_exec_unit(fmri):
-            look_up_user(params.user)
-    except ConfigProblem as error:
-        log(f"sundog: the processes get SIGTERM in place of the stop command: {error.what}")
+        look_up_user(None if params.zone else params.user)
+    except ConfigProblem:
         return True
     return False
+
+
+def _cannot_run_stop(params: Params, fmri: str) -> bool:
+    """Return whether only signals can stop the resource, because not even its start has found its user."""
+    return _is_exec_unit(fmri) and _has_lost_user(params) and not exec_environment.read_account(fmri, params.user)
 
 
 def _remove_reused_pidfile(host: Host, params: Params, fmri: str) -> None:
@@ -808,12 +837,18 @@ def _check_user(user: str, known: Mapping[str, str]) -> list[Problem]:
 
 
 def run_command(
-    action: str, command: Command, params: Params, multiplier: float = 1.0, variables: Mapping[str, str] = {}
+    action: str,
+    command: Command,
+    params: Params,
+    multiplier: float = 1.0,
+    variables: Mapping[str, str] = {},
+    account: Optional[pwd.struct_passwd] = None,
 ) -> int:
     """Run `command` in its own process group and wait until it exits or times out. Return the process group ID."""
     timeout_s = command_timeout_s(action, params) * multiplier
-    look_up_user(params.user)
-    pid = spawn_shell(shell_line(command, params.user), params.user, variables)
+    if account is None:
+        look_up_user(params.user)
+    pid = spawn_shell(shell_line(command, params.user), params.user, variables, account)
     status = process.wait(pid, timeout_s)
     if status is None:
         kill_process_group(pid)

@@ -39,6 +39,7 @@ from sundog.system._untrusted import Listing
 
 TITLE = "MySQL or MariaDB server"
 DRILL_ROLE = "database"
+RECOVERS_AT_START = True
 EXAMPLE = "{type: mysql, data: /shop/mysql}"
 SINCE = 3
 PLATFORMS = ("solaris", "linux")

@@ -90,11 +90,6 @@ def end(host: Host, params: Params, fmri: str) -> None:
     stop_resource(host, OcfAgent(params), fmri)
 
 
-def is_stopped(host: Host, params: Params) -> bool:
-    """Only the agent knows what else it has set up. Its status 7 means that the resource is cleanly stopped."""
-    return OcfAgent(params).call("monitor", host.check_timeout_s).code == OcfCode.NOT_RUNNING
-
-
 def probe(host: Host, params: Params) -> State:
     from sundog.resource.parts.application.log_rotation import ensure_rotation
 

@@ -37,6 +37,7 @@ from sundog.system.run import CommandResult
 
 TITLE = "Oracle instance and listener"
 DRILL_ROLE = "database"
+RECOVERS_AT_START = True
 EXAMPLE = "{type: oracle, home: /u01/app/oracle/product/19c, sid: SHOP, listener: LISTENER}"
 SINCE = 3
 PLATFORMS = ("solaris", "linux")

@@ -35,6 +35,7 @@ from sundog.system.run import CommandResult
 
 TITLE = "PostgreSQL server"
 DRILL_ROLE = "database"
+RECOVERS_AT_START = True
 EXAMPLE = "{type: postgresql, data: /shop/pg}"
 SINCE = 3
 PLATFORMS = ("solaris", "linux")

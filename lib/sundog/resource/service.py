@@ -20,6 +20,7 @@ from sundog.platforms.problems import CodedProblem
 from sundog.platforms.processes import StoppedProcesses, as_all_stopped, send_signal
 from sundog.solaris import process_contracts, smf, suspension_hold_files
 from sundog.solaris._shared_services import STARTED_BY_OTHER_TYPES
+from sundog.solaris._stop_method import StopMethod
 from sundog.solaris.host import Host
 from sundog.solaris.smf_dependencies import DependencyGraph
 from sundog.solaris.zone import service_control, zones
@@ -41,6 +42,8 @@ TRANSITION_TIMEOUT_S = 570.0
 DEPENDENCY_CHECK_S = 10.0
 #: For this long, a kill goes on while the service is starting.
 _REPEATED_STARTS_S = 10.0
+#: The longest wait for a stop method whose result does not decide the stop.
+_OPTIONAL_METHOD_S = 60.0
 POLL_INTERVALS_S = (0.02, 0.05, 0.1, 0.2)
 RUNNING_STATES = (smf.ONLINE, smf.DEGRADED)
 SERVICE_INSTANCES = "svc:/system/sundog/resource/service:*"
@@ -191,26 +194,66 @@ def _stop_in_zone(host: Host, params: Params, zone: str) -> None:
 
 
 def _disable(host: Host, params: Params) -> None:
+    """A request to disable a service in maintenance runs no method, and erases the only sign of the failure.
+
+    The same happens to a request that waits for a method which then fails. The request therefore comes last.
+    """
     run = _smf_of(host, params)
     instance = smf.read_states(run, params.service).get(params.service)
-    if instance is not None and not is_settled(instance, smf.DISABLED):
-        with contextlib.suppress(SundogError):
-            _continue_processes(host, params)
-        if not _has_failed_stop(host, params, instance):
-            smf.disable(run, [params.service])
-        wait_for_state(host, params, smf.DISABLED)
+    if instance is None or is_settled(instance, smf.DISABLED):
+        return
+    with contextlib.suppress(SundogError):
+        _continue_processes(host, params)
+    if not params.zone and _await_method(host, params, instance).state == smf.MAINTENANCE:
+        _stop_abandoned(host, params)
+    if not (params.zone and _has_failed_stop(host, params, instance)):
+        smf.disable(run, [params.service])
+    wait_for_state(host, params, smf.DISABLED)
+
+
+def _await_method(host: Host, params: Params, instance: smf.InstanceState) -> smf.InstanceState:
+    """Return the state after the method that is running, if any. Raises ServiceFailed."""
+    for _ in polling.attempts(TRANSITION_TIMEOUT_S * host.stretch, POLL_INTERVALS_S[-1]):
+        if not instance.moving:
+            return instance
+        instance = read_state(host, params)
+    raise _describe_wrong_state(params, instance, smf.DISABLED)
+
+
+def _stop_abandoned(host: Host, params: Params) -> None:
+    """Stop a service in maintenance, whose processes svc.startd has left running (method.c, method_thread).
+
+    A service that is not transient consists of its processes, so its stop method may fail because they have gone.
+    """
+    is_transient = _is_transient(host, params)
+    method = StopMethod(host, params.service)
+    try:
+        if method.is_program:
+            method.run((TRANSITION_TIMEOUT_S if is_transient else _OPTIONAL_METHOD_S) * host.stretch)
+    except SundogError as error:
+        if is_transient:
+            raise ServiceFailed(
+                msg(
+                    "service {service} is in maintenance, and did not stop: {error}",
+                    service=params.service,
+                    error=error.what,
+                ),
+                msg("undo the service's effect, and run 'svcadm disable -t {service}'", service=params.service),
+            ) from error
+        log(f"sundog: {error.what}")
+    _kill_members(host, params)
+
+
+def _is_transient(host: Host, params: Params) -> bool:
+    return smf.read_property(_smf_of(host, params), params.service, "startd/duration") == "transient"
 
 
 def _has_failed_stop(host: Host, params: Params, instance: smf.InstanceState) -> bool:
-    """Return whether a transient service went into maintenance when it was disabled, so that its effect may remain.
-
-    Disabling it again would clear that state without running a method. SMF has killed any other service's processes.
-    """
-    run = _smf_of(host, params)
+    """Return whether a transient service went into maintenance when it was disabled, so that its effect may remain."""
     return (
         is_settled(instance, smf.MAINTENANCE)
-        and smf.read_property(run, params.service, "startd/duration") == "transient"
-        and not smf.is_enabled(run, params.service)
+        and _is_transient(host, params)
+        and not smf.is_enabled(_smf_of(host, params), params.service)
     )
 
 
@@ -219,17 +262,21 @@ def _clear_maintenance(host: Host, params: Params) -> None:
     wait_for_state(host, params, smf.DISABLED)
 
 
+def can_kill_start(host: Host, params: Params) -> bool:
+    """The stop method of a transient service is written for a start that has finished."""
+    return bool(params.unit or params.zone) or not _is_transient(host, params)
+
+
 def kill_processes(host: Host, params: Params) -> None:
     """Kill the processes of the service, including a method that hangs.
 
-    svc.startd runs a killed start method twice more before it takes a request to disable (method.c, method_thread).
+    svc.startd runs a killed start method twice more before it gives the service up (method.c, method_thread).
     """
     for _ in polling.attempts(_REPEATED_STARTS_S * host.stretch, POLL_INTERVALS_S[-1]):
         is_starting = False
         if not params.unit and _read_zone_id(host, params) is not None:
             with contextlib.suppress(SundogError):
-                if is_starting := read_state(host, params).next_state == smf.ONLINE:
-                    smf.disable(_smf_of(host, params), [params.service])
+                is_starting = read_state(host, params).next_state == smf.ONLINE
         _kill_members(host, params)
         if not is_starting:
             return
@@ -290,15 +337,7 @@ def wait_for_state(host: Host, params: Params, *states: str) -> None:
         # A service that is disabled while in maintenance needs a moment to leave that state.
         stuck = is_settled(instance, smf.MAINTENANCE) and (smf.DISABLED not in states or polls >= len(POLL_INTERVALS_S))
         if stuck or time.monotonic() > deadline:
-            raise ServiceFailed(
-                msg(
-                    "service {service} is {state}, not {wanted}",
-                    service=params.service,
-                    state=instance.state,
-                    wanted=states[0],
-                ),
-                f"{_svcs(params)} -x {params.service}",
-            )
+            raise _describe_wrong_state(params, instance, states[0])
         if smf.ONLINE in states and is_settled(instance, smf.OFFLINE) and time.monotonic() >= check_at:
             check_at = time.monotonic() + DEPENDENCY_CHECK_S * host.stretch
             for problem in find_dependency_problems(host, params):
@@ -307,6 +346,13 @@ def wait_for_state(host: Host, params: Params, *states: str) -> None:
         time.sleep(POLL_INTERVALS_S[min(polls, len(POLL_INTERVALS_S) - 1)])
         polls += 1
         instance = read_state(host, params)
+
+
+def _describe_wrong_state(params: Params, instance: smf.InstanceState, wanted: str) -> ServiceFailed:
+    return ServiceFailed(
+        msg("service {service} is {state}, not {wanted}", service=params.service, state=instance.state, wanted=wanted),
+        f"{_svcs(params)} -x {params.service}",
+    )
 
 
 def find_dependency_problems(host: Host, params: Params, enables_them: bool = False) -> Iterator[CodedProblem]:

@@ -71,6 +71,8 @@ def _copy_for_user(script: str, user: str) -> str:
                 with contextlib.suppress(FileNotFoundError):  # the temporary file of a configuration change
                     _update_copy(os.path.join(folder, name), os.path.join(copy, name), uid)
     except KeyError:
+        if os.path.exists(os.path.join(top, script)):  # the start has made this copy, before a name service failed
+            return os.path.join(top, script)
         raise SundogError(
             msg("there is no user {user} on this host", user=user),
             msg("useradd {user}, or correct the name", user=user),

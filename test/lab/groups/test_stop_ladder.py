@@ -13,6 +13,8 @@ NET = 139
 #: A boot of the host or the zone removes this file.
 BROKEN = "/var/run/broken"
 SERVER = f"type: exec, start: '/usr/bin/sleep {{}} &', stop: '/usr/bin/test ! -e {BROKEN}'"
+#: Outside a zone, only a stop command that succeeds after the kill spares the host.
+UNTIL_KILLED = f'/usr/bin/test ! -e {BROKEN} || ! pgrep -f "sleep [7]002"'
 #: The command is longer than the 80 characters that ps(1) shows on illumos.
 SNAPSHOT = f"shop/backups@{'nightly-' * 10}"
 SEND = f"zfs send -i {SNAPSHOT}1 {SNAPSHOT}2"
@@ -25,7 +27,7 @@ def site(tmp_path_factory):
         "neighbour": "type: zone, zone: wiki, config: wiki.cfg, needs: [data]",
         "app": f"{SERVER.format(7001)}, zone: web1, probe: '/usr/bin/test ! -e {BROKEN}', timeout: 10s",
         "rule": f"type: exec, oneshot: true, zone: web1, start: /usr/bin/true, stop: '/usr/bin/test ! -e {BROKEN}'",
-        "helper": f"{SERVER.format(7002)}, needs: [data]",
+        "helper": f"type: exec, start: '/usr/bin/sleep 7002 &', stop: '{UNTIL_KILLED}', needs: [data]",
     }
     wanted = {"shop": shop, "files": groups(NET)["files"]}
     folder = tmp_path_factory.mktemp("ladder")

@@ -22,6 +22,7 @@ from sundog.kinds import Condition
 from sundog.resource import exec as exec_
 from sundog.resource import parameters
 from sundog.resource.parts import pidfile, smf_instances
+from sundog.resource.parts._start_marker import StartMarker
 from sundog.solaris.host import Host
 from sundog.system.run import CommandResult
 from unit.resource.test_types import PERMIT
@@ -176,16 +177,15 @@ def test_processes_left_by_stop_command_get_sigterm_long_before_the_timeout(
     assert not exec_.list_members(host.run, APP) and time.monotonic() < began_at + 60
 
 
-def test_server_whose_user_is_gone_gets_sigterm_but_a_oneshot_fails_to_stop(
+def test_server_whose_user_is_gone_gets_sigterm_but_keeps_its_marker(
     host: Host, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(exec_, "GRACE_S", 0.05)
     p = exec_.Params(Command("sleep 100 & echo $! >> members"), Command("touch ran"))
     exec_.start(host, p, PERMIT)
     p = p._replace(user=exec_.CommandUser("no-such-user"))
-    with pytest.raises(ConfigProblem):
-        exec_.stop(host, p._replace(oneshot=Boolean("true")))
     exec_.stop(host, p)
+    assert StartMarker(APP).exists()
     assert not exec_.list_members(host.run, APP) and not Path("ran").exists()
 
 

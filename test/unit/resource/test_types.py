@@ -448,15 +448,6 @@ def test_a_service_in_maintenance_is_a_failure() -> None:
         service.start(here, SERVICE, PERMIT)
 
 
-def test_transient_service_whose_stop_method_has_failed_stays_unstopped(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(service, "POLL_INTERVALS_S", (0.0,))
-    properties = [(0, "transient\n", ""), (0, "false\n", "")]
-    here, script = host(svcs=svcs("maintenance"), svcprop=properties, svcadm=NOTHING, ctstat=NOTHING)
-    with pytest.raises(service.ServiceFailed):
-        service.stop(here, SERVICE)
-    assert f"svcadm disable -t {HTTP}" not in script.asked, "it would clear the failure without any stop method"
-
-
 def test_start_clears_the_failed_stop_of_a_transient_service() -> None:
     states = [svcs("maintenance"), svcs("disabled"), svcs("online")]
     here, script = host(svcs=states, svcprop=[(0, "transient\n", ""), (0, "false\n", "")], svcadm=NOTHING)
@@ -464,10 +455,10 @@ def test_start_clears_the_failed_stop_of_a_transient_service() -> None:
     assert [line.split()[1] for line in script.asked if "svcadm" in line] == ["disable", "enable"]
 
 
-def test_starting_service_is_disabled_and_killed_as_often_as_smf_repeats_its_start() -> None:
-    here, script = host(svcs=[*[svcs("offline*", "online")] * 3, svcs("disabled")], svcadm=NOTHING, ctstat=NOTHING)
+def test_starting_service_is_killed_as_often_as_smf_repeats_its_start() -> None:
+    here, script = host(svcs=[*[svcs("offline*", "online")] * 3, svcs("maintenance")], svcadm=NOTHING, ctstat=NOTHING)
     service.kill_processes(here, SERVICE)
-    assert script.asked[1] == f"svcadm disable -t {HTTP}"
+    assert f"svcadm disable -t {HTTP}" not in script.asked, "it would hide that no stop method has run"
     assert sum("ctstat" in line for line in script.asked) >= 3 and not script.answers["svcs"][1:]
 
 

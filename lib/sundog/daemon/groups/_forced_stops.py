@@ -16,7 +16,7 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.messages import join, msg
 from sundog.platforms.processes import ProcessStuck
-from sundog.resource import hook, trait
+from sundog.resource import trait
 from sundog.system.run import CommandMissing, CommandNotRun
 
 #: Further holders of one step are only counted in the journal.
@@ -50,16 +50,19 @@ class ForcedStopper(DirectStopper):
         resource = next(one for one in group.resources if one.name in order.resources)
         async with self._locks.setdefault(group.name, asyncio.Lock()):
             try:
-                is_stopped = await self._force(group, resource, order)
+                await self._force(group, resource, order)
             except SundogError as error:
                 reason = msg("{resource}: {error}", resource=resource.name, error=str(error))
                 return DirectStopResult(reason, resource.name, isinstance(error, ProcessStuck), str(error))
-        return DirectStopResult("" if is_stopped else order.reason, resource.name, False)
+        return DirectStopResult("", "", False)
 
     async def _kill_start(self, group: Group, order: StartKill) -> None:
         """A kill that fails is no failure of the stop, which then waits for the start's own timeout."""
         resource = self._without_released(group).find_resource(order.resources[0])
-        if resource is None:
+        try:
+            if resource is None or not await self._call(self._host.can_kill_start, group, resource):
+                return
+        except SundogError:
             return
         text = msg(
             "the start of {resource} of group {group} delays a stop, so it is killed",
@@ -77,25 +80,22 @@ class ForcedStopper(DirectStopper):
         if own_stop is not None:
             await own_stop  # it ran beside the start, so its result proves nothing
 
-    async def _force(self, group: Group, resource: Resource, order: ForcedStop) -> bool:
-        """Return whether the stop may go on. Raises SundogError."""
+    async def _force(self, group: Group, resource: Resource, order: ForcedStop) -> None:
+        """Remove what keeps the resource from stopping, and repeat its own stop. Raises SundogError."""
         if self._without_released(group).find_resource(resource.name) is None:
-            return True  # it leaves the cluster, and keeps running
+            return  # it leaves the cluster, and keeps running
         if not has_processes(resource):
             await self._stop_without_holders(group, resource)
-            return True
+            return
         if not order.is_repeated:
             self._write_entry(group, _describe_kill(group, resource, order))
         if order.ends_with_zone:
             with contextlib.suppress(SundogError):  # the halt of the zone ends what survives
                 await self._call(self._host.kill_unit, group, resource)
-            return True
+            return
         await self._call(self._host.kill_unit, group, resource)
         await self._call(self._host.kill_other_processes, group, resource)
-        if hook(resource.type, "is_stopped"):
-            return bool(await self._call(self._host.is_proven_stopped, group, resource))
         await self.stop_resource(group.name, resource.name)
-        return True
 
     async def _stop_without_holders(self, group: Group, resource: Resource) -> None:
         """End the resource's holders, and stop it. If that fails, unmount it by force. Raises SundogError."""

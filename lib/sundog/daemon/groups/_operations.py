@@ -39,6 +39,7 @@ class Operation(ABC):
     starting_phase = RETURNING
     _resource = ""  # the subject of a restart
     must_finish = False  # whether a failed stop cannot be aborted
+    _leaving: tuple[Unit, ...] = ()  # these units may start on another host afterwards
 
     def __init__(self, units: PartialGroup, epoch: int, scope: tuple[Unit, ...]) -> None:
         self._units = units
@@ -68,7 +69,7 @@ class Operation(ABC):
 
     def begin_stop(self) -> tuple[Unit, ...]:
         """Begin the stop, and return the units to stop first."""
-        self.step = StopStep(self._units, self.epoch, self.scope, self.must_finish)
+        self.step = StopStep(self._units, self.epoch, self.scope, self.must_finish, self._leaving)
         return self.step.layers.first_layer()
 
     def begin_return(self, stop_failure: str) -> list[GroupAction]:
@@ -250,6 +251,7 @@ class Stop(Operation):
         super().__init__(units, epoch, units.all_units)
         self._is_graceful = is_graceful
         self.must_finish = not is_graceful
+        self._leaving = self.scope
 
     def _finish_stop(self, result: StopResult) -> list[GroupAction]:
         if self._is_graceful and not result.ok and not result.final:
@@ -322,6 +324,8 @@ class Change(Operation):
     def __init__(self, units: PartialGroup, epoch: int, scope: tuple[Unit, ...], removed: Collection[str]) -> None:
         super().__init__(units, epoch, scope)
         self.removed = removed
+        # Another group may take them over. One that never started is removed by the rollback of its own change.
+        self._leaving = tuple(unit for unit in units.list_units(removed) if unit not in units.adding)
         self.will_pause = True  # false if another configuration has arrived during the stop
         self.pause_failure = ""
 

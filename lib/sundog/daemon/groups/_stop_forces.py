@@ -1,8 +1,7 @@
 """The operations on this host that force a resource to stop. Each call blocks, and may raise SundogError."""
 
 import contextlib
-import copy
-from typing import Callable, Iterator, Mapping
+from typing import Callable, Iterator
 
 from sundog import platforms
 from sundog.config.model import Group, Resource
@@ -11,7 +10,8 @@ from sundog.errors import SundogError
 from sundog.kinds import defect
 from sundog.messages import msg, strerror
 from sundog.platforms.service_manager import ServiceManager
-from sundog.resource import hook
+from sundog.resource import by_hook, hook
+from sundog.resource.parts._start_marker import StartMarker
 from sundog.solaris.host import Host
 
 
@@ -24,9 +24,13 @@ class StopForces:
     def kill_other_processes(self, group: Group, resource: Resource) -> None:
         """Kill the resource's processes outside its unit, such as those of an SMF service."""
 
-    def is_proven_stopped(self, group: Group, resource: Resource) -> bool:
-        """Ask the hook `is_stopped`, after the processes have been killed."""
-        return False
+    def can_kill_start(self, group: Group, resource: Resource) -> bool:
+        """Return whether the resource's own stop can undo a start that was killed."""
+        return True
+
+    def list_unproven(self, group: Group) -> set[str]:
+        """Return the resources whose last start no stop command has undone. This call does not block."""
+        return set()
 
     def end_holders(self, group: Group, resource: Resource, report: Callable[[str], None]) -> None:
         """End whatever keeps the resource from stopping, and pass a description of each to `report`."""
@@ -38,7 +42,6 @@ class StopForces:
 class LocalStopForces(StopForces):
     host: Host
     manager: ServiceManager
-    _probe_variables: Callable[[Resource], Mapping[str, str]]
 
     def kill_unit(self, group: Group, resource: Resource) -> None:
         with raising_sundog_errors(resource):
@@ -50,12 +53,18 @@ class LocalStopForces(StopForces):
             with raising_sundog_errors(resource):
                 kill(self.host, resource.params)
 
-    def is_proven_stopped(self, group: Group, resource: Resource) -> bool:
-        host = copy.copy(self.host)
-        host.fmri = self.manager.name_of(resource.unit(group.name))
-        host.variables = self._probe_variables(resource)
+    def can_kill_start(self, group: Group, resource: Resource) -> bool:
+        can_kill = hook(resource.type, "can_kill_start")
         with raising_sundog_errors(resource):
-            return bool(hook(resource.type, "is_stopped")(host, resource.params))
+            return can_kill is None or bool(can_kill(self.host, resource.params))
+
+    def list_unproven(self, group: Group) -> set[str]:
+        return {
+            resource.name
+            for resource in group.resources
+            if by_hook(resource.type, "outlives_processes", resource.params)
+            and StartMarker(self.manager.name_of(resource.unit(group.name))).exists()
+        }
 
     def end_holders(self, group: Group, resource: Resource, report: Callable[[str], None]) -> None:
         self._free_storage("end_holders", group, resource, report)

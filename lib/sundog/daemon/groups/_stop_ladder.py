@@ -1,7 +1,14 @@
-"""Decides what follows when a resource fails to stop, so that a reset of the host is the last step. Pure.
+"""Defines when a resource has stopped, and decides what follows if it has not. A reset is the last step. Pure.
 
-1. The resource's processes are killed, and evidence decides whether it has stopped.
-2. A resource in a zone needs no evidence if the zone stops too. The stop continues in its layers, so the zone's other
+A resource has stopped if its own stop has succeeded, its zone has halted, or the host's boot has ended. Nothing else
+counts. A check fails as soon as one part of a resource is missing, so it cannot show that all parts are. The end of
+the processes suffices only if they are all that the resource's own stop would end. Other resources therefore keep a
+marker until their stop command succeeds (resource/parts/_start_marker.py), whatever the state of their units.
+
+These steps follow a failed stop:
+
+1. The resource's processes are killed, and its own stop is repeated.
+2. A resource in a zone needs no such stop if the zone stops too. The stop continues in its layers, so the zone's other
    resources stop cleanly. The zone's own stop then shuts it down or halts it, and fails unless the zone is down.
 3. If the stop must finish, whatever holds the group's storage is ended, and the storage is unmounted by force if that
    does not help. This requires that all applications have stopped, because any of them may be the holder.
@@ -11,7 +18,8 @@ stops the other applications, because a reset would give them no time. daemon/gr
 out.
 
 A unit cannot stop while its start method runs, so the slow start of an application or zone is killed, as its timeout
-would be. The resource is then stopped like any other whose start has failed.
+would be. The resource is then stopped like any other whose start has failed. A database's crash recovery would only
+begin again, so it is killed only on request.
 """
 
 from typing import Collection, NamedTuple, Optional, Union
@@ -69,10 +77,25 @@ def find_zone(resource: Resource) -> str:
     return (getattr(resource.params, "zone", None) or "") if has_processes(resource) else ""
 
 
-class StopLadder:
-    """The failures in one stop of the units in `scope`. `must_finish` means that the stop cannot be aborted."""
+def _describe_unproven(unit: Unit) -> StopResult:
+    reason = msg(
+        "{name}: its stop command still fails after its processes have ended, so parts of it may be active; "
+        "the command must exit with 0 when nothing is left to stop",
+        name=unit.resource,
+    )
+    return StopResult(False, reason)
 
-    def __init__(self, units: GroupUnits, epoch: int, scope: Collection[Unit], must_finish: bool) -> None:
+
+class StopLadder:
+    """The failures in one stop of the units in `scope`. `must_finish` means that the stop cannot be aborted.
+
+    The units in `leaving` may start on another host afterwards. The others start here again, which needs no proof.
+    """
+
+    def __init__(
+        self, units: GroupUnits, epoch: int, scope: Collection[Unit], must_finish: bool, leaving: Collection[Unit] = ()
+    ) -> None:
+        self._leaving = leaving
         self._units = units
         self._epoch = epoch
         self._must_finish = must_finish
@@ -111,6 +134,14 @@ class StopLadder:
         """Record a failed stop. A `final` failure is one in which something hangs."""
         self._failures.setdefault(unit, failure)
 
+    def require_proof(self, unit: Unit) -> None:
+        """Record a failure for a stopped unit whose resource may still be active."""
+        if self._lacks_proof(unit):
+            self.record_failure(unit, _describe_unproven(unit))
+
+    def _lacks_proof(self, unit: Unit) -> bool:
+        return unit.resource in self._units.unproven and unit in self._leaving
+
     def record_hung_stops(self, now: float) -> None:
         units = self._units
         self._began_at = now if self._began_at is None else self._began_at
@@ -140,10 +171,15 @@ class StopLadder:
         limit_s = host_speed.scale(LONGEST_AWAITED_START_S) * units.timeout_multiplier
         for unit, resource in self._resources.items():
             is_due = min(units._measure_start_s(now, unit), now - self._start_killed_at.get(unit, -limit_s)) >= limit_s
-            if is_due and unit in disabled and (has_processes(resource) or resource.recovery_role == "container"):
+            if is_due and unit in disabled and self._may_kill_start(resource):
                 self._start_killed_at[unit] = now
                 return StartKill(units.group.name, self._epoch, (resource.name,))
         return None
+
+    def _may_kill_start(self, resource: Resource) -> bool:
+        if trait(resource.type, "RECOVERS_AT_START"):
+            return self._units.is_stop_requested or self._units.is_node_leaving
+        return has_processes(resource) or resource.recovery_role == "container"
 
     def choose_step(self, now: float, is_rest_down: bool) -> Union[ForcedStop, StopResult, None]:
         """Return the next forced stop, or the failure of the whole stop, or None if the other units go on.
@@ -168,6 +204,8 @@ class StopLadder:
 
     def finish_forced_stop(self, now: float, unit: Unit, result: StopResult) -> None:
         failure = self._failures.pop(unit)
+        if result.ok and self._lacks_proof(unit):
+            result = _describe_unproven(unit)
         if not result.ok:
             self._failures[unit] = failure._replace(reason=result.reason)
             self._given_up[unit] = now

@@ -13,15 +13,17 @@ StopProgress = Union[StopResult, list[GroupAction]]
 
 
 class StopStep:
-    """Stops the units in `scope`, which includes all their dependents. `must_finish` is as in `StopLadder`."""
+    """Stops the units in `scope`, which includes all their dependents. The other arguments are as in `StopLadder`."""
 
-    def __init__(self, units: PartialGroup, epoch: int, scope: tuple[Unit, ...], must_finish: bool) -> None:
+    def __init__(
+        self, units: PartialGroup, epoch: int, scope: tuple[Unit, ...], must_finish: bool, leaving: tuple[Unit, ...]
+    ) -> None:
         self._units = units
         self._epoch = epoch
         self.direct_stop: Optional[DirectStop] = None  # the direct stops in progress
         outcomes = units.outcomes
         units.begin_order(scope, outcomes.leftovers())
-        self.ladder = StopLadder(units, epoch, scope, must_finish)
+        self.ladder = StopLadder(units, epoch, scope, must_finish, leaving)
         self.layers = LayeredStop(units, outcomes, scope, self.ladder)
         for unit in units.names:
             # A failed start may be unreported: starts are retried, and this daemon may have been restarted since.

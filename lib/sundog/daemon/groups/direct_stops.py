@@ -73,9 +73,9 @@ class DirectStopper:
 
 
 def _has_nothing_to_stop(order: DirectStop, resource: str, error: SundogError) -> bool:
-    """Return whether a stop command failed because there was nothing to stop.
+    """Return whether a stop command may have failed only because there was nothing to stop.
 
-    A command that never ran proves nothing.
+    That is no proof: if the resource did begin a start, its marker remains (daemon/groups/_stop_ladder.py).
     """
     return (isinstance(error, CommandRefused) and resource in order.never_started) or (
         isinstance(error, CommandAbsent) and resource in order.stranded

@@ -80,6 +80,7 @@ _COMMANDS_POLL_S = 0.01
 #: In a shutdown, a leader orders the stop within this time. Its order gives the outage its cause.
 _ORDER_ARRIVES_S = 1.0
 _SHUTDOWN_QUERY_TIMEOUT_S = 10.0  # a method waits 15 s for a reply
+_REQUESTED_STOPS = codes.PLANNED | {RECONFIGURED}
 
 
 def _order_shutdown(track: GroupStateMachine) -> Deactivate:
@@ -538,9 +539,17 @@ class GroupRunner:
         self.polled_states = states
         for name, track in list(self.tracks.items()):
             if self.requests.have_ended(name, began_at):
-                track.is_wanted = self.collaborators.is_wanted(name)
+                self._update_facts(track)
                 self.carry_out(track, track.handle_poll(self.loop.time(), states))
         self.service_watch.follow_poll()
+
+    def _update_facts(self, track: GroupStateMachine) -> None:
+        """Give the state machine the facts that the states of the units do not show."""
+        name = track.group.name
+        track.is_wanted = self.collaborators.is_wanted(name)
+        if track.has_stop_step:
+            track.unproven = self.host.list_unproven(self.collaborators.without_released(track.group))
+            track.is_stop_requested = not track.is_wanted or self.variables.stop_cause(name) in _REQUESTED_STOPS
 
     def carry_out(self, track: GroupStateMachine, actions: list[GroupAction]) -> None:
         self.snapshots.publish(track.group.name)
@@ -642,4 +651,5 @@ class GroupRunner:
     async def _run_direct_stops(self, track: GroupStateMachine, order: DirectStop) -> None:
         reason, resource, final, detail = await self.direct_stopper.stop_resources(track.group, order)
         result = StopResult(not reason, reason, final)
+        self._update_facts(track)
         self.carry_out(track, track._finish_direct_stop(order, result, resource, detail))

@@ -13,7 +13,6 @@ A stop cannot finish before a start, or the stop of an earlier restart, has ende
 serving until then.
 """
 
-import math
 from typing import NamedTuple, Optional, Union
 
 from sundog.daemon.groups._stop_ladder import StopLadder
@@ -110,6 +109,9 @@ class LayeredStop:
                 self._ladder.record_failure(unit, StopResult(False, units.describe_failure(unit, errors)))
         self._ladder.record_hung_stops(now)
         left = self._outcomes.leftovers()
+        for unit in self._top_down:
+            if self._is_down(unit) and unit not in left:
+                self._ladder.require_proof(unit)
         stoppable = self._without_spared(self._stoppable(set(left)))
         is_rest_down = all(self._is_down(unit) and not (unit in left and unit in units.names) for unit in stoppable)
         escalation = self._ladder.choose_step(now, is_rest_down)
@@ -137,7 +139,7 @@ class LayeredStop:
         """Leave out the running resources while an earlier method runs, unless a reset of the host may come first."""
         units = self._units
         states = {unit: units.states.get(unit) for unit in self._scope if unit in units.names}
-        may_reset = units.zone_stop_limit_s < math.inf or any(map(self._ladder.has_failed, states))
+        may_reset = units.is_node_leaving or any(map(self._ladder.has_failed, states))
         if may_reset or not (_STARTING in states.values() or _STOPPING in map(states.get, self._stopping_before)):
             return stoppable
         return [unit for unit in stoppable if unit in self.ordered or states.get(unit) != UnitStatus(RUNNING)]

@@ -127,6 +127,10 @@ class GroupStateMachine(PartialGroup):
         awaited = (one.phase for one in self._detached if one.is_awaited and one.step is not None)
         return next(awaited, ACTIVE) if self.phase == ACTIVE else self.phase
 
+    @property
+    def has_stop_step(self) -> bool:
+        return any(isinstance(operation.step, StopStep) for operation in self._list_operations())
+
     def is_under_way(self, step: Optional[StopStep]) -> bool:
         return any(operation.step is step for operation in self._list_operations())
 

@@ -20,6 +20,8 @@ class GroupUnits:
         #: The time in which the resources in zones must stop, once the node has a deadline for its shutdown.
         self.zone_stop_limit_s = math.inf
         self.is_reset_near = False  # failfast is about to end the host's shutdown
+        self.is_stop_requested = False  # an operator is the cause of the stop, and not a recovery
+        self.unproven: Collection[str] = ()  # during a stop: the resources whose last start no stop command has undone
         self.states: dict[Unit, UnitStatus] = {}
         self.enabling: set[Unit] = set()  # the coordinator has requested their start, which no poll shows yet
         #: The problems of the host's services, or None before their first reading.
@@ -67,6 +69,11 @@ class GroupUnits:
 
     def _own_states(self, states: UnitStates) -> dict[Unit, UnitStatus]:
         return {unit: states.get(unit, UnitStatus(STOPPED)) for unit in self._units}
+
+    @property
+    def is_node_leaving(self) -> bool:
+        """Whether the host or its coordinator shuts down, which must end before a deadline."""
+        return self.zone_stop_limit_s < math.inf
 
     def is_stuck(self, now: float, after_s: float) -> bool:
         return self.unchanged_since is not None and now - self.unchanged_since >= host_speed.scale(after_s)

@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import pwd
 import signal
 from typing import Mapping, Optional
 
@@ -74,24 +75,28 @@ def kill_process_group(pid: int) -> None:
         os.killpg(pid, signal.SIGKILL)
 
 
-def spawn_shell(command: str, user: Optional[str], variables: Mapping[str, str] = {}) -> int:
-    """Start a shell that runs `command`, as `user` if one is given, and return its pid. Raises ConfigProblem."""
+def spawn_shell(
+    command: str, user: Optional[str], variables: Mapping[str, str] = {}, account: Optional[pwd.struct_passwd] = None
+) -> int:
+    """Start a shell that runs `command`, as `user` if one is given, and return its pid. Raises ConfigProblem.
+
+    `account` stands in for a user whom the host no longer knows, and who therefore has no project or privileges.
+    """
     argv = [SHELL, "-c", command]
     environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTHON")}
     environment.update(variables)
-    entry = look_up_user(user)
+    entry = account or look_up_user(user)
     if entry is None:
         return process.start(argv, environment)
     environment.update(HOME=entry.pw_dir, LOGNAME=entry.pw_name, USER=entry.pw_name)
-    return start_as(entry, entry.pw_dir if os.path.isdir(entry.pw_dir) else "/", argv, environment)
+    start = start_as if account is None else process.start_as
+    return start(entry, entry.pw_dir if os.path.isdir(entry.pw_dir) else "/", argv, environment)
 
 
 def look_up_user(user: Optional[str]):  # type: ignore[no-untyped-def]
     """Return the user's passwd entry, or None if no user is given. Raises ConfigProblem."""
     if user is None:
         return None
-    import pwd
-
     try:
         return pwd.getpwnam(user)
     except KeyError:

@@ -1,0 +1,88 @@
+"""Runs the stop method of a service in maintenance, which svc.startd never does (smf_method(7))."""
+
+import pwd
+import re
+import shlex
+from typing import Optional
+
+from sundog.errors import ConfigProblem
+from sundog.messages import msg
+from sundog.solaris import smf
+from sundog.solaris.host import Host
+from sundog.system.run import CommandFailed
+
+ENV = "/usr/bin/env"
+SHELL = "/sbin/sh"
+_TOKEN = re.compile(r"%(?:\{([^}]*?)([,:]?)\}|(.))")
+#: svc.startd carries these methods out itself. They undo nothing but processes.
+_BUILT_IN = (":true", ":kill")
+
+
+class StopMethod:
+    """The stop method of one instance of the global zone. All methods raise SundogError."""
+
+    def __init__(self, host: Host, fmri: str) -> None:
+        self._host = host
+        self._fmri = fmri
+        self._command = " ".join(self._read_values("stop/exec")).strip()
+
+    @property
+    def is_program(self) -> bool:
+        return bool(self._command) and not self._command.startswith(_BUILT_IN)
+
+    def run(self, longest_s: float) -> None:
+        """Run the method with its own user, variables, directory and timeout, but for at most `longest_s`."""
+        user = self._find_user()
+        directory = "".join(self._read_context("working_directory"))
+        if directory in ("", ":home"):
+            directory = "/" if user is None else user.pw_dir
+        variables = [
+            *(variable for variable in self._read_context("environment") if re.match(r"\w+=", variable)),
+            f"SMF_FMRI={self._fmri}",
+            "SMF_METHOD=stop",
+            f"SMF_RESTARTER={smf.RESTARTER}",
+            "SMF_ZONENAME=global",
+        ]
+        line = f"cd {shlex.quote(directory)} && exec {_TOKEN.sub(self._expand_token, self._command)}"
+        # A timeout of 0, or of -1 as an unsigned number, means none.
+        timeout_s = min(int("".join(self._read_values("stop/timeout_seconds")) or 0) or longest_s, longest_s)
+        result = self._host.run_as(user, [ENV, *variables, SHELL, "-c", line], timeout_s=timeout_s)
+        if not result.ok:
+            # The variables may contain secrets.
+            raise CommandFailed(result._replace(argv=tuple(self._command.split()[:1])))
+
+    def _find_user(self) -> Optional[pwd.struct_passwd]:
+        """Return the method's user, or None for root. The method never gets more privileges than SMF would give it."""
+        name = "".join(self._read_context("user"))
+        try:
+            user = pwd.getpwuid(int(name)) if name.isdigit() else pwd.getpwnam(name or "root")
+        except KeyError:
+            raise self._refuse_context() from None
+        is_limited = any(self._read_context(key) not in ([], ["all"]) for key in ("privileges", "limit_privileges"))
+        if self._read_context("use_profile") == ["true"] or (is_limited and user.pw_uid == 0):
+            raise self._refuse_context()
+        return user if user.pw_uid else None
+
+    def _refuse_context(self) -> ConfigProblem:
+        return ConfigProblem(
+            msg("the stop method of {service} cannot run with its credentials", service=self._fmri),
+            f"svcprop -p method_context -p stop {self._fmri}",
+        )
+
+    def _expand_token(self, token: "re.Match[str]") -> str:
+        name, separator, letter = token.groups()
+        if letter:
+            service, _, instance = self._fmri.removeprefix("svc:/").rpartition(":")
+            words = {"%": "%", "f": self._fmri, "i": instance, "m": "stop", "r": "svc.startd", "s": service}
+            return words.get(letter, token.group())
+        fmri, _, name = name.rpartition("/:properties/")
+        values = self._read_values(name if "/" in name else f"application/{name}", fmri)
+        return (separator or " ").join(re.sub(r"[^\w/.:,=@+-]", r"\\\g<0>", value) for value in values)
+
+    def _read_context(self, key: str) -> list[str]:
+        """Return the values of a property of the method's context, or nothing if it has its default."""
+        values = self._read_values(f"stop/{key}") or self._read_values(f"method_context/{key}")
+        return [] if values == [":default"] else values
+
+    def _read_values(self, name: str, fmri: str = "") -> list[str]:
+        return shlex.split(smf.read_property(self._host.run, fmri or self._fmri, name))

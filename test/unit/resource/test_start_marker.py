@@ -1,0 +1,82 @@
+"""Only the success of its stop command ends the marker of an `exec` resource. The commands really run."""
+
+import contextlib
+import os
+import pwd
+import threading
+
+import pytest
+
+from sundog.errors import SundogError
+from sundog.resource import exec as exec_
+from sundog.resource.parts._start_marker import StartMarker
+from unit.resource.test_exec_scripts import APP, host_with, top, until  # noqa: F401
+from unit.resource.test_types import PERMIT
+
+pytestmark = pytest.mark.usefixtures("top")
+
+
+def is_marked_after(params, *steps):
+    calls = {"start": (exec_.start, PERMIT), "stop": (exec_.stop,), "end": (exec_.end, APP)}
+    for step in steps:
+        function, *arguments = calls[step]
+        with contextlib.suppress(SundogError):
+            function(host_with({}), params, *arguments)
+    return StartMarker(APP).exists()
+
+
+@pytest.mark.parametrize("start", ["/bin/true", "/bin/false", "/bin/sh -c /missing", "/missing; /bin/false"])
+@pytest.mark.parametrize("oneshot", ["true", "false"])
+def test_neither_a_failing_probe_nor_the_end_of_the_processes_ends_the_marker(start, oneshot):
+    params = exec_.Params(start, stop="/bin/false", probe="/bin/false", oneshot=oneshot)
+    assert is_marked_after(params, "start", "stop", "end")
+    assert not is_marked_after(params._replace(stop="/bin/true"), "end")
+
+
+@pytest.mark.parametrize("keys", [{"start": "/missing 2>&1 &"}, {"start": "/bin/true", "user": "nosuchuser"}])
+def test_start_that_cannot_run_leaves_no_marker(keys):
+    assert not is_marked_after(exec_.Params(stop="/bin/false", oneshot="true", **keys), "start", "end")
+
+
+def test_resource_that_an_earlier_release_has_started_gets_its_marker_once():
+    params = exec_.Params("/bin/true", stop="/bin/false")
+    assert is_marked_after(params, "stop")
+    assert not is_marked_after(params._replace(stop="/bin/true"), "end")
+    assert not is_marked_after(params, "stop"), "SMF repeats a method that was killed"
+
+
+def test_stop_beside_a_running_start_proves_nothing(tmp_path):
+    start = f"/bin/touch {tmp_path}/busy; while [ -e {tmp_path}/busy ]; do sleep 0.01; done"
+    params = exec_.Params(start, stop=f"/bin/rm {tmp_path}/busy", oneshot="true")
+    starting = threading.Thread(target=is_marked_after, args=(params, "start"))
+    starting.start()
+    until((tmp_path / "busy").exists)
+    is_marked = is_marked_after(params, "end")
+    starting.join()
+    assert is_marked
+
+
+@pytest.mark.full
+def test_stop_command_runs_as_its_user_although_the_name_service_has_failed(monkeypatch):
+    uid = pwd.getpwnam("nobody").pw_uid
+    assert uid != os.getuid()
+    params = exec_.Params("/bin/true", stop=f"/usr/bin/test $(id -u) = {uid}", user="nobody", oneshot="true")
+    assert is_marked_after(params, "start")
+    monkeypatch.setattr(pwd, "getpwnam", {}.__getitem__)
+    assert not is_marked_after(params, "stop")
+
+
+@pytest.mark.parametrize(
+    ("keys", "needs_marker"),
+    [
+        ({}, False),
+        ({"stop": "/usr/bin/kill $(cat /var/run/app.pid) 2>&1"}, False),
+        ({"stop": "/opt/pg/bin/pg_ctl -D /db stop"}, False),
+        ({"stop": "/opt/app/stop", "zone": "web"}, False),
+        ({"stop": "/opt/app/stop"}, True),
+        ({"stop": "/usr/bin/pkill app && umount /app"}, True),
+        ({"stop": "/usr/bin/pkill app", "oneshot": "true"}, True),
+    ],
+)
+def test_only_a_stop_that_can_undo_more_than_processes_needs_a_marker(keys, needs_marker):
+    assert exec_.outlives_processes(exec_.Params("/opt/app/start", **keys)) == needs_marker
