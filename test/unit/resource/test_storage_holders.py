@@ -2,12 +2,14 @@
 
 import signal
 import zlib
+from dataclasses import replace
 
 import pytest
 
 from sundog.config.fields import PoolName, ZoneName
 from sundog.config.model import Group, Resource
 from sundog.daemon.groups._stop_forces import LocalStopForces
+from sundog.daemon.groups.host_operations import LocalHostOperations
 from sundog.method_args import build_params
 from sundog.resource import dataset, filesystem, nas, zfs_replica, zone, zpool
 from sundog.resource import exec as exec_type
@@ -283,6 +285,18 @@ def test_suspended_pool_is_not_forced(signals, monkeypatch, lost, commands):
     pool = Resource("data", "zpool", (), POOL)
     forces.force_unmount(Group("own", ("n1",), (pool,)), pool, lambda holder: None)
     assert list_unmounts(script) == commands
+
+
+def test_group_that_stops_afterwards_is_a_holder(signals):
+    operations = LocalHostOperations()
+    operations.host, _ = make_host(
+        fuser=(0, " 21", "/tank: c(ann)\n"), ctstat=(0, contract(1, f"{OURS}resource/exec:db,app", 21), "")
+    )
+    group = Group("own", ("n1",), (Resource("data", "zpool", (), POOL),))
+    find_holders = operations.bind_holders(["db"])
+    assert not find_holders(group, "data") and not operations.holders(replace(group, pool_users=("db",)), "data")
+    dependent = replace(group, rules=replace(group.rules, after=("db",)))
+    assert find_holders(dependent, "data") == ["group db: process 21 of ann sits in /tank"]
 
 
 def test_mount_point_that_has_become_a_link_is_neither_searched_nor_unmounted(signals, tmp_path):
