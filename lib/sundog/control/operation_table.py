@@ -786,9 +786,15 @@ OPERATIONS: dict[str, Operation] = {
     "check-strays": Operation(
         COMMAND,
         ROOT,
-        {"group": OPTIONAL_TEXT},
+        {"group": OPTIONAL_TEXT, "resources": RequestField("list", ())},
         "Searches now for resources that are active on this node without a permit. Sent by the node that "
-        "ends maintenance",
+        "ends maintenance or restarts a resource",
+    ),
+    "check-activity": Operation(
+        COMMAND,
+        ROOT,
+        {"group": TEXT, "resource": TEXT},
+        "Between nodes: a standby that has a group's storage asks whether the owner has it too",
     ),
     "network-contacts": Operation(
         COMMAND,

@@ -76,6 +76,7 @@ Rule 13, no failover loops:
 
 Rule 14, strays:
 * `constraints.stray_objection`: no group starts while another node reports one of its resources as active.
+* `permits.copy_refusal`: nor does the owner of a running group start such a resource.
 * `strays.is_kept`: a report outlasts a short silence of its node.
 * `strays.has_expired`: the report of a dead node expires.
 

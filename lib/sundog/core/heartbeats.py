@@ -149,7 +149,7 @@ class HeartbeatSender:
             self._following.ballot,
             self._fork.succeeds,
             rechecks=self.rechecks,
-            strays=self.strays if supports(self._state.ledger.format, Feature.STRAYS) else None,
+            strays=_reduce_strays(self.strays, self._state.ledger.format),
             generation=self._state.ledger.generation,
             replicas=self.replicas.build_beats(now),
             abandoned=self._state.former.list_unrecorded(self._state.ledger),
@@ -171,3 +171,9 @@ class HeartbeatSender:
             for group, entry in entries.items()
             if group not in known or entry.changed or (entry.epoch and known[group].holds != entry.exclusive_resources)
         }
+
+
+def _reduce_strays(reports: Optional[tuple[StrayReport, ...]], to: int) -> Optional[tuple[StrayReport, ...]]:
+    if reports is None or not supports(to, Feature.STRAYS):
+        return None
+    return tuple(formats.reduce_to_format(report, to) for report in reports)

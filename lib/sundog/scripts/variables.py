@@ -41,7 +41,15 @@ _NODE_LOSSES = frozenset(
 )
 #: These causes replace that of a lost node when the group had to wait, or had to try another node.
 _DELAYED_STARTS = frozenset({codes.NODE_AVAILABLE, codes.CANNOT_START})
-_MOVES = (codes.MOVE_REQUESTED, codes.MOVED, codes.FAILBACK, codes.DRAINED, codes.FOLLOWS_PARTNER, codes.NODE_REMOVED)
+_MOVES = (
+    codes.MOVE_REQUESTED,
+    codes.MOVED,
+    codes.MOVED_BY_HAND,
+    codes.FAILBACK,
+    codes.DRAINED,
+    codes.FOLLOWS_PARTNER,
+    codes.NODE_REMOVED,
+)
 _RESTARTS = (RESOURCE_RESTART, SMF_RESTART, RECONFIGURED, codes.RESTART_REQUESTED)
 _CLUSTER_STARTS = (codes.FIRST_START, codes.CLUSTER_STARTED, codes.NODE_AVAILABLE, codes.SHUTDOWN_NO_NODE)
 

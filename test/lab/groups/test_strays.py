@@ -132,6 +132,48 @@ def test_a_pool_that_was_imported_by_hand_during_a_suspension_is_adopted(tmp_pat
         assert {"STRAY-ACTIVE", "STRAY-ADOPTED"} <= set(codes(site, "n2"))
 
 
+def test_group_follows_its_pool_and_one_of_two_zones_that_were_moved_by_hand(tmp_path: Path) -> None:
+    zones = {zone: f"create -b\nset zonepath=/tank/{zone}\n" for zone in ("web", "mail")}
+    for zone, text in zones.items():
+        (tmp_path / f"{zone}.cfg").write_text(text)
+    file = layout(
+        tmp_path,
+        "follow",
+        POOL_NET,
+        NODES,
+        server="zpool, pool: tank",
+        disks={"c0t1d0s0": {"size": "128M"}},
+        files={f"/etc/sundog/{zone}.cfg": text for zone, text in zones.items()},
+        more="\n".join(
+            f"      {zone}: {{type: zone, zone: {zone}, config: {zone}.cfg, needs: [server]}}" for zone in zones
+        ),
+        timeout_s=RESTARTS_WITHIN_S,
+    )
+    with Lab.up(file) as lab:
+        for node in NODES:
+            lab.wait_booted(node, 60)
+        site = Site(lab, NODES)
+        site.sh("n1", "zpool create -f -o cachefile=none tank /dev/dsk/c0t1d0s0")
+        for zone in zones:
+            site.sh("n1", f"zonecfg -z {zone} -f /etc/sundog/{zone}.cfg && zoneadm -z {zone} install")
+            site.sh("n1", f"zoneadm -z {zone} detach && zonecfg -z {zone} delete -F")
+        site.sh("n1", "zpool export tank")
+        site.start()
+        bring_to_n1(lab, "tcp")
+        boots = lab.init_pids()
+        site.sh("n1", "sundog suspend --for 1h --reason move")
+        for zone in zones:
+            site.sh("n1", f"zoneadm -z {zone} halt && zoneadm -z {zone} detach")
+        site.sh("n1", "zpool export tank")
+        site.sh("n3", "zpool import tank && { zonecfg -z web info || zonecfg -z web -f /etc/sundog/web.cfg; }")
+        moved = site.sh("n3", "zoneadm -z web attach >&2 && zoneadm -z web boot && zoneadm -z web list -p")
+        site.sh("n1", "sundog resume")
+        site.until("the group has followed", lambda: site.owner("n1") == "n3", WITHIN_S)
+        assert site.sh("n3", "zoneadm -z web list -p") == moved and "mail" in site.sh("n3", "zoneadm list")
+        assert [node for node in NODES if "tank" in site.sh(node, "zpool list -H -o name")] == ["n3"]
+        assert lab.init_pids() == boots
+
+
 def test_a_server_that_is_started_by_hand_on_the_standby_is_reported(lab: Lab) -> None:
     site = bring_to_n1(lab, "standby")
     await_trust(site)
@@ -166,3 +208,14 @@ def test_offline_group_waits_for_strays_that_it_cannot_adopt_and_adopts_the_rest
     assert group_status(site)["state"] == "offline"
     site.sh("n3", "ipadm delete-addr net0/byhand")
     assert site.until("the group is online", lambda: site.owner("n1"), WITHIN_S) == "n2"
+
+
+def test_service_is_not_restarted_beside_a_copy_and_its_group_follows(lab: Lab) -> None:
+    site = bring_to_n1(lab, "parts")
+    count_starts = "grep -c 'Executing start method' $(svcs -L site/page)"
+    site.sh("n2", "svcadm enable -st site/page")
+    site.until("the owner knows of the copy", lambda: strays(site) == ["n2"], WITHIN_S)
+    starts = [site.sh(node, count_starts) for node in ("n1", "n2")]
+    site.sh("n1", "kill $(svcs -Hp site/page | awk '/sleep/ {print $2}')")
+    site.until("the group has followed", lambda: site.owner("n1") == "n2", WITHIN_S)
+    assert [site.sh(node, count_starts) for node in ("n1", "n2")] == starts

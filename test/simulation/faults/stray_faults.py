@@ -21,7 +21,11 @@ class StrayFaults(FaultMixin):
             or any(other is machine for other, _ in world.strays.of(group))
         ):
             return False
-        world.strays.start(machine.key, group, self.random.random() < 0.5, self.random.uniform(0.0, 2.0))
+        names = tuple(resource.name for resource in world.cluster.groups[group].resources)
+        chance = self.random.random()
+        world.strays.start(
+            machine.key, group, chance < 0.5, self.random.uniform(0.0, 2.0), names if 0.2 < chance < 0.8 else names[-1:]
+        )
         self.later(self.random_duration() * 6, lambda: world.strays.stop(machine.key, group))
         if self.random.random() < 0.5:
             self.later(self.random_duration() * 2, lambda: self._take_offline_and_online(group))

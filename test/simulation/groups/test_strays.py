@@ -77,3 +77,31 @@ def test_stray_also_blocks_a_start_on_the_node_of_last_resort() -> None:
     world.run(until=lambda: world.owner("web") == "n2", within_s=600)
     world.strays.start("n3", "web", False)
     assert world.run(200).entry("web").state == "offline"
+
+
+def moved_by_hand(adoptable: bool = False) -> World:
+    """Return a world in which all of web is active on n3, and has failed on its owner."""
+    world = site()
+    names = tuple(resource.name for resource in world.cluster.groups["web"].resources)
+    world.strays.start("n3", "web", adoptable, resources=names)
+    world.run(1).smf("n1").fail("web")
+    return world.run(30)
+
+
+def test_group_follows_resources_that_were_moved_by_hand() -> None:
+    world = moved_by_hand(adoptable=True)
+    assert world.online("web") == "n3" and not world.entry("web").failures
+
+
+def test_owner_restarts_nothing_until_the_copy_has_gone() -> None:
+    world = moved_by_hand()
+    assert world.entry("web").is_unhealthy and "RESTARTING" not in world.codes
+    world.strays.stop("n3", "web")
+    world.run(until=lambda: world.online("web") == "n1" and not world.entry("web").is_unhealthy, within_s=60)
+
+
+def test_start_method_gets_no_permit_for_a_resource_that_is_active_elsewhere() -> None:
+    world = site()
+    world.strays.start("n3", "web", False)
+    world.run(1).machines["n1"].ask_permit("web", world.cluster.groups["web"].resources[0].name, lambda answer: None)
+    assert world.run(1).codes["PERMIT-REFUSED"]

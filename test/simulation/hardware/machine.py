@@ -441,6 +441,8 @@ class Machine(SimulatedHost):
     def _answer_permit(self, effect: effects.AnswerPermit) -> None:
         # If the rest of the step was decided before a pause, so was this reply.
         decided_in = self._suspended - self._stale_step
+        if effect.permit is not None:
+            self.world.strays.check_permit(self, *self._permits[effect.request_id][:2])
         self.later(0.001, self._deliver_permit, *self._permits.pop(effect.request_id), effect, decided_in)
 
     def _deliver_permit(

@@ -5,6 +5,7 @@ group starts on that host.
 
 S1: No group starts while a node has reported a stray of it. A report counts if it is in the ledger, or if the node is
 in the stable partition and made it 2 L ago. The only exception is a start on that node which adopts the stray.
+Nor does an owner give a permit to a resource that its ledger shows to be active on another node.
 """
 
 from dataclasses import dataclass
@@ -26,6 +27,7 @@ _NOT_YET = float("inf")
 class SimulatedStray:
     boot: int
     adoptable: bool
+    resources: tuple[str, ...] = ()  # empty: all
     reported_at: float = _NOT_YET
 
 
@@ -35,11 +37,13 @@ class Strays:
         self._copies: dict[tuple[str, str], SimulatedStray] = {}  # by machine and group
         self._reporting: set[str] = set()  # machines that have ever had a stray
 
-    def start(self, key: str, group: str, adoptable: bool, found_after_s: float = 0.0) -> None:
+    def start(
+        self, key: str, group: str, adoptable: bool, found_after_s: float = 0.0, resources: tuple[str, ...] = ()
+    ) -> None:
         """Start a stray of the group on a host, whose next check finds it."""
         machine = self.world.machines[key]
         self.world.note(key, f"{group} is started by hand")
-        self._copies[key, group] = SimulatedStray(machine.boot, adoptable)
+        self._copies[key, group] = SimulatedStray(machine.boot, adoptable, resources)
         self._reporting.add(key)
         machine.later(found_after_s, self.report, machine)
 
@@ -71,7 +75,12 @@ class Strays:
         for copy in here.values():
             copy.reported_at = min(copy.reported_at, self.world.now)
         machine.handle_event(
-            StraysFound(tuple(StrayReport(group, copy.adoptable, "it runs; stop it") for group, copy in here.items()))
+            StraysFound(
+                tuple(
+                    StrayReport(group, copy.adoptable, "it runs; stop it", copy.resources)
+                    for group, copy in here.items()
+                )
+            )
         )
 
     def may_block(self, group: str, stable: set[str]) -> bool:
@@ -89,6 +98,12 @@ class Strays:
                     self.world.invariants.fail(
                         "S1", f"{group} starts on {entry.owner}, though {machine.key} has reported it as active"
                     )
+
+    def check_permit(self, machine: "Machine", group: str, resource: str) -> None:
+        """Check S1 for a permit that the machine's core has just granted."""
+        for stray in machine.node.ledger.groups[group].strays if machine.node is not None and resource else ():
+            if stray.node != machine.name and resource in (stray.resources or (resource,)):
+                self.world.invariants.fail("S1", f"{group}.{resource} starts on {machine.key}, though it is {stray}")
 
     def _has_report(self, machine: "Machine", copy: SimulatedStray, group: str, ledger: Ledger) -> bool:
         if any(

@@ -208,6 +208,12 @@ MUTANTS = [
     ),
     Mutant(13, "failure_clearing.required_evidence_s", lambda _: 0.0, (test_repaired_hosts.check_errs_on_every_node,)),
     Mutant(14, "constraints.stray_objection", lambda *_: None, (strays.blocked,)),
+    Mutant(
+        14,
+        "permits.copy_refusal",
+        lambda *_: None,
+        (strays.test_start_method_gets_no_permit_for_a_resource_that_is_active_elsewhere,),
+    ),
     Mutant(14, "strays.is_kept", lambda *_: False, (strays.test_a_report_outlasts_its_coordinator_and_the_leader,)),
     Mutant(14, "strays.has_expired", lambda *_: False, (strays.test_the_report_of_a_dead_node_expires,)),
     Mutant(15, "pool_device_records.record_devices", lambda entry, report, ledger: entry, (mirrors.site_lost,)),

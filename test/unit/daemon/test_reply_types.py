@@ -16,6 +16,7 @@ REQUESTS = (
     {"op": "accept-loss", "group": "web", "dry_run": True},
     {"op": "stale-devices", "group": "web"},
     {"op": "layout-report", "node": "n2", "run": "0"},
+    {"op": "check-activity", "group": "web", "resource": "ip"},
     {"op": "probe-facts", "group": "web", "probe": "none"},
     {"op": "fence-test"},
     {"op": "release", "sender": "n2"},

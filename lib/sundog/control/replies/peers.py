@@ -101,6 +101,13 @@ class CheckStraysReply(Reply):
     strays: Annotated[list[str], "The groups that have such resources."]
     complete: Annotated[bool, "False if the search did not finish in time."]
     failed: Annotated[list[str], "GROUP.RESOURCE for each probe that failed."]
+    copies: Annotated[list[str], "GROUP.RESOURCE for each resource that must not start on another node."]
+
+
+class CheckActivityReply(Reply):
+    """Whether a resource is active here, with or without a permit."""
+
+    active: Annotated[Optional[bool], "Null if the check gave no result."]
 
 
 class NeighbourContact(TypedDict):

@@ -130,6 +130,7 @@ REPLY_TYPES: dict[str, type] = {
     "preview": forecasts.PreviewReply,
     "preview-drain": forecasts.PreviewDrainReply,
     "drain-status": nodes.DrainStatusReply,
+    "check-activity": peers.CheckActivityReply,
     "check-strays": peers.CheckStraysReply,
     "network-contacts": peers.NetworkContactsReply,
     "probe-facts": peers.ProbeFactsReply,

@@ -77,6 +77,7 @@ OFFLINE_REQUESTED = "offline-requested"
 RESTART_REQUESTED = "restart-requested"  # node: if set, it applies a configuration, which may remove the group
 MOVE_REQUESTED = "move-requested"  # node: the target
 MOVED = "moved"  # node: the source
+MOVED_BY_HAND = "moved-by-hand"  # node: a resource that has failed on the owner is active there; format 7
 STOP_RETRIED = "stop-retried"
 CLUSTER_STOPPED = "cluster-stopped"
 CLUSTER_STARTED = "cluster-started"
@@ -149,7 +150,7 @@ SHUTDOWNS = frozenset({SHUTDOWN, SHUTDOWN_NO_NODE})
 #: The owner is known to have stopped writing, so the failover need not wait for its lease.
 PROVEN_DOWN = frozenset({NODE_OFF, NODE_RESET})
 #: The group is on a node that an operator has chosen.
-OPERATOR_PLACED = frozenset({MOVED, NODE_REQUESTED})
+OPERATOR_PLACED = frozenset({MOVED, MOVED_BY_HAND, NODE_REQUESTED})
 #: The group is offline on purpose.
 WANTED_OFFLINE = frozenset({OFFLINE_REQUESTED, CLUSTER_STOPPED, REMOVED, MANUAL_START, DEPENDENCY_OFFLINE})
 #: An operator requested the change, directly, by shutting down a coordinator, or through the configuration.

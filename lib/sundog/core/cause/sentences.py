@@ -17,6 +17,7 @@ TEMPLATES: Mapping[str, str] = {
     codes.NODE_AVAILABLE: msg("{node} can run it now"),
     codes.NO_NODE: msg("no node can run it: {detail}"),
     codes.SUSPENDED: msg("no node can run it: it is suspended: {detail}"),
+    codes.MOVED_BY_HAND: msg("it follows resources that were started by hand on {node}"),
     codes.FAILBACK: msg("failback to its preferred node {node}"),
     codes.DISPLACED: msg("displaced by {group}, which has a higher priority"),
     codes.FOLLOWS_PARTNER: msg("it moves together with {group}"),

@@ -26,6 +26,7 @@ from sundog.core.ledger._features import Feature, is_newest, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_suspension, suspended_parts
 from sundog.core.messages.effects import (
+    COPY_ELSEWHERE,
     RESTART_LIMIT_REACHED,
     SUSPENDED,
     Activate,
@@ -476,6 +477,8 @@ class GroupAgent:
             ledger.maintenance, group
         ):
             refusal = SUSPENDED
+        elif ledger.groups.get(group, NEW_ENTRY).find_copy(resource):
+            refusal = COPY_ELSEWHERE
         elif (
             self._has_resource(group, resource)
             and not self.is_stopping(group)
@@ -513,9 +516,11 @@ class GroupAgent:
         suspect = dependencies.find_awaited(configured, ledger, self._cluster.groups, is_monitor_failure=True)
         certain = suspect and dependencies.find_awaited(configured, ledger, self._cluster.groups, False)
         failing_dependency = suspect if self._recovery.has_only_monitor_failures(group) else certain
-        self._track_external_fault(now, group, bool(host_faults or certain), bool(suspect))
         is_suspended = find_suspension(ledger.maintenance, group) is not None
         parts = suspended_parts(ledger.maintenance, group)
+        copied = {resource.name for resource in configured.resources if entry.find_copy(resource.name)}
+        moved = self._recovery.find_failure(configured, copied, parts)
+        self._track_external_fault(now, group, bool(host_faults or certain or moved), bool(suspect))
         self._recovery._record_suspension(now, group, is_suspended, parts)
         may_restart = (
             may_start
@@ -534,7 +539,7 @@ class GroupAgent:
             configured,
             may_restart,
             entry.is_unhealthy,
-            parts,
+            parts | copied,
             keeps_pools=any(map(self._is_using_replica, configured.pool_users)),
             is_explained=failing_dependency is not None,
         )
@@ -555,6 +560,9 @@ class GroupAgent:
             outage=outage,
             has_served=has_served,
         )
+        if moved is not None:
+            # WAIT keeps an earlier leader from a failover or a final action.
+            updated = replace(updated, finding=moved, action=WAIT, cause=failure_causes.COPY_ELSEWHERE, outage="")
         if updated != record:
             self._set_record(group, updated)
         if not decision.restart:

@@ -37,6 +37,12 @@ def permit_refusal(
     return None
 
 
+def copy_refusal(entry: GroupEntry, resource: str) -> Optional[str]:
+    """Return why a start of the resource on its owner would make a second copy, or None (rule 14)."""
+    copy = entry.find_copy(resource)
+    return None if copy is None else msg("it is {state}", state=str(copy))
+
+
 def make_permit(group: str, node: str, entry: GroupEntry) -> Permit:
     identities = pool_device_records.identities_with_devices(entry)
     return Permit(group, node, entry.epoch, entry.force, entry.reason, identities, _replica_permit(node, entry))
@@ -89,6 +95,7 @@ class PermitQueue:
             entry = ledger.groups.get(event.group, GroupEntry())
             is_stopping = stopping(event.group)
             refusal = permit_refusal(now, self._node, self._boot_id, entry, lease_until, is_stopping)
+            refusal = refusal or copy_refusal(entry, event.resource)
             if refusal is None:
                 effects.append(AnswerPermit(event.request_id, make_permit(event.group, self._node, entry)))
             elif (

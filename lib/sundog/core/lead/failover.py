@@ -23,7 +23,7 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import dependencies
 from sundog.core.group.service_verdict import SERVING
-from sundog.core.lead import config_change_probation, fence_requests, replica_records
+from sundog.core.lead import _moves_by_hand, config_change_probation, fence_requests, replica_records
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import failure_causes, state_change_causes
 from sundog.core.ledger._features import Feature, supports
@@ -52,6 +52,8 @@ def recover_group(view: LeaderView, draft: PlanDraft, group: Group, nodes: group
             draft.put(group.name, entry.with_causes(Cause(codes.RECOVERED)))
         elif verdict and entry.is_unhealthy:  # no check will tell soon, so its dependents stop waiting
             draft.put(group.name, entry.with_causes(entry.cause.with_code(codes.UNVERIFIED)))
+    elif report.cause == failure_causes.COPY_ELSEWHERE:
+        draft.put(group.name, _moves_by_hand.follow_copy(view, draft, group, nodes, report.finding))
     elif report.action != RecoveryAction.WAIT and not nodes.awaited:
         view.retries[group.name].record_failure(view.now, entry, report.finding.resource, report.has_served)
         draft.put(group.name, _decide_recovery(view, draft, group, nodes, report))

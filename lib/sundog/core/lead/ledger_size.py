@@ -87,7 +87,7 @@ def _without_messages(entry: GroupEntry) -> GroupEntry:
     if any(cause.detail for cause in entry.open_failures):
         entry = replace(entry, open_failures=tuple(map(_without_detail, entry.open_failures)))
     failures = tuple(map(failure_records.without_detail, entry.failures))
-    strays = tuple(replace(stray, text="") for stray in entry.strays)
+    strays = tuple(replace(stray, text="", resources=()) for stray in entry.strays)
     loss = None if entry.host_loss is None else replace(entry.host_loss, detail="")
     is_same = (failures, strays, loss) == (entry.failures, entry.strays, entry.host_loss)
     return entry if is_same else replace(entry, failures=failures, strays=strays, host_loss=loss)

@@ -1,8 +1,8 @@
 """Keeps the ledger's record of strays: resources that are active on a node without the cluster's permit (rule 14).
 
 Every node reports its strays in its heartbeats. The leader copies the reports into the groups' entries, so that they
-outlast a change of leader and a restart of the reporting coordinator. Placement reads only the ledger
-(core/placement/constraints.py).
+outlast a change of leader and a restart of the reporting coordinator. Placement and permits read the
+ledger (core/placement/constraints.py, core/group/permits.py).
 
 A stray has no lease, so the silence of its node does not prove that it has stopped. A dead node must not block a group
 for ever either. The record therefore ends when the node withdraws it, when that boot is known to have ended, or after a
@@ -35,7 +35,9 @@ def update_strays(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
     for node, of_node in reports.items():
         for report in of_node or ():
             if report.group in view.cluster.groups:
-                by_group.setdefault(report.group, []).append(Stray(node, report.adoptable, report.text))
+                by_group.setdefault(report.group, []).append(
+                    Stray(node, report.adoptable, report.text, report.resources)
+                )
     for name, entry in chosen.groups.items():
         for stray in entry.strays:
             by_group.setdefault(name, [])
@@ -43,7 +45,9 @@ def update_strays(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
                 by_group[name].append(stray)
     for count, (name, strays) in enumerate(sorted(by_group.items())):
         kept = sorted(strays, key=lambda stray: stray.node)[:_NODES_PER_GROUP]
-        recorded = tuple(stray if count < _TEXTS else replace(stray, text="") for stray in kept)
+        if len(strays) > len(kept):
+            kept = [replace(stray, resources=()) for stray in kept]  # they also stand for the nodes that are left out
+        recorded = tuple(stray if count < _TEXTS else replace(stray, text="", resources=()) for stray in kept)
         draft.put(name, replace(draft.entry(name), strays=recorded))
 
 

@@ -90,6 +90,7 @@ class Feature:
 
     # Version 0.6.0
     RESOURCE_RELEASES = 7  # a configuration change records the removed resources that keep running
+    NAMED_STRAYS = 7  # reports and checks of strays name the resources, so that a group can follow them
 
 
 def supports(format_number: int, since: int) -> bool:

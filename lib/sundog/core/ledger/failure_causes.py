@@ -22,6 +22,8 @@ DEPENDENCY = "dependency"
 REBOOTED = "rebooted"
 #: The host was reset as the final action. That reboot is no evidence, or else the host would be reset repeatedly.
 FINAL_RESET = "final-reset"
+#: Only in a report: the resource is not restarted, because it is active on another node.
+COPY_ELSEWHERE = "copy-elsewhere"
 
 #: Causes outside the group. Such a failure does not count against the group's recovery limits.
 EXPLAINED = frozenset({HOST_FAULT, PREFLIGHT, DEPENDENCY})

@@ -123,6 +123,11 @@ class Stray:
     node: str
     adoptable: bool  # a start of the group on that node would adopt them safely
     text: str = ""  # the resource and the remedy; empty if the ledger has no room for it
+    # The resources that may be active there. Empty if they are not known, which stands for all.
+    resources: tuple[str, ...] = field(default=(), metadata=formats.IN_SEVENTH)
+
+    def includes(self, resource: str) -> bool:
+        return resource in self.resources or not self.resources
 
     def __str__(self) -> str:
         return msg(
@@ -223,6 +228,13 @@ class GroupEntry:
     def is_assigned_to(self, node: str, boot_id: str) -> bool:
         """Return whether the group is assigned to this boot of the node."""
         return self.owner == node and self.boot_id == boot_id and self.state != OFFLINE
+
+    def find_copy(self, resource: str) -> Optional[Stray]:
+        """Return the stray on another node that keeps the owner from starting this resource, or None (rule 14)."""
+        for stray in self.strays if resource else ():
+            if stray.node != self.owner and stray.includes(resource):
+                return stray
+        return None
 
     def reduced(self, to: int) -> "GroupEntry":
         """Return the entry and its failures without the fields that formats later than `to` added."""

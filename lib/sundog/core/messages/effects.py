@@ -180,9 +180,10 @@ class AnswerPermit:
     refusal: str = ""
 
 
-#: Reasons why a resource may not be restarted: it is suspended, or it has reached its restart limit.
+#: Reasons why a resource may not be restarted: it is suspended, has reached its restart limit, or runs elsewhere.
 SUSPENDED = "suspended"
 RESTART_LIMIT_REACHED = "used-up"
+COPY_ELSEWHERE = "copy-elsewhere"
 
 
 @dataclass(frozen=True)

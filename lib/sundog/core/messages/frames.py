@@ -129,6 +129,7 @@ class StrayReport:
     group: str
     adoptable: bool
     text: str = ""
+    resources: tuple[str, ...] = field(default=(), metadata=formats.IN_SEVENTH)
 
 
 @dataclass(frozen=True)

@@ -202,6 +202,15 @@ class LocalRecovery:
     def has_failed(self, group: str, resource: str) -> bool:
         return resource in self._failures.get(group, {})
 
+    def find_failure(self, group: Group, resources: AbstractSet[str], suspended: AbstractSet[str]) -> Optional[Cause]:
+        """Return an unsuspended failure of one of these resources, if possible of a critical one."""
+        causes = [
+            failure.to_cause(name)
+            for name, failure in self._failures.get(group.name, {}).items()
+            if name in resources and not failure.is_restarted and suspended.isdisjoint((name, failure.monitor))
+        ]
+        return max(causes, key=lambda cause: is_critical(group, cause.resource), default=None)
+
     def has_only_monitor_failures(self, group: str) -> bool:
         return all(failure.monitor for failure in self._failures.get(group, {}).values())
 

@@ -21,6 +21,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.core.recovery.local import transitive_dependencies
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.secret_replication import SecretReplicator
+from sundog.daemon.config_changes._second_copies import list_second_copies
 from sundog.daemon.config_changes.impact import changed_resources, owner
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.execution import GroupRunner
@@ -112,6 +113,7 @@ async def check_local_node(daemon: NodeCheckContext, source: str, files: Mapping
     groups = _groups_new_to_node(old, new, daemon.name)
     try:
         found = await _run_checks(daemon, new, _plan_checks(daemon, new, groups))
+        copies = await limit_check_time(daemon.name, list_second_copies(daemon, new))
     except SundogError as error:
         return _unchecked_result(str(error))
     daemon.strays.expect_adoptions(
@@ -125,6 +127,7 @@ async def check_local_node(daemon: NodeCheckContext, source: str, files: Mapping
         findings = [*found.get(group.name, ()), *find_lost_secrets(daemon.secrets, group, new.files)]
         if findings:
             _add_findings(result, group.name, readiness.without_repeats(findings), group.name in active)
+    result["errors"] += copies
     result["unfit"].sort()
     reported = result["errors"] + result["warnings"]
     result["warnings"] += await in_thread(daemon.loop, partial(_list_prerequisite_warnings, new, daemon.name, reported))

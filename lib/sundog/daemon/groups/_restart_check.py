@@ -5,7 +5,8 @@ from functools import partial
 
 from sundog import resource
 from sundog.config.model import Group, Resource
-from sundog.core.group import readiness
+from sundog.core.group import permits, readiness
+from sundog.core.ledger.ledger import NEW_ENTRY
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.readiness_queries import ReadinessQueries
 from sundog.daemon.tasks import in_thread
@@ -24,6 +25,10 @@ async def find_restart_objection(daemon: Coordinator, host: ReadinessQueries, gr
 
     A check without a result is no objection, and neither is any other finding, because the restart may repair that.
     """
+    entry = daemon.node.ledger.groups.get(group.name, NEW_ENTRY)
+    for member in group.resources:
+        if refusal := permits.copy_refusal(entry, member.name):
+            return msg("group {group} would not start again: {reasons}", group=group.name, reasons=refusal)
     servers = list(filter(_infers_user, group.resources))
     if not servers:
         return ""

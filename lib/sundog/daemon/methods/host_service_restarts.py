@@ -10,6 +10,7 @@ import contextlib
 from typing import Callable, Iterator, NamedTuple, Optional, Protocol
 
 from sundog.config.model import Cluster
+from sundog.core.ledger.ledger import NEW_ENTRY
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups._snapshots import GroupSnapshot
 from sundog.daemon.groups.execution import GroupRunner
@@ -167,10 +168,11 @@ class HostServices:
     async def _apply_rules(
         self, one: HostService, snapshot: GroupSnapshot, now: StartRecord, before: Optional[ServiceReading]
     ) -> None:
-        is_suspended = one.resource in snapshot.suspended
+        copy = self._daemon.node.ledger.groups.get(one.group, NEW_ENTRY).find_copy(one.resource)
+        must_hold = one.resource in snapshot.suspended or copy is not None
         was_held = self._holds.has(one.name) or before is not None and before.is_held
         if now.status == UnitStatus(WAITING) and was_held:
-            await self._end_wait(one, snapshot, is_suspended and not now.is_operators_request)
+            await self._end_wait(one, snapshot, must_hold and not now.is_operators_request)
             return
         # systemd forgets the last run of a stopped unit, which is no new start.
         if before is not None and now.run_id not in ("", before.service.run_id):
@@ -178,7 +180,7 @@ class HostServices:
                 one, snapshot, now.is_operators_request or _awaits_operators_start(before.service)
             )
             snapshot = self._daemon.execution.snapshots.latest.get(one.group, snapshot)
-        if is_suspended and now.status.state in (RUNNING, DEGRADED) and one.resource not in snapshot.withheld:
+        if must_hold and now.status.state in (RUNNING, DEGRADED) and one.resource not in snapshot.withheld:
             self._holds.create(one.name)
         elif now.status.state in (STOPPED, FAILED):
             self._holds.remove(one.name)  # so that an operator can start it

@@ -9,6 +9,7 @@ from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.methods.permits import Permits
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.request_labels import describe_request
+from sundog.daemon.strays.cluster_scan import StraySurvey
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.strays.stop_confirmation import StopConfirmer
 from sundog.json_types import Answer
@@ -24,6 +25,7 @@ class MethodRequestContext(Coordinator, Protocol):
     health_tracker: HealthTracker
     permits: Permits
     strays: StrayScanner
+    survey: StraySurvey
 
 
 async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) -> Answer:
@@ -42,6 +44,7 @@ async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) 
     if snapshot is not None and resource in snapshot.started:
         unit = next(unit for unit, name in snapshot.names.items() if name == resource)
         await daemon.execution.resource_commands.examine(unit, is_starting=True)
+    await daemon.survey.check_before_start(group, resource)
     await daemon.confirmer.before_start(group, resource)
     permit = await daemon.permits.permit(group, resource)
     daemon.execution.record_permit(group, resource)

@@ -24,7 +24,11 @@ from sundog.platforms.service_manager import StartRecord
 from sundog.resource import by_hook
 from sundog.units import STOPPED, UnitStatus
 
-_REASONS = {effects.SUSPENDED: HAS_STOPPED, effects.RESTART_LIMIT_REACHED: RESTARTS_USED_UP}
+_REASONS = {
+    effects.SUSPENDED: HAS_STOPPED,
+    effects.COPY_ELSEWHERE: HAS_STOPPED,
+    effects.RESTART_LIMIT_REACHED: RESTARTS_USED_UP,
+}
 
 
 class RestartGateContext(Coordinator, Protocol):

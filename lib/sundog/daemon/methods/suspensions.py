@@ -1,11 +1,14 @@
-"""Applies the ledger's suspensions to this host's groups and hold files (platforms/hold_files.py)."""
+"""Applies the ledger's suspensions to this host's groups and hold files (platforms/hold_files.py).
+
+A service of the host is also held while another node has a copy, because its restart asks for no permit.
+"""
 
 from typing import Optional, Protocol
 
 from sundog import platforms
 from sundog.config.model import Cluster, Group
 from sundog.core.ledger import maintenance
-from sundog.core.ledger.ledger import ONLINE, STOPPING, Ledger
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STOPPING, Ledger
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.execution import GroupRunner
 from sundog.messages import msg, strerror
@@ -37,17 +40,29 @@ class Suspensions:
         ledger = self._daemon.node.ledger
         if ledger is self._ledger and daemon.node.cluster is self._cluster:
             return
-        was_quiet = self._ledger is not None and not self._ledger.maintenance
+        was_quiet = self._ledger is not None and _is_quiet(self._ledger)
         self._ledger = ledger
         self._cluster = daemon.node.cluster
-        if was_quiet and not ledger.maintenance:
+        if was_quiet and _is_quiet(ledger):
             return
         held: set[str] = set()
         for name, snapshot in list(daemon.execution.snapshots.latest.items()):
             suspended = self._suspended(ledger, snapshot.group)
             daemon.execution.set_suspended(name, suspended)
-            held |= _process_owners(daemon.execution.manager, snapshot.group, suspended)
+            held |= _process_owners(
+                daemon.execution.manager, snapshot.group, suspended | self._list_copied_services(ledger, snapshot.group)
+            )
         self._write_holds(held)
+
+    def _list_copied_services(self, ledger: Ledger, group: Group) -> set[str]:
+        entry = ledger.groups.get(group.name, NEW_ENTRY)
+        if entry.state != ONLINE or not entry.is_assigned_to(self._daemon.name, self._daemon.boot.boot_id):
+            return set()
+        return {
+            resource.name
+            for resource in group.resources
+            if entry.find_copy(resource.name) and by_hook(resource.type, "stands_for", resource.params)
+        }
 
     def _suspended(self, ledger: Ledger, group: Group) -> set[str]:
         entry = ledger.groups.get(group.name)
@@ -87,6 +102,10 @@ class Suspensions:
                 ),
             )
         self._held = held
+
+
+def _is_quiet(ledger: Ledger) -> bool:
+    return not ledger.maintenance and not any(entry.strays for entry in ledger.groups.values())
 
 
 def _process_owners(manager: ServiceManager, group: Group, names: set[str]) -> set[str]:

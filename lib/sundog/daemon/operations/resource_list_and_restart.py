@@ -105,6 +105,7 @@ async def restart_resource(call: ClientCall, group: str, resource: str, wait_s: 
     _require_idle_here(daemon, group, resource)
     affected = _affected_part(_require_group(daemon, group), resource)
     _refuse_pool_in_use(daemon, affected)
+    await daemon.survey.refuse_copies(_require_group(daemon, group), [member.name for member in affected.resources])
     if objection := await find_restart_objection(daemon, daemon.execution.host, affected):
         raise NotPermitted(objection, msg("try again when that cause is gone"))
     blockers = await group_request_preview.local_blockers(daemon, affected)

@@ -1,21 +1,28 @@
-"""Has all nodes check for strays before a request starts groups that an operator may have worked on."""
+"""Has all nodes check for strays before a local restart, and before a request that lets groups start."""
 
 import asyncio
-from typing import Any, Mapping, Protocol
+from itertools import product
+from typing import Any, Mapping, Protocol, Sequence
 
 from sundog import polling
+from sundog.config.model import Group
 from sundog.core.ledger._features import Feature, supports
-from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOPPING
+from sundog.core.recovery.retries import transitive_dependencies
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.strays.local_scan import StrayScanner
+from sundog.errors import NotPermitted
 from sundog.messages import join, msg
 from sundog.peer_requests import PeerClient
+from sundog.resource.parts.activity_checks import has_activity_check, probe_command
 
 #: Including the leader's reply, this stays within the 30 s that a client waits.
 CHECK_S = 6.0
 _REPLY_TIMEOUT_S = 8.0
 _RECORD_TIMEOUT_S = 3.0
+#: A node that does not answer delays a restart by this long. Its last report then counts.
+_BEFORE_START_S = 3.0
 _POLL_S = 0.05
 _MAX_LISTED = 3
 
@@ -30,10 +37,11 @@ class StraySurvey:
         self._scanner = scanner
         self._peers = peers
 
-    async def check_here(self, group: str) -> dict[str, Any]:
-        """Check one group on this host, or all groups for ""."""
+    async def check_here(self, group: str, resources: Sequence[str] = ()) -> dict[str, Any]:
+        """Check one group on this host, or all groups for "". `resources` limits the check to these."""
         names = [group] if group else list(self._daemon.rollout.cluster.groups)
         targets = [target for target in self._scanner.targets(names) if not self._scanner.probes.is_suspect(*target)]
+        targets = [(name, resource) for name, resource in targets if resource.name in resources or not resources]
         complete = await self._scanner.check(targets, CHECK_S)
         failed = sorted(f"{name}.{one.name}" for name, one in targets if (name, one.name) in self._scanner.failed)
         return {
@@ -41,7 +49,51 @@ class StraySurvey:
             "strays": sorted(self._scanner.register.groups().intersection(names)),
             "complete": complete,
             "failed": failed,
+            "copies": [
+                f"{name}.{resource}"
+                for name, configured in self._daemon.rollout.cluster.groups.items()
+                if name in names
+                for resource in self._scanner.register.list_copies(configured)
+            ],
         }
+
+    async def check_before_start(self, group: str, name: str) -> None:
+        """Raise NotPermitted if a resource of a running group is about to start although another node has a copy.
+
+        The start of a whole group relies on the ledger, so that a failover waits for no node.
+        """
+        entry = self._daemon.node.ledger.groups.get(group, NEW_ENTRY)
+        configured = self._daemon.rollout.cluster.groups.get(group)
+        if configured is not None and entry.state in (ONLINE, STOPPING) and entry.owner == self._daemon.name:
+            await self.refuse_copies(configured, [name])
+
+    async def refuse_copies(self, group: Group, names: Sequence[str]) -> None:
+        """Raise NotPermitted if another node finds now that one of these resources is active there."""
+        starting = [resource for resource in group.resources if resource.name in names]
+        needed = set(names).union(*(transitive_dependencies(group, resource) for resource in starting))
+        checked = [
+            resource.name
+            for resource in group.resources
+            if (resource.name in needed and has_activity_check(resource))
+            or (resource.name in names and probe_command(resource))
+        ]
+        ledger_format = self._daemon.node.ledger.format
+        if not checked or not supports(ledger_format, Feature.STRAYS):
+            return
+        limit = {"resources": checked} if supports(ledger_format, Feature.NAMED_STRAYS) else {}
+        request = {"op": "check-strays", "group": group.name, **limit}
+        replies = await self._peers.ask_all(request, self._peers.up(), _BEFORE_START_S)
+        for (node, reply), name in product(replies.items(), names):
+            # An earlier release names only the group.
+            if f"{group.name}.{name}" in reply["copies"] if "copies" in reply else reply.get("strays"):
+                raise NotPermitted(
+                    msg(
+                        "{name} is not started a second time: it is active outside the cluster on {node}",
+                        name=name,
+                        node=node,
+                    ),
+                    msg("see 'sundog status {group}'", group=group.name),
+                )
 
     async def check_before_request(self, request: str, group: str) -> str:
         """Run `check_all` if the request lets groups start. `group` may be GROUP.RESOURCE."""

@@ -12,7 +12,7 @@ from sundog.atomic_files import write_atomically
 from sundog.config.model import Group
 from sundog.core.ledger.ledger import truncate_reason
 from sundog.core.messages.frames import StrayReport
-from sundog.daemon.groups.state_machine_types import stop_order
+from sundog.daemon.groups.state_machine_types import stop_order, with_dependents
 from sundog.daemon.message_files import load_with_ids, save_ids
 from sundog.kinds import Activity
 from sundog.messages import msg
@@ -24,6 +24,7 @@ UNCONFIRMED_S = 120.0
 #: Limits on the size of a heartbeat.
 _MAX_TEXTS = 16
 _LONGEST_TEXT = 220
+_LONGEST_NAMES = 400  # together
 
 Key = tuple[str, str]  # group, resource
 
@@ -70,7 +71,7 @@ class StrayRegister:
     def record(self, now: float, key: Key, activity: Optional[Activity], is_contested: bool = False) -> None:
         """Record the result of a check.
 
-        `is_contested` is true if another node owns the group or reports it as active.
+        `is_contested` is true if the resource may be active on another node too.
         """
         group, name = key
         before = self.sightings.get(key)
@@ -151,6 +152,19 @@ class StrayRegister:
     def adoptable(self) -> set[Key]:
         return {key for key, one in self.sightings.items() if one.adoptable}
 
+    def list_copies(self, group: Group) -> list[str]:
+        """Return the resources that may be active here.
+
+        Storage that has left its owner brings its dependents, because no check may see them, as inside a zone.
+        """
+        names: set[str] = set()
+        for resource in group.resources:
+            sighting = self.sightings.get((group.name, resource.name))
+            if sighting is not None:
+                has_moved = sighting.activity.writes and not sighting.overlapped
+                names.update(with_dependents(group, resource.name) if has_moved else [resource.name])
+        return sorted(names)
+
     def reports(self, groups: Mapping[str, Group]) -> tuple[StrayReport, ...]:
         """Return one report for each group.
 
@@ -164,7 +178,10 @@ class StrayRegister:
             sightings.sort(key=lambda one: (not one.overlapped, one.adoptable))
             if sightings:
                 text = truncate_reason(str(sightings[0]), _LONGEST_TEXT) if count < _MAX_TEXTS else ""
-                reports.append(StrayReport(group, all(one.adoptable for one in sightings), text))
+                names = tuple(self.list_copies(groups[group]))
+                has_room = count < _MAX_TEXTS and len(" ".join(names)) <= _LONGEST_NAMES
+                is_adoptable = all(sighting.adoptable for sighting in sightings)
+                reports.append(StrayReport(group, is_adoptable, text, names if has_room else ()))
         return tuple(reports)
 
     def save(self) -> None:

@@ -91,6 +91,12 @@ class StrayScanner:
         checks = self._begin_checks(targets)
         return not checks or not (await asyncio.wait(checks, timeout=within_s))[1]
 
+    async def is_active(self, group: str, resource: Resource) -> Optional[bool]:
+        """Return whether the resource is active on this host, with or without a permit, or None if that is unknown."""
+        known = pool_device_records.identities_with_devices(self._daemon.node.ledger.groups.get(group, NEW_ENTRY))
+        results = await in_thread(self._daemon.loop, partial(self._host.check_activity, [(resource, known)]))
+        return results[0] is not None if results else None
+
     def targets(self, groups: Iterable[str]) -> list[Target]:
         """Return the resources of these groups that can be checked on this host now."""
         configured = self._daemon.rollout.cluster.groups
@@ -280,10 +286,12 @@ class StrayScanner:
             (one, pool_device_records.identities_with_devices(entry)) for (_, one), entry in zip(batch, entries)
         ]
         results = await in_thread(daemon.loop, partial(self._host.check_activity, questions))
+        storage = [position for position, activity in results.items() if activity is not None and activity.writes]
+        contested = dict(zip(storage, await asyncio.gather(*(self._is_contested(*batch[at]) for at in storage))))
         for position, activity in results.items():
             group, one = batch[position]
             if self._accepts(batch[position], starts[position], began_at):
-                self.register.record(daemon.loop.time(), (group, one.name), activity, self._is_contested(group))
+                self.register.record(daemon.loop.time(), (group, one.name), activity, contested.get(position, False))
         return list(results)
 
     def _start_marker(self, group: str) -> tuple[int, int]:
@@ -310,9 +318,17 @@ class StrayScanner:
         self._answered_at[key] = began_at
         return True
 
-    def _is_contested(self, group: str) -> bool:
+    async def _is_contested(self, group: str, storage: Resource) -> bool:
+        """Return whether another host may have this storage open too. An operator may have taken it from its owner."""
         ledger = self._daemon.node.ledger
         me = self._daemon.name
         entry = ledger.groups.get(group, NEW_ENTRY)
-        has_other_owner = entry.state != OFFLINE and entry.owner != me and not is_owner_lost(entry, ledger)
-        return has_other_owner or any(stray.node != me for stray in entry.strays)
+        if any(stray.node != me and stray.includes(storage.name) for stray in entry.strays):
+            return True
+        if entry.state == OFFLINE or entry.owner == me or is_owner_lost(entry, ledger):
+            return False
+        is_active = await self.probes.ask_activity(entry.owner or "", group, storage.name)
+        if is_active is None:
+            # An earlier answer holds, because the owner has got no permit for this resource since.
+            return (group, storage.name) not in self.register.sightings
+        return is_active

@@ -26,6 +26,7 @@ from sundog.resource.parts.activity_checks import probe_command
 _MAX_PARALLEL = 8
 _EXCHANGE_INTERVAL_S = 60.0
 _SPARE_S = 5.0
+_ACTIVITY_TIMEOUT_S = 2.0  # the report of a stray waits this long
 _SAVE_TIMEOUT_S = 1.0
 UNTRUSTED_WARNING = msg(
     "its probe succeeds on a node where it is stopped, so Sundog cannot use the probe to find a second "
@@ -166,6 +167,15 @@ class StandbyProbes:
                 msg("{name} of group {group}: {text}", name=one.name, group=group, text=text),
                 group,
             )
+
+    async def ask_activity(self, node: str, group: str, name: str) -> Optional[bool]:
+        """Return whether the resource is active on another node, or None if that node cannot tell."""
+        request = {"op": "check-activity", "group": group, "resource": name}
+        try:
+            is_active: Optional[bool] = (await self._peers.ask(node, request, _ACTIVITY_TIMEOUT_S))["active"]
+        except SundogError:
+            return None
+        return is_active
 
     async def answer_standby(self, group: str, key: str, facts: Iterable[str], run: bool) -> dict[str, Any]:
         """Exchange facts with a standby and, on request, run the probe here on the owner."""

@@ -1,0 +1,57 @@
+"""Finds the resources that a change would start on their group's owner although they are active on this standby.
+
+The permit is not enough. The owner may start an added resource before this node has the configuration with which to
+report it, and a working resource should not be stopped for a restart that is then refused.
+"""
+
+from typing import Protocol
+
+from sundog.config.diff import resources_to_stop
+from sundog.config.model import Cluster, Resource
+from sundog.daemon.config_changes.impact import changed_resources, owner
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.strays.local_scan import StrayScanner
+from sundog.messages import msg
+from sundog.resource.parts.activity_checks import has_activity_check
+
+
+class SecondCopyContext(Coordinator, Protocol):
+    strays: StrayScanner
+
+
+async def list_second_copies(daemon: SecondCopyContext, new: Cluster) -> list[str]:
+    """Return an error for each such resource. Raises SundogError."""
+    old = daemon.cluster
+    errors = []
+    for name, group in new.groups.items():
+        node = owner(daemon.node.ledger, name)
+        if not node or node == daemon.name or name not in old.groups or daemon.name not in group.nodes:
+            continue
+        changed = changed_resources(old, new, group)
+        strays = set(daemon.strays.register.list_copies(old.groups[name]))
+        active = strays and strays.intersection([*changed, *resources_to_stop(old, new, name, node)])
+        added = [resource for resource in group.resources if resource.name in changed and _is_new(resource, old)]
+        for resource in filter(has_activity_check, added):
+            if await daemon.strays.is_active(name, resource):
+                active.add(resource.name)
+        errors += [
+            msg(
+                "group {group}: {name} is active here, so {owner} would start a second copy; stop it first",
+                group=name,
+                name=resource.name,
+                owner=node,
+            )
+            for resource in group.resources
+            if resource.name in active and resource.watch.standby
+        ]
+    return errors
+
+
+def _is_new(resource: Resource, old: Cluster) -> bool:
+    """Return whether no group has the resource yet. Otherwise the cluster itself may be running it here."""
+    return not any(
+        (known.type, known.params) == (resource.type, resource.params)
+        or set(known.local_holds) & set(resource.local_holds)
+        for group in old.groups.values()
+        for known in group.resources
+    )

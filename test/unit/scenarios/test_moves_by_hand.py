@@ -1,0 +1,229 @@
+"""No start on a group's owner makes a second copy, and the group follows what an operator has moved (rule 14)."""
+
+import pytest
+
+from sundog.core.ledger import formats
+from sundog.kinds import Activity
+from sundog.monitord.health_state import BAD, ProbeResult
+from virtual import threads
+from virtual.site import VirtualSite, scenario
+
+pytestmark = pytest.mark.slow
+
+NODES = ("n1", "n2", "n3")
+SHOP = """\
+  shop:
+    nodes: [n1, n2, n3]
+    resources:
+      pool: {type: zpool, pool: tank}
+      db: {type: exec, start: /opt/db, needs: [pool]}
+      vip: {type: floating-ip, address: 10.1.0.101/24}
+      app: {type: exec, start: /opt/app, probe: /opt/ask, needs: [vip], recovery: {final: stop-group}}
+"""
+
+
+class Shop(VirtualSite):
+    """A site whose group `shop` is online on n1. `by_hand` has the node and name of each copy of the operator."""
+
+    def __init__(self, folder, source=SHOP):
+        super().__init__(folder, NODES, more=source, timeout_s=6)
+        self.by_hand = set()
+        for node in NODES:
+            self._connect(node)
+        self.boot()
+        self.group = "shop"
+        self.until("the group is online", lambda: self.owner("n1") == "n1")
+        threads.sleep(12)  # the nodes learn to trust the probe
+        self.remember()
+
+    def _connect(self, node):
+        def is_active(resource):
+            group = "tcp" if resource.name == "ip" else "shop"
+            return (node, resource.name) in self.by_hand or self[node].resource(group, resource.name).is_active
+
+        self[node].smf.run_probe = is_active
+        self[node].smf.check_activity = lambda queries: {
+            position: Activity("it is there", "remove it", True, resource.type == "zpool")
+            if is_active(resource)
+            else None
+            for position, (resource, _) in enumerate(queries)
+        }
+
+    def end(self, name):
+        if name in ("app", "db"):
+            self["n1"].smf.end_processes("shop", name)
+        else:
+            self["n1"].resource("shop", name).is_active = False
+
+    def move(self, node, *names):
+        for name in names:
+            self.end(name)
+            self.by_hand.add((node, name))
+
+    def count_starts(self, name):
+        return [self.method_runs(node, name).count("start") for node in NODES]
+
+    def entry(self):
+        return self["n1"].run.node.ledger.groups["shop"]
+
+    def await_report(self):
+        self.until("the stray is reported", lambda: self.entry().strays)
+
+    def assert_waits_for_operator(self, name):
+        threads.sleep(45)
+        assert self.count_starts(name) == [1, 0, 0]
+        assert (self.entry().state, self.entry().owner, self.entry().failures) == ("online", "n1", ())
+        assert "to stop it there" in " ".join(self.sh("n1", "sundog status", check=False).split())
+        self.by_hand -= {(node, name) for node in NODES}
+        self.until(
+            "it runs on its owner again",
+            lambda: self["n1"].resource("shop", name).has_started and self.count_starts(name) == [2, 0, 0],
+            90,
+        )
+        assert not self["n1"].resets
+
+
+@pytest.mark.parametrize(
+    ("suspend", "resume"),
+    [
+        ("suspend --for 1h", "resume"),
+        ("group suspend shop --for 1h", "group resume shop"),
+        ("resource suspend shop.app --for 1h", "resource resume shop.app"),
+        ("group suspend shop --for 3s", "status"),
+    ],
+    ids=["cluster", "group", "resource", "expiry"],
+)
+@scenario
+def test_end_of_a_suspension_starts_no_second_server(tmp_path, suspend, resume):
+    site = Shop(tmp_path)
+    site.sh("n1", f"sundog {suspend} --reason work")
+    site.move("n2", "app")
+    site.sh("n3", f"sundog {resume}")
+    site.assert_waits_for_operator("app")
+    assert site.method_runs("n1", "db") == ["start"]
+
+
+@pytest.mark.parametrize("is_reported", [False, True], ids=["new", "reported"])
+@pytest.mark.parametrize("event", ["end_processes", "restart"])
+@scenario
+def test_service_manager_starts_no_second_server(tmp_path, event, is_reported):
+    site = Shop(tmp_path)
+    site.by_hand.add(("n3", "app"))
+    if is_reported:
+        site.await_report()
+        site["n3"].smf.run_probe = lambda resource: threads.sleep(4) or bool(site.by_hand)  # too slow for a restart
+    getattr(site["n1"].smf, event)("shop", "app")
+    site.assert_waits_for_operator("app")
+
+
+@scenario
+def test_aborted_stop_starts_no_second_server(tmp_path):
+    site = Shop(tmp_path)
+    address = site["n1"].resource("shop", "vip")
+    address.stop_error = "busy"
+    address.during_stop = lambda: site.by_hand.add(("n3", "app"))
+    site.run("n1", "sundog group move shop --node n2")
+    address.stop_error = ""
+    address.during_stop = lambda: None
+    site.assert_waits_for_operator("app")
+
+
+@pytest.mark.parametrize("moved", [("db", "pool"), ("vip",), ("db", "pool", "vip")], ids="+".join)
+@pytest.mark.parametrize("pause_s", [0, 40])
+@scenario
+def test_group_follows_what_can_be_adopted(tmp_path, moved, pause_s):
+    site = Shop(tmp_path)
+    site.sh("n1", "sundog suspend --for 1h --reason work")
+    site.move("n3", *moved)
+    threads.sleep(pause_s)
+    assert site.owner("n1") == "n1"
+    site.sh("n1", "sundog resume")
+    site.until("the group has followed", lambda: site.owner("n1") == "n3", 90)
+    for name in moved:
+        assert site.count_starts(name) == [1, 0, 1] and site.method_runs("n3", name) == ["start"]
+    assert site.said("STRAY-ADOPTED", "n3")
+    assert (site.entry().cause.code, site.entry().failures) == ("moved-by-hand", ())
+
+
+@pytest.mark.parametrize("case", ["two nodes", "drained", "with a server", "earlier format"])
+@scenario
+def test_group_stays_if_it_could_not_adopt_everything(tmp_path, monkeypatch, case):
+    if case == "earlier format":
+        monkeypatch.setattr(formats, "NEWEST", formats.SIXTH)
+    site = Shop(tmp_path)
+    if case == "drained":
+        site.sh("n1", "sundog node drain n2 --reason repair")
+    site.by_hand.update({"two nodes": [("n3", "app")], "with a server": [("n2", "app")]}.get(case, ()))
+    site.sh("n1", "sundog group suspend shop --for 1h --reason work")
+    site.move("n2", "vip")
+    site.sh("n1", "sundog group resume shop")
+    site.assert_waits_for_operator("vip")
+    assert site.method_runs("n1", "db") == ["start"]
+
+
+@pytest.mark.parametrize("setting", ["needs: [pool]", "critical: false"])
+@scenario
+def test_group_does_not_follow_a_copy_that_lacks_its_pool_or_is_not_critical(tmp_path, setting):
+    site = Shop(tmp_path, SHOP + f"      extra: {{type: floating-ip, address: 10.1.0.102/24, {setting}}}\n")
+    site.move("n2", "extra")
+    site.assert_waits_for_operator("extra")
+
+
+@pytest.mark.parametrize("owner_answers", [True, False])
+@scenario
+def test_pool_that_may_have_been_imported_on_both_nodes_is_not_adopted(tmp_path, owner_answers):
+    site = Shop(tmp_path)
+    if not owner_answers:
+        site["n1"].smf.check_activity = lambda queries: {}
+    site.by_hand.add(("n2", "pool"))
+    site.await_report()
+    site.end("pool")
+    threads.sleep(90)
+    assert site.entry().is_unhealthy and site.count_starts("pool") == [1, 0, 0]
+
+
+@scenario
+def test_stray_neither_stops_its_group_nor_holds_back_other_resources(tmp_path):
+    site = Shop(tmp_path)
+    site.by_hand.add(("n2", "vip"))
+    assert site.run("n1", "sundog resource restart shop.vip").status == 1
+    site.await_report()
+    assert site.run("n1", "sundog group restart shop").status == 1
+    site.end("app")
+    threads.sleep(30)
+    assert site.method_runs("n1", "vip") == ["start"] and site.count_starts("app") == [2, 0, 0]
+
+
+@scenario
+def test_recovery_does_not_stop_a_server_that_could_not_start_again(tmp_path):
+    site = Shop(tmp_path)
+    site.by_hand.add(("n2", "app"))
+    site.await_report()
+    site["n1"].check_results["shop.app"] = lambda: ProbeResult(BAD, "slow")
+    site.until("the failure is reported", lambda: site.entry().is_unhealthy, 200)
+    assert site.method_runs("n1", "app") == ["start"]
+
+
+@scenario
+def test_dead_standby_does_not_prevent_a_restart(tmp_path):
+    site = Shop(tmp_path)
+    site[next(node for node in ("n2", "n3") if node != site.status("n1")["leader"])].power_off()
+    site.end("app")
+    site.until("the server is restarted", lambda: site.count_starts("app") == [2, 0, 0], 5)
+
+
+@pytest.mark.parametrize("change", ["add", "restart"])
+@scenario
+def test_change_that_would_start_a_second_copy_is_refused(tmp_path, change):
+    site = Shop(tmp_path)
+    if change == "add":
+        site.by_hand.add(("n2", "extra"))
+        edit = "      vip:", "      extra: {type: floating-ip, address: 10.1.0.102/24}\n      vip:"
+    else:
+        site.by_hand.add(("n2", "app"))
+        site.await_report()
+        edit = "10.1.0.101", "10.1.0.102"
+    (tmp_path / "new.yaml").write_text(site.configuration("n1").replace(*edit))
+    ran = site.run("n1", f"sundog apply --yes {tmp_path}/new.yaml")
+    assert ran.status == 1 and "second copy" in " ".join((ran.out + ran.err).split()), ran
+    assert site.method_runs("n1", "app") == ["start"] and not site.method_runs("n1", "extra")
