@@ -543,3 +543,22 @@ def test_run_is_not_complete_if_a_later_node_has_got_newer_packages(tmp_path, is
         assert (versions(cluster), count_moves(cluster, "web")) == ([3, 3], 2)
 
     play(tmp_path, PAIR, scene)
+
+
+def test_resumed_run_checks_again_before_it_reboots(tmp_path):
+    async def scene(cluster):
+        node = cluster["n2"]
+        reboots = []
+        node.shut_down = reboots.append  # the host ignores the request, so the run stays at this step
+        await start(cluster)
+        await cluster.until(lambda: reboots, 120)
+        cluster.device("disk1").error = "I/O error"
+        await asyncio.sleep(30)
+        node.coordinator.kill()
+        node.start()
+        await asyncio.sleep(40)
+        assert len(reboots) == 1 and "quorum needs n2" in read_run(cluster).problem
+        cluster.device("disk1").error = None
+        await cluster.until(lambda: len(reboots) == 2, 120)
+
+    play(tmp_path, PAIR, scene)
