@@ -238,7 +238,9 @@ def _stop_abandoned(host: Host, params: Params) -> None:
                     service=params.service,
                     error=error.what,
                 ),
-                msg("undo the service's effect, and run 'svcadm disable -t {service}'", service=params.service),
+                interrupting_users(
+                    msg("undo the service's effect, and run 'svcadm disable -t {service}'", service=params.service)
+                ),
             ) from error
         log(f"sundog: {error.what}")
     _kill_members(host, params)

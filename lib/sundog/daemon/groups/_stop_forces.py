@@ -1,6 +1,7 @@
 """The operations on this host that force a resource to stop. Each call blocks, and may raise SundogError."""
 
 import contextlib
+import copy
 from typing import Callable, Iterator
 
 from sundog import platforms
