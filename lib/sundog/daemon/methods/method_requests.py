@@ -12,6 +12,7 @@ from sundog.daemon.request_labels import describe_request
 from sundog.daemon.strays.cluster_scan import StraySurvey
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.strays.stop_confirmation import StopConfirmer
+from sundog.errors import NotPermitted
 from sundog.json_types import Answer
 from sundog.messages import msg
 from sundog.resource import trait
@@ -47,6 +48,7 @@ async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) 
     await daemon.survey.check_before_start(group, resource)
     await daemon.confirmer.before_start(group, resource)
     permit = await daemon.permits.permit(group, resource)
+    _refuse_during_stop(daemon, group, resource)
     daemon.execution.record_permit(group, resource)
     daemon.durations.record_begin(group, resource)
     daemon.health_tracker.record_start(group, resource)
@@ -65,6 +67,13 @@ async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) 
         **({"identify": True} if starting is not None and not starting.watch.on else {}),
         **({"shared_replicas": shared} if shared else {}),
     }
+
+
+def _refuse_during_stop(daemon: MethodRequestContext, group: str, name: str) -> None:
+    """Raise NotPermitted if a stop has reached the resource. The service manager repeats a start that was killed."""
+    snapshot = daemon.execution.snapshots.latest.get(group)
+    if name and snapshot is not None and any(unit.resource == name for unit in snapshot.disabled):
+        raise NotPermitted(msg("it is being stopped on {node}", node=daemon.name))
 
 
 def _list_shared_replicas(daemon: MethodRequestContext, name: str) -> list[str]:
