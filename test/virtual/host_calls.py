@@ -21,9 +21,10 @@ from sundog.monitord.health_state import INSPECT, UNKNOWN, ProbeResult
 from sundog.monitord.probe import ProbeOutcome
 from sundog.net.tcp.certificate import create_certificate
 from sundog.system.run import CommandResult
-from virtual import alerts, threads
+from virtual import alerts, fake_commands, threads
 from virtual.devices import PowerSwitch, VirtualDeviceClient
-from virtual.resources import Task, VirtualType
+from virtual.resource_types import find_type
+from virtual.resources import Task
 
 
 def _machine():
@@ -99,11 +100,17 @@ def _prepare_route_listener(changed, command):
     return _nothing
 
 
+def _load_type(name):
+    unit = runtime.current().unit
+    return find_type(_machine().resource(unit.group, unit.resource))
+
+
 def _write_log(lines):
     getattr(_machine(), "service_log", []).append(lines.decode())
 
 
 _REPLACEMENTS = {
+    **fake_commands.REPLACEMENTS,
     "os.fsync": _nothing,
     "os.fdatasync": _nothing,
     "os.mkdir": _refuse_real_state(os.mkdir),
@@ -137,7 +144,7 @@ _REPLACEMENTS = {
     "sundog.daemon.quorum.worker_manager.create_client": _create_quorum_client,
     "sundog.daemon.scsi_reservations.register_on_disks": _register_on_disks,
     "sundog.incident._history_gaps.find_overflow_file": lambda var: os.path.normpath(f"{var}/../run/private/history"),
-    "sundog.method.load_type": lambda name: VirtualType(_machine(), runtime.current().unit),
+    "sundog.method.load_type": _load_type,
     "sundog.method_server.starter.is_available": lambda: False,
     "sundog.monitord.loop.AlertdSupervisor": alerts.VirtualSupervisor,
     "sundog.monitord.loop.os": SimpleNamespace(write=_nothing, getppid=_nothing),  # the keepalives for its supervisor

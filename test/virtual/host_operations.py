@@ -1,12 +1,12 @@
 """What the coordinator asks of a virtual host. A test sets the attributes, or replaces a method."""
 
-from sundog.core.group.readiness import ERROR, LINK_DOWN, Finding
-from sundog.daemon.groups._stop_ladder import find_zone
-from sundog.daemon.groups.host_operations import HostOperations
-from sundog.resource import by_hook
+from sundog.core.group.readiness import ADOPTABLE, ERROR, LINK_DOWN, NOTICE, Finding
+from sundog.daemon.groups.host_operations import HostOperations, LocalHostOperations
+from sundog.resource.parts.activity_checks import has_activity_check
 from sundog.solaris.host import Host
 from virtual import threads
 from virtual.packages import VirtualPackages
+from virtual.resource_types import find_type
 from virtual.service_manager import VirtualServiceManager
 
 
@@ -42,6 +42,12 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
             for one in check.resources:
                 if one.type == "floating-ip" and "preflight" in check.hooks:
                     findings[check.group.name].append(Finding(LINK_DOWN, one.name, ERROR, "interface net0 is failed"))
+        for check in checks:
+            for config in filter(has_activity_check, check.resources) if "activity" in check.hooks else ():
+                activity = self.check_activity([(config, {})]).get(0)
+                if activity and activity.adoptable:
+                    finding = Finding(ADOPTABLE, config.name, NOTICE, activity.what, activity.remedy)
+                    findings.setdefault(check.group.name, []).append(finding)
         return findings
 
     def _list_links_down(self, resources):
@@ -51,24 +57,43 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
     def cancel_checks(self):
         self.pools_answer.set()
 
-    def stop_directly(self, group, name):
-        self.stop_resource(group.name, name, {})
+    def _find_type(self, group, name):
+        resource = self.machine.resource(group.name, name)
+        resource.config = resource.config or group.find_resource(name)
+        return find_type(resource)
 
-    def stop_resource(self, group, name, variables):
-        """Stop a resource. A zone ends the applications in it."""
-        self.machine.resource(group, name).stop(variables)
-        resources = self.defined.groups[group].resources if self.defined and group in self.defined.groups else ()
-        zones = [one.params.zone for one in resources if (one.name, one.type) == (name, "zone")]
-        for one in resources:
-            if zones and find_zone(one) in zones:
-                self.machine.resource(group, one.name).is_active = False
+    def _search_type(self, config):
+        """Return the type of a configured or proposed resource, or None if the host has nothing of it."""
+        cluster = self.machine.run.daemon.rollout.cluster
+        if left := self.machine.find_leftover(config, cluster):
+            left.config = config
+            return find_type(left)
+        groups = [group for group in cluster.groups.values() if config in group.resources]
+        groups.sort(key=lambda group: group.find_resource(config.name) is not config)  # groups may have equal resources
+        return self._find_type(groups[0], config.name) if groups else None
+
+    def check_activity(self, questions):
+        types = (self._search_type(config) for config, _ in questions)
+        return {position: found and found.check_activity() for position, found in enumerate(types)}
+
+    def run_probe(self, config):
+        found = self._search_type(config)
+        return found is not None and found.run_probe()
+
+    def stop_directly(self, group, name):
+        self._find_type(group, name).stop_directly(group)
 
     def kill_unit(self, group, resource):
-        self.machine.resource(group.name, resource.name).kill()
+        self.kill_contract(resource.unit(group.name))
 
-    def is_proven_stopped(self, group, resource):
-        is_oneshot = by_hook(resource.type, "is_oneshot", resource.params)
-        return not is_oneshot and not self.machine.resource(group.name, resource.name).is_active
+    def kill_other_processes(self, group, resource):
+        self._find_type(group, resource.name).call_host("kill_other_processes", group)
+
+    def can_kill_start(self, group, resource):
+        return self._find_type(group, resource.name).call_host("can_kill_start", group, default=True)
+
+    def list_unproven(self, group):
+        return LocalHostOperations.list_unproven(self, group)
 
     def holders(self, group, name):
         return list(self.machine.resource(group.name, name).holders)

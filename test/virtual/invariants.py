@@ -16,8 +16,14 @@ class Invariants:
             if other is not machine and unit.group in other.active_groups() and not other.failfast.has_expired:
                 self.fail("I1", f"{unit.group} starts on {machine.name} while it is active on {other.name}")
 
+    def check_effect(self, resource, effect):
+        """Called before a step of a start causes an effect."""
+
     def watch(self, machine):
         """Called before a new coordinator runs."""
+
+    def watch_shutdown(self, machine):
+        """Called when an orderly shutdown of the host begins."""
 
     def check_deadline(self, machine):
         """Called after failfast has served a request."""

@@ -74,7 +74,7 @@ class Machine(Host):
         self.run = None
         self.task = None
         self.coordinator = None
-        self._power_cuts = 0
+        self.power_cuts = 0
         self._runs = []
 
     def note(self, text):
@@ -88,7 +88,7 @@ class Machine(Host):
         self.note("boots")
         if not self.smf.packages.boot():
             return
-        if self._power_cuts:
+        if self.power_cuts:
             shutil.rmtree(self.paths.run)
             self.paths.create_directories()
         self.is_on = True
@@ -102,7 +102,7 @@ class Machine(Host):
 
     def power_off(self):
         self.note("goes down")
-        self._power_cuts += 1
+        self.power_cuts += 1
         self.has_power = False
         self.is_shutting_down = False
         self.smf.is_powering_off = False
@@ -114,10 +114,10 @@ class Machine(Host):
     def power_on(self):
         """Boot after `reboot_s`."""
         self.has_power = True
-        self.scheduler.call_later(self.reboot_s, partial(self._finish_reboot, self._power_cuts))
+        self.scheduler.call_later(self.reboot_s, partial(self._finish_reboot, self.power_cuts))
 
     def _finish_reboot(self, power_cuts):
-        if power_cuts == self._power_cuts and not self.is_on:
+        if power_cuts == self.power_cuts and not self.is_on:
             self.boot()
 
     def reset(self, by="the test", how="panic"):
@@ -145,6 +145,7 @@ class Machine(Host):
         self.smf.disabled = [True]
         self.is_shutting_down = True
         self.smf.is_powering_off = not is_reboot
+        self.cluster.invariants.watch_shutdown(self)
         self._init.start_thread(run_level_change, "init")
 
     # ---- daemons
@@ -167,6 +168,11 @@ class Machine(Host):
     @property
     def is_running(self):
         return self.coordinator is not None and self.coordinator.is_alive
+
+    @property
+    def is_member(self):
+        is_up = self.is_running and not self.is_shutting_down
+        return is_up and self.run.node.leader is not None and self.run.node.lease_until is not None
 
     def _record_entry(self, entry):
         self.entries.append(entry)
@@ -225,7 +231,27 @@ class Machine(Host):
     # ---- resources and their health
 
     def resource(self, group, name):
-        return self.resources.setdefault((group, name), VirtualResource())
+        if (group, name) not in self.resources:
+            self.resources[group, name] = VirtualResource(self, group, name)
+        return self.resources[group, name]
+
+    def define_resource(self, group, config, cluster):
+        """Record the definition of a resource. What a removed group has left running passes to its new group."""
+        left = self.find_leftover(config, cluster)
+        if left is not None:
+            self.resources[group, config.name] = self.resources.pop((left.group, left.name))
+            left.group = group
+        self.resource(group, config.name).config = config
+
+    def find_leftover(self, config, cluster):
+        """Return the active resource that `config` describes, if it belongs to no group of `cluster`."""
+        for resource in self.resources.values():
+            if resource.name == config.name and resource.is_active:
+                group = cluster.groups.get(resource.group)
+                is_same = resource.config is None or resource.config.params == config.params
+                if is_same and not (group and group.find_resource(config.name)):
+                    return resource
+        return None
 
     def active_groups(self):
         """Return the groups of which any resource is active here, whatever the service manager shows."""
@@ -255,7 +281,7 @@ class Machine(Host):
         if self.lacks_link(order):
             return NO_LINK
         names = order.spec.needs if order.spec.is_monitor else [order.resource]
-        if all(self.resource(order.group, name).is_active for name in names):
+        if all(self.resource(order.group, name).is_whole for name in names):
             return ProbeResult(GOOD)
         return ProbeResult(BAD, "it is not running")
 

@@ -64,6 +64,7 @@ class Process(runtime.Runtime):
         self.clock = host.clock
         self.threads = {}
         self.sockets = {}
+        self.locked_files = set()
         self.streams = None  # its own standard output and error
         self.environment = {}
         self.is_alive = True

@@ -70,8 +70,8 @@ class RecoveryJudge:
 
     async def _clear_costly_groups(self):
         """Clear, once, each group that is held for the hosts that it has cost, if so many have really gone down."""
-        lost_hosts = sum(machine._power_cuts for machine in self._cluster.machines)
-        members = [one for one in self._cluster.machines if _is_member(one)]
+        lost_hosts = sum(machine.power_cuts for machine in self._cluster.machines)
+        members = [one for one in self._cluster.machines if one.is_member]
         for name, entry in self._cluster.invariants.latest.groups.items():
             loss = entry.host_loss
             if loss is None or loss.count > lost_hosts:
@@ -86,7 +86,7 @@ class RecoveryJudge:
 
     async def _end_requested_stops(self):
         """Undo the orders of injected operators to take a group offline, each only once."""
-        members = [one for one in self._cluster.machines if _is_member(one)]
+        members = [one for one in self._cluster.machines if one.is_member]
         for group in sorted(self._faults.taken_offline):
             ledger = self._cluster.invariants.latest
             if members and members[0].is_on and not ledger.maintenance and ledger.groups[group].wanted == OFFLINE:
@@ -102,7 +102,7 @@ class RecoveryJudge:
             yield f"the maintenance of {', '.join(ledger.maintenance)} does not expire"
         yield from (f"{name} stays unhealthy" for name, entry in ledger.groups.items() if entry.is_unhealthy)
         for machine in self._cluster.machines:
-            if not _is_member(machine):
+            if not machine.is_member:
                 yield f"{machine.name} is not in the cluster"
             elif machine.run.node.cluster.digest != ledger.config_digest:
                 yield f"{machine.name} lacks configuration {ledger.config_version}"
@@ -110,9 +110,3 @@ class RecoveryJudge:
                 entry = self._cluster.entry(machine.name, name)
                 if (entry.state, entry.owner) != ("online", self._cluster.owner(name)):
                     yield f"{machine.name} says that {name} is {entry.state} on {entry.owner}"
-
-
-def _is_member(machine):
-    node = machine.run.node
-    is_up = machine.is_running and not machine.is_shutting_down
-    return is_up and node.leader is not None and node.lease_until is not None

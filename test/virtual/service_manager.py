@@ -8,9 +8,8 @@ from sundog.platforms.service_manager import RESTART_COMMAND, STOP_COMMAND, Star
 from sundog.units import FAILED, RUNNING, SERVICE_PENDING, STOPPED, WAITING, HostServiceProblem, UnitStatus
 from unit.daemon.fake_manager import FakeManager
 from virtual import threads
+from virtual.host_services import METHOD_TRIES, HostService
 from virtual.process import Process
-
-_TRIES = 3
 
 
 class VirtualServiceManager(FakeManager):
@@ -22,6 +21,7 @@ class VirtualServiceManager(FakeManager):
         self.replication_enabled = []
         self.defined = None  # the configuration from which the units were last defined
         self._service_problems = {}  # by group and resource; they last over reboots
+        self.transient_services = set()  # the FMRIs of the host's services whose effects are no processes
         self.reset()
 
     def reset(self):
@@ -32,6 +32,8 @@ class VirtualServiceManager(FakeManager):
         self._withdrawn = set()  # the units that must stop, and stay stopped
         self._restarting = set()  # the units that must stop, and start again
         self._starts = {}
+        self._methods = {}  # by unit: the process of its running method, and what follows if that is killed
+        self._services = {}  # by resource
 
     # ---- the coordinator's calls
 
@@ -44,6 +46,8 @@ class VirtualServiceManager(FakeManager):
             units = {one.name: one.unit(group.name) for one in group.resources}
             needs.update({units[one.name]: [units[name] for name in one.needs] for one in group.resources})
             needs[group.unit] = list(units.values())
+            for config in group.resources:
+                self.machine.define_resource(group.name, config, cluster)
         kept = {unit: status for unit, status in self.now.items() if status != UnitStatus(STOPPED)}
         self.now = {**dict.fromkeys(needs, UnitStatus(STOPPED)), **kept}
         self._needs = needs
@@ -92,6 +96,12 @@ class VirtualServiceManager(FakeManager):
         units = {(group.name, one.name): one.unit(group.name) for group in groups for one in group.resources}
         return {units[key]: problem for key, problem in self._service_problems.items() if key in units}
 
+    def stop_host_service(self, name):
+        self._begin_command()
+        for resource, service in self._services.items():
+            if resource.config.params.service == name:
+                service.set_enabled(False)
+
     def is_coordinator_disabled(self):
         self._begin_command()
         reply = self.disabled.pop(0) if len(self.disabled) > 1 else self.disabled[0]
@@ -118,6 +128,22 @@ class VirtualServiceManager(FakeManager):
     def find_unit(self, group, resource=""):
         return next(unit for unit in self.now if (unit.group, unit.resource) == (group, resource))
 
+    def find_service(self, resource):
+        """Return the service of the host that a resource of type `service` stands for."""
+        if resource not in self._services:
+            self._services[resource] = HostService(resource)
+        return self._services[resource]
+
+    def kill_contract(self, unit):
+        """Kill the processes of a unit, except the caller. A killed method reports nothing. Raises ProcessStuck."""
+        process, follow_kill = self._methods.get(unit, (None, None))
+        if process not in (None, runtime.current()):
+            process.kill()
+            follow_kill()
+        resource = self.machine.resource(unit.group, unit.resource)
+        if unit.type != "service" and not resource.is_outside_unit:
+            resource.kill()
+
     def hold_host_service(self, group, resource, service, code=SERVICE_PENDING):
         """Keep a service down that the resource uses. While it is pending, the resource's start method does not run."""
         self.has_host_services = True
@@ -131,7 +157,7 @@ class VirtualServiceManager(FakeManager):
         """Let the last process of a running resource exit. The resource and its dependents are restarted."""
         unit = self.find_unit(group, resource)
         if self.now[unit] == UnitStatus(RUNNING):
-            self.machine.resource(group, resource).is_active = False
+            self.machine.resource(group, resource).lose_processes()
             self._record_stop(unit, "")
             self._restarting.add(unit)
             self._advance()
@@ -184,24 +210,29 @@ class VirtualServiceManager(FakeManager):
                 self._restarting.add(other)
             self._begin_method(unit, "stop")
 
-    def _begin_method(self, unit, name):
+    def _begin_method(self, unit, name, attempt=1):
         self.now[unit] = UnitStatus(self.now[unit].state, in_transition=True)
         process = Process(self.machine)
         process.unit = unit
-        process.start_main(partial(self._run_method, unit, name))
+        self._methods[unit] = process, partial(self._finish_method, unit, name, attempt, method.RETRY)
+        process.start_main(partial(self._run_method, unit, name, attempt))
 
-    def _run_method(self, unit, name):
-        for _ in range(_TRIES):
-            self._take_time()
-            client = method.CoordinatorClient(self.machine.control)
-            fields = {"group": unit.group, "resource": unit.resource}
-            status = method.run_method(
-                method.MethodCall(client, unit.type or "group", fields, self.name_of(unit)), name
-            )
-            client.close()
-            if status != method.RETRY:
-                break
-        self._take_time()  # the coordinator knows the outcome before the state shows it
+    def _run_method(self, unit, name, attempt):
+        self._take_time()
+        client = method.CoordinatorClient(self.machine.control)
+        fields = {"group": unit.group, "resource": unit.resource}
+        status = method.run_method(method.MethodCall(client, unit.type or "group", fields, self.name_of(unit)), name)
+        client.close()
+        self._methods.pop(unit, None)
+        if status != method.RETRY or attempt == METHOD_TRIES:
+            self._take_time()  # the coordinator knows the outcome before the state shows it
+        self._finish_method(unit, name, attempt, status)
+
+    def _finish_method(self, unit, name, attempt, status):
+        self._methods.pop(unit, None)
+        if status == method.RETRY and attempt < METHOD_TRIES:
+            self._begin_method(unit, name, attempt + 1)
+            return
         if status == method.DISABLE:
             self.now[unit] = UnitStatus(STOPPED)
         elif status != method.OK:

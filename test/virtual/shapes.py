@@ -1,5 +1,7 @@
 """The configurations on which random faults run."""
 
+import re
+
 _GROUPS = """
 groups:
   web:
@@ -34,6 +36,11 @@ def build_nodes(size, quorum="", has_fencing=False, timeout_s=4):
         device = "type: ipmi, user: sundog, password_file: /etc/sundog/bmc"
         lines += ["fence:", *(f"  n{number}: [{{address: 203.0.113.{number}, {device}}}]" for number in numbers)]
     return "\n".join([*lines, quorum])
+
+
+def without_private_link(source):
+    """Half of the heartbeats save processor time."""
+    return re.sub(r"198\.51\.100\.\d, |  private: .*\n", "", source)
 
 
 def build_source(size, quorum="", has_fencing=False):

@@ -52,10 +52,7 @@ def build_source(shape, applications, timeout_s):
     """Return the configuration. Each group prefers another node, so that groups run on several."""
     size, quorum, has_fencing = SHAPES[shape]
     nodes = [f"n{number}" for number in range(1, size + 1)]
-    with_one_link = re.sub(
-        r"198\.51\.100\.\d, |  private: .*\n", "", shapes.build_nodes(size, quorum, has_fencing, timeout_s)
-    )
-    lines = [with_one_link, "groups:"]
+    lines = [shapes.without_private_link(shapes.build_nodes(size, quorum, has_fencing, timeout_s)), "groups:"]
     for position, group in enumerate(dict.fromkeys(one.group for one in applications)):
         first = position % size
         members = [one for one in applications if one.group == group]
