@@ -27,6 +27,7 @@ COORDINATOR_SEEDS = 300
 CLIENT_SEEDS = 500
 FORECAST_SEEDS = 500
 CONTAINMENT_SEEDS = 60  # each is a virtual hour
+EFFECT_SEEDS = 400
 NEW_SEEDS = range(10**6, 10**12)  # far from the seeds that tests use
 FORMATTED = ["lib", "test", "pkg", "pkg/build", "pkg/generate", "setup.py"]
 #: These tests only compute, and PyPy runs them twice as fast.
@@ -107,9 +108,9 @@ def build_coordinator_stages(name: str, seeds: range, *options: str) -> list[Sta
 
 
 def build_seeded_stages(part: Part, first: int) -> list[Stage]:
-    simulation, coordinators, client, forecast, containment = (
-        part.select_seeds(range(first, first + count))
-        for count in (SIMULATION_SEEDS, COORDINATOR_SEEDS, CLIENT_SEEDS, FORECAST_SEEDS, CONTAINMENT_SEEDS)
+    counts = (SIMULATION_SEEDS, COORDINATOR_SEEDS, CLIENT_SEEDS, FORECAST_SEEDS, CONTAINMENT_SEEDS, EFFECT_SEEDS)
+    simulation, coordinators, client, forecast, containment, effects = (
+        part.select_seeds(range(first, first + count)) for count in counts
     )
     simulator = ["test/simulation/run", "--profile", "nightly", "--jobs", str(max(CORES - 2, 1))]
     return [
@@ -118,6 +119,7 @@ def build_seeded_stages(part: Part, first: int) -> list[Stage]:
         *build_coordinator_stages("client", client, "--client"),
         *build_coordinator_stages("forecast", forecast, "--forecast"),
         *build_coordinator_stages("containment", containment, "--containment"),
+        *build_coordinator_stages("effects", effects, "--effects"),
     ]
 
 

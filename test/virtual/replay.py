@@ -3,13 +3,14 @@
 from pathlib import Path
 
 from virtual.containment.sequence import ContainmentSequence
+from virtual.effects.sequence import EffectSequence
 from virtual.fault_script import read_lines
 from virtual.forecast.sequence import ForecastSequence
 from virtual.judge.sequence import JudgedSequence
 from virtual.storm import Storm
 
 _REGRESSIONS = Path(__file__).parents[1] / "data/fault-scripts"
-_KINDS = {kind.judge: kind for kind in (Storm, JudgedSequence, ForecastSequence, ContainmentSequence)}
+_KINDS = {kind.judge: kind for kind in (Storm, JudgedSequence, ForecastSequence, ContainmentSequence, EffectSequence)}
 
 
 def list_regressions(judge):

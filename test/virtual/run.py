@@ -5,6 +5,7 @@ test/virtual/run --seed 17 --trace
 test/virtual/run --client --seeds 20
 test/virtual/run --forecast --seeds 20
 test/virtual/run --containment --seeds 20
+test/virtual/run --effects --seeds 20
 test/virtual/run --replay seed-client-17.jsonl --trace
 """
 
@@ -21,6 +22,7 @@ from pathlib import Path
 
 from simulation.checks.exemptions import format_counts
 from virtual.containment.sequence import ContainmentSequence
+from virtual.effects.sequence import EffectSequence
 from virtual.forecast.sequence import ForecastSequence
 from virtual.judge.sequence import JudgedSequence
 from virtual.replay import load_run, run_as_scripted
@@ -76,6 +78,7 @@ def main():
     judge.add_argument("--forecast", action="store_true", help="compare forecasts with real failovers and moves")
     judge.add_argument("--client", action="store_true", help="compare health and downtime with what a client sees")
     judge.add_argument("--containment", action="store_true", help="count what one faulty application costs the others")
+    judge.add_argument("--effects", action="store_true", help="follow what failed starts and stops leave on the hosts")
     options = parser.parse_args()
     if options.seeds < 1:
         parser.error("--seeds must be at least 1")
@@ -93,6 +96,8 @@ def main():
         kind, command = ForecastSequence, f"{command} --forecast"
     if options.containment:
         kind, command = ContainmentSequence, f"{command} --containment"
+    if options.effects:
+        kind, command = EffectSequence, f"{command} --effects"
     outcomes = Counter()
     failed = 0
     finished = 0
@@ -107,7 +112,7 @@ def main():
             break
         finished += 1
         exemptions.update(storm.exemptions)
-        outcomes.update(storm.outcomes if options.forecast else ())
+        outcomes.update(storm.outcomes if options.forecast or options.effects else ())
         virtual_s += storm.cluster.scheduler.now
         if options.trace:
             say(storm.format_trace())
