@@ -265,6 +265,27 @@ def test_detach_removes_the_linked_image_data(host: Target, zone: Zone) -> None:
 
 
 @illumos
+@row("ZONE-SPARSE-ATTACH-02", "omniosorg/pkg5: sparse/common.ksh, sparse/attach, sparse/detach")
+def test_a_sparse_zone_attaches_only_if_its_brands_datasets_are_not_zoned(pooled: ZoneOnPool, zone_name: str) -> None:
+    host = pooled.host
+    features.require(host, features.IPS)
+    sparse = ZoneOnPool(host, zone_name)
+    root = f"conf-zp/{zone_name}/ROOT/zbe"
+    try:
+        host.do(f"zonecfg -z {zone_name} 'create -b; set brand=sparse; set zonepath={sparse.path}'")
+        sparse.adm("install")
+        sparse.adm("detach")
+        assert host.do(f"zfs get -H -o source mountpoint {root}/svc {root}/fm").split() == ["local", "local"]
+        host.do(f"zfs set zoned=on {root}/svc")
+        sparse.fails("attach")
+        host.do(f"zfs inherit zoned {root}/svc")
+        sparse.adm("attach")
+    finally:
+        host.run(f"zoneadm -z {zone_name} uninstall -F; zonecfg -z {zone_name} delete -F")
+        host.run(f"rm -f /var/tmp/{zone_name}.attach_log.*")
+
+
+@illumos
 @row("ZONE-SPARSE-ATTACH-01", "omniosorg/pkg5: sparse/detach; client.py, copy_publishers_from; common.py, pubcheck")
 def test_linked_image_data_keeps_a_sparse_zone_with_its_own_publisher_from_attaching(
     host: Target, zone_name: str

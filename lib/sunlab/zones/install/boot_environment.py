@@ -16,7 +16,7 @@ import os
 from sunlab.platform import here
 from sunlab.spawn import run
 from sunlab.zones import config
-from sunlab.zones.install import root, zbe
+from sunlab.zones.install import _overlays, root, zbe
 
 BRANDS = ("ipkg", "lipkg", "sparse", "solaris")
 ZFS = "/usr/sbin/zfs"
@@ -54,6 +54,9 @@ def create(zone: str, zonepath: str, snapshot: str = "") -> None:
     run_checked(ZFS, *create_args, f"{parent_dataset}/{here().zone_root}")
     if here().zone_unavailable:
         zbe.set_root_mountpoint(f"{parent_dataset}/{here().zone_root}")
+    if zone_config.get("brand") == _overlays.BRAND:
+        for command in _overlays.list_create_commands(f"{parent_dataset}/{here().zone_root}"):
+            run_checked(*command)
     claim_root(f"{parent_dataset}/{here().zone_root}")
     os.makedirs(f"{zonepath}/root", exist_ok=True)
     mount(zonepath)
@@ -106,7 +109,7 @@ def is_reachable(zonepath: str) -> bool:
     return root.is_present(zonepath) or bool(roots_dataset(zonepath))
 
 
-def attach(zonepath: str, options: list[str]) -> list[list[str]]:
+def attach(zonepath: str, options: list[str], brand: str = "") -> list[list[str]]:
     """Claim the mounted root for this node, or on Solaris 11.4 the root that the brand chooses.
 
     Return the commands that undo the change. Raises RootDatasetError.
@@ -126,6 +129,8 @@ def attach(zonepath: str, options: list[str]) -> list[list[str]]:
         raise RootDatasetError(
             f"ERROR: Failed to locate any dataset mounted at {zonepath}/root.  Attach requires a mounted dataset."
         )
+    if brand == _overlays.BRAND:
+        _attach_overlays(name, zonepath)
     claim_root(name)
     run_checked(ZFS, "set", "canmount=noauto", name)
     run_checked(ZFS, "set", "zoned=off", name)
@@ -137,18 +142,32 @@ def attach(zonepath: str, options: list[str]) -> list[list[str]]:
     return _release_commands(name, zonepath)
 
 
+def _attach_overlays(name: str, zonepath: str) -> None:
+    try:
+        for command in _overlays.list_attach_commands(name):
+            run_checked(*command)
+    except RootDatasetError:
+        for command in _release_commands(name, zonepath):
+            run(command)
+        raise
+
+
 def _release_commands(name: str, zonepath: str) -> list[list[str]]:
     return [[ZFS, "set", value, name] for value in ("zoned=off", "canmount=on", f"mountpoint={zonepath}/root")]
 
 
-def detach(zonepath: str) -> None:
+def detach(zonepath: str, brand: str = "") -> None:
     """Release the root. On illumos, ZFS then mounts it wherever the pool is imported. Raises RootDatasetError."""
     parent_dataset = roots_dataset(zonepath)
     if parent_dataset and here().zone_unavailable:
         if root.dataset_at(f"{zonepath}/root"):
             run_checked("/usr/sbin/umount", f"{zonepath}/root")
     elif parent_dataset:
-        for command in _release_commands(active_root(parent_dataset), zonepath):
+        name = active_root(parent_dataset)
+        commands = _release_commands(name, zonepath)
+        if brand == _overlays.BRAND:
+            commands += _overlays.list_detach_commands(name, zonepath)
+        for command in commands:
             run_checked(*command)
 
 

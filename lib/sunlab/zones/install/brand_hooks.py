@@ -79,7 +79,7 @@ def attach(zone: IndexEntry, update: bool, options: list[str]) -> None:
     if needs_datasets(zone) and not root.dataset_at(os.path.dirname(zone.path)):
         raise report_error(zone, NO_DATASET)
     try:
-        undo = boot_environment.attach(zone.path, options)
+        undo = boot_environment.attach(zone.path, options, zone_config.get("brand"))
     except boot_environment.RootDatasetError as error:
         raise report_error(zone, f"{error}\n") from error
     try:
@@ -205,6 +205,6 @@ def detach(zone: IndexEntry, last_script: bool) -> None:
     if last_script and parent_dataset:
         sys.stderr.write(f"ERROR: Failed to configure dataset {parent_dataset}: could not set zoned=off.\n")
         raise ZoneadmError("")
-    boot_environment.detach(zone.path)
+    boot_environment.detach(zone.path, zone_config.get("brand"))
     if zone_config.get("brand") in root.UNLINKING_BRANDS:
         root.unlink_image(zone.path)
