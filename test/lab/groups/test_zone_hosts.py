@@ -152,6 +152,25 @@ def test_zone_restarts_if_its_attach_fails_only_in_pkg_for_lack_of_space(site: S
 def test_zone_starts_after_a_crash_in_the_middle_of_its_attach(site: Site) -> None:
     install(site, "n1", "create -t sparse\nset zonepath=/tank/app\n")
     # The brand's script sets canmount before it makes the mount point legacy.
+    for name in ("tank/app/ROOT/zbe/svc", "tank/app/ROOT/zbe/fm"):
+        site.sh("n1", f"zfs set canmount=noauto {name} && zfs inherit mountpoint {name}")
     site.sh("n1", "zfs set canmount=noauto tank/app/ROOT/zbe && zpool export tank")
     site.sh("n1", "zpool import -o cachefile=none tank && test ! -e /tank/app/root/etc")
     start(site, "n1")
+
+
+def test_detached_sparse_zone_starts_after_a_refused_attach(site: Site) -> None:
+    mount = "add fs; set dir=/mnt; set special=/tank/shared; set type=lofs; end"
+    install(site, "n1", "create -t sparse\nset zonepath=/tank/app\n")
+    site.sh("n1", f"echo '{mount}' >> {FILE}")
+    assert site.method("n1", f"zone start {METHOD_ARGS}") != 0
+    assert site.sh("n1", "zfs get -H -s local zoned,mountpoint tank/app/ROOT/zbe/svc tank/app/ROOT/zbe/fm") == ""
+    site.sh("n1", "mkdir /tank/shared")
+    start(site, "n1")
+
+
+def test_sparse_zone_starts_although_an_earlier_release_has_confined_the_datasets_of_its_brand(site: Site) -> None:
+    install(site, "n1", "create -t sparse\nset zonepath=/tank/app\n")
+    site.sh("n1", "zfs set zoned=on tank/app/ROOT/zbe/svc tank/app/ROOT/zbe/fm")
+    start(site, "n1")
+    assert site.sh("n1", "zfs list -H -r -o mountpoint,zoned tank/app/ROOT/zbe").split() == ["legacy", "on"] * 3

@@ -43,14 +43,20 @@ def attach_zone(host: Host, name: str, permit: Permit, listed: Optional[zones.Zo
     first_error: Optional[ZoneFailed] = None
     deadline = time.monotonic() + ATTACH_DEADLINE_S
     run = _attach_log.quote_log_on_failure(host.run, name)
-    for options in variants:
+    is_repeated = False
+    while True:
+        options = variants.pop(0)
         environment = SHORT_PKG_TIMEOUTS if rules.refreshes_catalogs and "-u" not in options else ()
         try:
             zones.run_zoneadm(run, name, "attach", *options, timeout_s=ATTACH_TIMEOUT_S, environment=environment)
             break
         except ZoneFailed as failed:
             if dataset and not failed.is_pool_full:
-                confine_descendants(host.run, zone.path)
+                is_repaired = confine_descendants(host.run, zone.path, zone.brand, dataset)
+                if is_repaired and not is_repeated:  # the next variant would update the zone
+                    is_repeated = True
+                    variants.insert(0, options)
+                    continue
             if failed.is_pool_full and rules.roots:
                 # pkg cannot check the packages on a full pool, so the zone may boot only where it last ran. If the
                 # script could not even claim the root, a boot elsewhere finds none, because only that root is active.
@@ -64,7 +70,7 @@ def attach_zone(host: Host, name: str, permit: Permit, listed: Optional[zones.Zo
                 problem = zonepath_parent.parent_problem(name, zone.path)
                 raise ZoneFailed(problem.what, problem.remedy, failed.said) from None
             first_error = first_error or failed
-            if options == variants[-1] or time.monotonic() > deadline:
+            if not variants or time.monotonic() > deadline:
                 # After a difference of versions, the first error only advises -u, and the last has the reason.
                 first_error.said = " ".join(dict.fromkeys(filter(None, (failed.said, first_error.said)))) or None
                 raise first_error from None

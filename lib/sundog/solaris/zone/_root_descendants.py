@@ -8,6 +8,7 @@ import re
 
 from sundog.solaris.storage._listing import ZFS, read_listing
 from sundog.solaris.storage.zfs import MOUNT_TIMEOUT_S, QUERY_TIMEOUT_S
+from sundog.solaris.zone import _brand_datasets
 from sundog.system.run import CommandFailed, Run
 
 
@@ -30,12 +31,19 @@ def can_detach(run: Run, zonepath: str) -> bool:
         return False
 
 
-def confine_descendants(run: Run, zonepath: str) -> None:
+def confine_descendants(run: Run, zonepath: str, brand: str = "", zonepath_dataset: str = "") -> bool:
+    """Run after a failed attach. Return whether its cause may have been removed. Raises CommandFailed."""
+    names = list_descendants(run, zonepath)
+    of_brand = _brand_datasets.select(brand, zonepath_dataset, names)
+    _confine(run, [name for name in names if name not in of_brand])
+    return _brand_datasets.reset(run, of_brand)
+
+
+def _confine(run: Run, names: list[str]) -> None:
     """Set zoned=on where the zone has set a mount point. Raises CommandFailed.
 
     The brand's scripts could not change the root's mount point if a dataset that inherits it had zoned=on.
     """
-    names = list_descendants(run, zonepath)
     if not names:
         return
     query = ("get", "-H", "-s", "local,received", "-o", "name", "mountpoint", *names)
