@@ -13,6 +13,7 @@ WIKI = SiteZone("wiki", "sparse", "tank", 101)
 ROOT = "/tank/zones/wiki/root"
 REPOSITORY = "/var/tmp/repository"
 UPDATE = "sundog resource restart tank.zone --update --json"
+SNAPSHOTS = "zfs list -H -o name -t snapshot"
 #: pkg writes the files in this order.
 MANIFEST = """set name=pkg.fmri value=pkg://omnios/SUNWcs@0.5.11-151054.{number}
 file number path=etc/core owner=root group=root mode=0644
@@ -58,7 +59,10 @@ def test_a_zone_is_updated_at_a_restart_and_survives_a_failed_and_an_interrupted
         publish(site, 2)
         site.run("n1", "pkg update -I")
         assert list_findings(site, "n1")["zone-outdated"]["remedy"].endswith(UPDATE.removesuffix(" --json"))
+        site.run("n1", "zfs snapshot -r tank/zones/wiki@before-pkg-update")
+        own_snapshots = site.run("n1", SNAPSHOTS).split()
         assert update(site, "n1")["ok"]
+        assert site.run("n1", SNAPSHOTS).split() == own_snapshots
         assert site.run("n1", f"cat {ROOT}/etc/core").strip() == "2"
         assert list_findings(site, "n1") == {}
         site.until("n2 is too old", lambda: "installation-differs" in list_findings(site, "n2"), WITHIN_S)
@@ -82,4 +86,4 @@ def test_a_zone_is_updated_at_a_restart_and_survives_a_failed_and_an_interrupted
             site.lab.kill("n1")
         until_serving(site, "n2", "tank", [WIKI])
         assert site.run("n2", f"cat {ROOT}/etc/core").strip() == "2"
-        assert site.run("n2", "zfs list -H -o name -t snapshot").split() == ["tank@sync"]
+        assert site.run("n2", SNAPSHOTS).split() == ["tank@sync", *own_snapshots]

@@ -15,7 +15,8 @@ from unit.scripted import host
 
 OLD = "0.5.11,5.11-151054.0:20260101T000000Z"
 NEW = "0.5.11,5.11-151054.0:20260301T000000Z"
-SNAPSHOT = f"tank/web1/ROOT/zbe@{_zone_update.SNAPSHOT}"
+ROOT = "tank/web1/ROOT/zbe"
+OLD_NAME = "before-pkg-update"
 
 
 def write_catalog(root: Path, version: str, **metadata: object) -> None:
@@ -28,16 +29,31 @@ def write_catalog(root: Path, version: str, **metadata: object) -> None:
 class Commands:
     """Succeeds with every command, except those that have the word `failing`."""
 
-    def __init__(self, failing: str = "") -> None:
+    def __init__(self, failing: str = "", taken_meanwhile: str = "") -> None:
         self.failing = failing
+        self.taken_meanwhile = taken_meanwhile
         self.lines: "list[str]" = []
+        self.snapshots = {f"{ROOT}@daily": 1}  # with the time of each, which is also its transaction group
 
     def __call__(self, argv, *, timeout_s, input=None):
         self.lines.append(" ".join(argv))
         if argv[1] == "create":
             os.mkdir(argv[2])
-        out = f"{SNAPSHOT}\ntank/web1/ROOT/zbe@daily\n" if argv[1] == "list" else ""
+        if "update" in argv and self.taken_meanwhile:
+            self.snapshots[self.taken_meanwhile] = 9000
+        out = "" if self.failing in argv else self._run_zfs(argv[1], argv[-1])
         return CommandResult(tuple(argv), int(self.failing in argv), out, "the reason", False, 0.0)
+
+    def _run_zfs(self, action: str, operand: str) -> str:
+        if action == "snapshot":
+            self.snapshots[operand] = 5000
+        if action == "destroy":
+            self.snapshots.pop(operand, None)
+        names = [name for name in self.snapshots if name.startswith((f"{operand}@", f"{operand}#", f"{operand}/"))]
+        if action == "get":
+            keys = ("createtxg", "creation")
+            return "".join(f"{name}\t{key}\t{self.snapshots[name]}\n" for name in names for key in keys)
+        return "\n".join(names) if action == "list" else ""
 
     def having(self, word: str) -> "list[str]":
         return [line for line in self.lines if word in line]
@@ -157,7 +173,8 @@ def test_a_failed_update_is_rolled_back_and_not_repeated(path: Path) -> None:
     _zone_update.undo_unfinished(run, str(path))
     _zone_update.apply_download(run, "web1", str(path))
     assert len(run.having(" update ")) == 1
-    assert run.having("rollback") == [f"/usr/sbin/zfs rollback -r {SNAPSHOT}"]
+    snapshot = run.having("zfs snapshot")[0].split()[-1]
+    assert run.having("zfs rollback") == [f"/usr/sbin/zfs rollback {snapshot}"]
     with pytest.raises(SundogError, match="the reason"):
         _zone_update.finish("web1")
 
@@ -171,12 +188,50 @@ def test_no_later_start_returns_to_a_snapshot_that_remains(path: Path, failing: 
     assert bool(run.having(" update ")) == (failing != "snapshot")
 
 
+@pytest.mark.parametrize("failing", ["", "update"])
+def test_the_operators_snapshots_are_left_alone(path: Path, failing: str) -> None:
+    run = Commands(failing)
+    kept = {f"{ROOT}@{OLD_NAME}": 2, f"{ROOT}-1@{OLD_NAME}": 2}
+    run.snapshots = dict(kept)
+    restart(path, run)
+    assert run.snapshots == kept and not run.having(OLD_NAME)
+
+
+@pytest.mark.parametrize("later", [f"{ROOT}@hourly", f"{ROOT}#backup"])
+def test_a_later_snapshot_of_the_operator_is_kept_and_named(path: Path, later: str) -> None:
+    run = Commands("update", later)
+    restart(path, run)
+    assert not run.having("zfs rollback") and not run.having("zfs destroy")
+    with pytest.raises(SundogError, match=later):
+        _zone_update.finish("web1")
+
+
+def test_a_later_round_of_a_replica_gives_way(path: Path) -> None:
+    run = Commands("update", f"{ROOT}@sundog-0123456789abcdef")
+    restart(path, run)
+    assert run.having("zfs rollback") and list(run.snapshots) == [f"{ROOT}@daily"]
+
+
+def interrupt_update_of_050(path: Path, snapshot_time: int) -> Commands:
+    (path / "sundog-update").touch()
+    os.utime(path / "sundog-update", (5001, 5001))
+    run = Commands()
+    run.snapshots = {f"{root}@{OLD_NAME}": snapshot_time for root in (ROOT, f"{ROOT}-1")}
+    return run
+
+
+@pytest.mark.parametrize("snapshot_time, actions", [(5000, ["rollback", "destroy"]), (2, []), (5002, [])])
+def test_a_marker_of_050_stands_only_for_the_snapshot_just_before_it(path: Path, snapshot_time, actions) -> None:
+    run = interrupt_update_of_050(path, snapshot_time)
+    _zone_update.undo_unfinished(run, str(path))
+    assert run.having("@") == [f"/usr/sbin/zfs {action} {ROOT}@{OLD_NAME}" for action in actions]
+    assert os.listdir(path) == ["root"]
+
+
 def test_a_zone_that_has_booted_since_an_interrupted_update_is_not_rolled_back(path: Path) -> None:
-    (path / _zone_update.UNFINISHED).touch()
-    os.utime(path / _zone_update.UNFINISHED, (1, 1))
+    run = interrupt_update_of_050(path, 5000)
     (path / "root/var/adm").mkdir()
     (path / "root/var/adm/utmpx").touch()
-    run = Commands()
     _zone_update.undo_unfinished(run, str(path))
     assert run.having("destroy") and not run.having("rollback")
 

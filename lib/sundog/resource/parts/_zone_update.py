@@ -13,14 +13,13 @@ because an image keeps them in the same layout (pkg5, doc/on-disk-format.txt).
 import contextlib
 import os
 import time
-from typing import Optional, Sequence, Union
+from typing import Sequence, Union
 
 from sundog import atomic_files
 from sundog.errors import SundogError
-from sundog.messages import msg, strerror
-from sundog.resource.parts import zone_attach, zone_file
-from sundog.solaris.storage._listing import read_listing
-from sundog.solaris.storage.zfs import MOUNT_TIMEOUT_S, QUERY_TIMEOUT_S, ZFS
+from sundog.messages import join, msg, strerror
+from sundog.resource.parts import _root_snapshot, zone_attach, zone_file
+from sundog.solaris.storage.zfs import QUERY_TIMEOUT_S
 from sundog.solaris.zone import _package_data, root_datasets, zones
 from sundog.solaris.zone.brands import get_brand
 from sundog.system import _untrusted
@@ -36,9 +35,6 @@ DOWNLOAD_TIMEOUT_S = 3600.0
 UPDATE_TIMEOUT_S = 900.0
 #: A later start is not the restart for which the download was made.
 MAX_DOWNLOAD_AGE_S = 900.0
-SNAPSHOT = "before-pkg-update"  # names that begin with "sundog-" belong to replication
-#: A file in the zonepath, where the zone cannot write. It saves every other start the search for the snapshot.
-UNFINISHED = "sundog-update"
 #: pkg refuses a sparse zone's image without these files (pkg5, src/brand/sparse/pkgcreatezone).
 _KEY_FILES = ("lib/svc/.org.opensolaris,pkgkey", "usr/lib/fm/.org.opensolaris,pkgkey")
 _MAX_REASON_LENGTH = 600
@@ -140,9 +136,9 @@ def apply_download(run: Run, name: str, zonepath: str) -> None:
         os.unlink(_failure_path(name))
     except (SundogError, OSError) as error:
         log(f"sundog: zone {name} was not updated: {_describe(error)}")
-        undo_unfinished(run, zonepath)
+        undo_problem = undo_unfinished(run, zonepath)
         with contextlib.suppress(OSError), open(_failure_path(name), "w", encoding="utf-8") as file:
-            file.write(_describe(error))
+            file.write(join("; ", filter(None, (_describe(error), undo_problem))))
 
 
 def _update(run: Run, name: str, zonepath: str) -> None:
@@ -153,47 +149,18 @@ def _update(run: Run, name: str, zonepath: str) -> None:
     zonepath_dataset, root_dataset = root_datasets.find_datasets(run, zonepath)
     if root_dataset == zonepath_dataset:
         raise SundogError(msg("{path} is not a ZFS file system", path=root))
-    snapshot = f"{root_dataset}@{SNAPSHOT}"
-    run([ZFS, "destroy", "-r", snapshot], timeout_s=MOUNT_TIMEOUT_S)  # an old one must never be rolled back
-    _run_checked(run, [ZFS, "snapshot", "-r", snapshot], MOUNT_TIMEOUT_S)
-    atomic_files.write_atomically(f"{zonepath}/{UNFINISHED}", b"")
+    snapshot = _root_snapshot.take(run, zonepath, root_dataset)
     update = _build_update(root, "-g", f"{DOWNLOADS_DIR}/{name}/repository")
     _run_checked(run, [zones.ENV, *zone_attach.SHORT_PKG_TIMEOUTS, *update], UPDATE_TIMEOUT_S)
-    # This commits the update: ZFS destroys a snapshot only together with writing all earlier changes.
-    run([ZFS, "destroy", "-r", snapshot], timeout_s=MOUNT_TIMEOUT_S)
-    _mark_finished(zonepath)
+    _root_snapshot.commit(run, zonepath, snapshot)
 
 
-def _mark_finished(zonepath: str) -> None:
-    with contextlib.suppress(OSError):
-        os.unlink(f"{zonepath}/{UNFINISHED}")
-        atomic_files.sync_directory(zonepath)
-
-
-def undo_unfinished(run: Run, zonepath: str) -> None:
-    """Roll a halted zone back if its update has failed, or its host has crashed during it. Raises nothing.
-
-    A zone that someone has booted since then is left as it is, because it may have new data.
-    """
-    began_at = _read_mtime(f"{zonepath}/{UNFINISHED}")
-    if began_at is None:
-        return
+def undo_unfinished(run: Run, zonepath: str) -> str:
+    """Roll a halted zone back if its update has failed, or its host has crashed during it. Return any problem."""
     try:
-        dataset = root_datasets.mount_last_root(run, zonepath)
-        has_booted = (_read_mtime(f"{zonepath}/root/var/adm/utmpx") or 0) > began_at
-        query = ("list", "-H", "-r", "-t", "snapshot", "-o", "name", f"{dataset}/ROOT")
-        names = read_listing(run, *query, timeout_s=QUERY_TIMEOUT_S).values
-        for snapshot in (one for one in names if one.endswith(f"@{SNAPSHOT}")):
-            if not has_booted:  # a later snapshot, such as a replica's, has only a part of the update
-                _run_checked(run, [ZFS, "rollback", "-r", snapshot], MOUNT_TIMEOUT_S)
-            _run_checked(run, [ZFS, "destroy", snapshot], MOUNT_TIMEOUT_S)
-    except SundogError as error:
-        log(f"sundog: cannot undo the update of {zonepath}: {error}")
-    _mark_finished(zonepath)
-
-
-def _read_mtime(path: str) -> Optional[float]:
-    try:
-        return os.lstat(path).st_mtime
-    except OSError:
-        return None
+        _root_snapshot.undo(run, zonepath)
+    except (SundogError, OSError) as error:
+        problem = msg("{zonepath} may be partly updated: {error}", zonepath=zonepath, error=error)
+        log(f"sundog: {problem}")
+        return problem
+    return ""
