@@ -241,9 +241,17 @@ def config_versions(params: Params) -> list[str]:
 def mismatch_problem(params: Params, existing: Optional[zones.Zone]) -> Optional[Problem]:
     """Return a problem if this host's zone of that name is not the group's, unless it is about to be reconfigured."""
     text = read_config(params)
-    if existing is None or text is None or _has_file_changed(params):
+    if existing is None or text is None:
+        return None
+    if _has_file_changed(params) and _is_configured_by_cluster(params.zone, existing):
         return None
     return zone_file.mismatch_problem(params.zone, text, existing)
+
+
+def _is_configured_by_cluster(name: str, existing: zones.Zone) -> bool:
+    """Return whether this host's zone fits the recorded file. An operator may since have given its name to another."""
+    recorded = zone_file.read_text(os.path.join(CONFIG_COPIES_DIR, name))
+    return recorded is not None and zone_file.mismatch_problem(name, recorded, existing) is None
 
 
 def has_config_changed(params: Params) -> bool:

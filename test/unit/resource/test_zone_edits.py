@@ -10,6 +10,7 @@ import pytest
 
 from sundog.config.fields import ZoneName
 from sundog.config.model import Group, Resource
+from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit
 from sundog.resource import zone
 from sundog.resource.parts._hand_back import HandBack
@@ -34,6 +35,7 @@ class Owner:
         self.broken = False
         self.text = ""
         self.saved = 0
+        self.deletions = 0
 
     def save(self, text: str) -> None:
         self.text, self.saved = text, self.saved + 1
@@ -42,6 +44,7 @@ class Owner:
 
     def __call__(self, argv: Sequence[str], **_: Any) -> CommandResult:
         out = ""
+        self.deletions += argv.count("delete")
         if argv[1] == "list" and self.state:
             out = f"-:web1:{self.state}:{self.folder}:u:lx:shared\n"
         elif argv[-1] == "export":
@@ -188,3 +191,21 @@ def test_the_warning_names_the_file_as_the_configuration_does(owner: Owner) -> N
     owner.save(FILE + MORE)
     as_in_smf = ZONE._replace(config=ZoneFile(zone.config_path(ZONE)))
     assert "add it to web1.cfg " in zone.manual_edit_warning(Host(owner), as_in_smf)
+
+
+def test_start_does_not_replace_another_zone_with_the_name_of_a_former_one(owner: Owner) -> None:
+    (owner.folder / "configured/web1").write_text(f"{FILE}set zonepath=/former/web1\n")
+    (owner.folder / "web1.cfg").write_text(f"{FILE}set zonepath=/tank/web1\n")
+    with pytest.raises(ConfigProblem):
+        owner.start()
+    assert not owner.deletions
+
+
+@pytest.mark.parametrize("recorded, deletions", [("lx", 1), ("sparse", 0)])
+def test_release_deletes_only_the_recorded_zone_on_a_standby(owner: Owner, recorded: str, deletions: int) -> None:
+    (owner.folder / "configured/web1").write_text(f"{FILE}set brand={recorded}\n")
+    owner.state = "configured"
+    group = Group("web", ("n1",), (Resource("zone", "zone", (), ZONE),))
+    cluster: Any = SimpleNamespace(files={"web1.cfg": FILE}, groups={})
+    HandBack(Host(owner), cluster, cluster, group, ["zone"]).forget()
+    assert owner.deletions == deletions

@@ -29,6 +29,7 @@ class Host:
         self.hidden = folder / "hidden"
         self.vfstab = folder / "vfstab"
         self.mounted_on = None
+        self.created_with = []
         self.steps = 0
         self.fault_at = 0
         self.fails = False
@@ -68,6 +69,9 @@ class Host:
             self.unmount()
         elif words[0] == "create":
             self.dataset.mkdir()
+            self.created_with = words
+        elif words[0] == "get" and "local" in words:
+            out = DATASET if f"{words[-2]}=on" in self.created_with else ""
         elif words[0] == "destroy":
             shutil.rmtree(self.dataset)
         else:
@@ -195,3 +199,13 @@ def test_boot_environment_is_the_root_dataset_and_its_descendants(root, var, is_
         assert raised.value.code == "state-in-boot-environment"
     else:
         state.require_own_file_system(run)
+
+
+def test_file_system_that_the_operator_has_created_after_a_failed_attempt_keeps_its_files(tmp_path, monkeypatch):
+    host = Host(tmp_path, monkeypatch)
+    (host.var / state.MARKER).write_text(DATASET)
+    host.dataset.mkdir()
+    (host.dataset / "notes").touch()
+    with pytest.raises(SundogError, match="exists already"):
+        host.move.copy_ahead(DATASET)
+    assert os.listdir(host.dataset) == ["notes"]

@@ -27,6 +27,7 @@ from sundog.replication.model import (
     SetProperties,
 )
 from sundog.replication.planning.properties import PROTECTIONS
+from sundog.replication.store import store_name
 
 VERSION = 1
 HEAD_PROPERTY = "sundog:record"
@@ -78,6 +79,14 @@ def store_properties(view: PoolView) -> Mapping[str, str]:
     return next((each.properties for each in view.store.datasets if each.name == view.store.root), {})
 
 
+def has_foreign_store(view: PoolView) -> bool:
+    """Tell whether the dataset with the store's name has neither a record nor the properties of a new store."""
+    properties = store_properties(view)
+    is_as_created = properties.get("canmount") == "off" and properties.get("readonly") == "on"
+    is_store = view.store.root.endswith(store_name(""))  # a kept tree has a record too (kept_layout.py)
+    return is_store and bool(view.store.datasets) and HEAD_PROPERTY not in properties and not is_as_created
+
+
 def release_reserve(view: PoolView) -> list[PlanStep]:
     return [ClearProperty(view.store.root, RESERVE_PROPERTY)] if RESERVE_PROPERTY in store_properties(view) else []
 
@@ -123,6 +132,14 @@ def read_record(view: PoolView) -> Optional[CompletionRecord]:
 
 def write_record(view: PoolView, record: CompletionRecord) -> list[PlanStep]:
     """Return the steps that replace the record. The last one commits it."""
+    if has_foreign_store(view):
+        raise PlanRefused(
+            RefusalCode.BAD_RECORD,
+            msg(
+                "Sundog needs the name {store} for its records, but has not created that dataset", store=view.store.root
+            ),
+            msg("give it another name with 'zfs rename'"),
+        )
     properties = store_properties(view)
     old_references = json.loads(properties[HEAD_PROPERTY])[-1] if HEAD_PROPERTY in properties else [""] * len(SECTIONS)
     references: list[Any] = []

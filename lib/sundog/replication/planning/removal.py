@@ -19,7 +19,13 @@ from sundog.replication.planning.clones import destroy_datasets
 from sundog.replication.planning.inventory import PoolInventory
 from sundog.replication.planning.kept_layout import find_kept
 from sundog.replication.planning.names import is_round_snapshot
-from sundog.replication.planning.record import HEAD_PROPERTY, read_record, release_reserve, store_properties
+from sundog.replication.planning.record import (
+    HEAD_PROPERTY,
+    has_foreign_store,
+    read_record,
+    release_reserve,
+    store_properties,
+)
 from sundog.replication.planning.standby import release_holds
 
 
@@ -99,7 +105,7 @@ def plan_forgetting(view: PoolView) -> Plan:
     if own:
         steps.append(DestroySnapshots(own))
     store = view.store.datasets
-    if len(store) == 1 and not store[0].snapshots and store[0].properties.get("canmount") == "off":
+    if len(store) == 1 and not store[0].snapshots and not has_foreign_store(view):
         return Plan(tuple(steps), is_last=True, cleanup=(DestroyDataset(inventory.store),))
     parts = [name for name in store_properties(view) if name.startswith(HEAD_PROPERTY)]
     return Plan((*steps, *(ClearProperty(inventory.store, name) for name in parts)), is_last=True)

@@ -125,7 +125,8 @@ class HandBack:
         name = str(one.params.zone)
         with resource.module("zone").zone_lock(name, wait=True):
             existing = zones.list_zones(self._host.run).get(name)
-            is_from_cluster = os.path.exists(os.path.join(resource.module("zone").CONFIG_COPIES_DIR, name))
+            recorded = zone_file.read_text(os.path.join(resource.module("zone").CONFIG_COPIES_DIR, name))
+            is_from_cluster = existing and recorded and not zone_file.mismatch_problem(name, recorded, existing)
             if existing is not None and not (is_from_cluster and existing.state == "configured"):
                 command = f"zonecfg -z {name} delete -F"
                 return [

@@ -38,6 +38,8 @@ RESERVATION = "64m"
 MARKER = "moving-to"
 #: Identifies the file system for which the vote file is valid (daemon/boot_identity.py).
 PLACE = "place"
+#: Set when the file system is created. The marker alone may be left of an attempt that has created nothing.
+PROPERTY = "sundog:state"
 _COMMAND_TIMEOUT_S = 15.0
 _BLOCK_BYTES = 1 << 20
 
@@ -84,14 +86,15 @@ class StateMove:
             if self._is_committed():
                 return
             is_new = not zfs.has_dataset(self._run, dataset)
-            if not is_new and not self._marker.exists():
+            if not is_new and not self._is_own(dataset):
                 raise SundogError(
                     msg("the file system {dataset} exists already", dataset=dataset),
                     msg("if it is not in use, rename it; correct /etc/vfstab in each boot environment that mounts it"),
                 )
             write_atomically(str(self._marker), dataset.encode())
             if is_new:
-                self._call(zfs.ZFS, "create", "-o", "mountpoint=legacy", "-o", f"reservation={RESERVATION}", dataset)
+                options = ("-o", "mountpoint=legacy", "-o", f"reservation={RESERVATION}", "-o", f"{PROPERTY}=on")
+                self._call(zfs.ZFS, "create", *options, dataset)
             try:
                 self._update_copy(dataset)
             except OSError:
@@ -99,6 +102,11 @@ class StateMove:
                     self._call(UMOUNT, str(self._copy))
                     self._call(zfs.ZFS, "destroy", dataset)
                 raise
+
+    def _is_own(self, dataset: str) -> bool:
+        """Return whether an interrupted move has created the file system. The copy deletes all other files in it."""
+        query = ("get", "-H", "-s", "local", "-o", "name", PROPERTY, dataset)
+        return self._marker.exists() and self._call(zfs.ZFS, *query) == dataset
 
     def finish_move(self) -> None:
         """Finish a move that is requested or committed. The caller holds the coordinator's lock.
