@@ -3,12 +3,14 @@
 Never pass text of a zone or of an application's user: the result would confirm a guess (_secret_scope.py).
 """
 
-from typing import Iterable, Union
+from typing import TYPE_CHECKING, Iterable, Union
 
 from sundog.system._known_secrets import quote_safely
 from sundog.system._secret_scope import all_secrets
-from sundog.system.run import CommandResult
 from sundog.text import DEFAULT_LIMIT
+
+if TYPE_CHECKING:
+    from sundog.system.run import CommandResult
 
 
 def quote_trusted(output: Union[str, bytes], limit: int = DEFAULT_LIMIT, secrets: Iterable[str] = ()) -> str:
@@ -16,6 +18,6 @@ def quote_trusted(output: Union[str, bytes], limit: int = DEFAULT_LIMIT, secrets
         return quote_safely(output, limit, secrets)
 
 
-def quote_trusted_last_line(result: CommandResult) -> str:
+def quote_trusted_last_line(result: "CommandResult") -> str:
     with all_secrets():
         return result.last_line
