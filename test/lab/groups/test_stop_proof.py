@@ -8,20 +8,20 @@ from lab.serving_site import NODES, ServingSite, write_lab_files
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400), pytest.mark.xdist_group("stop-proof")]
-NET = 211
+NET = 212
 FLAGS = "/var/run/flags"
 #: `sh /opt/address add|delete NAME NUMBER`
 ADDRESS = f"""ipadm delete-addr net0/$2 2> /dev/null
 [ $1 = delete ] || ipadm create-addr -t -T static -a 10.{NET}.0.$3/24 net0/$2
 """
-APP_START = "sh /opt/address add app 111\nsleep 7003 &\n"
+APP_START = "sh /opt/address add app 111\n/usr/bin/sleep 7003 &\n"
 APP_STOP = f"""[ ! -e {FLAGS}/refuse ] || exit 1
 while [ -e {FLAGS}/hang ] && pgrep -f 'sleep [7]003'; do sleep 1; done
 sh /opt/address delete app
 """
 SETUP = f"""[ $1 = start ] || exec sh /opt/address delete $2
 sh /opt/address add $2 112
-[ ! -e {FLAGS}/slow ] || sleep 40
+[ ! -e {FLAGS}/slow ] || /usr/bin/sleep 60
 [ ! -e {FLAGS}/fail ] || exit 95
 """
 MANIFEST = """<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bundle.dtd.1'>
@@ -88,6 +88,7 @@ def test_stop_script_that_times_out_halfway_runs_to_its_end_after_the_kill(site)
     site.sh(here, f"touch {FLAGS}/hang")
     assert move(site, "app", other) == 0
     assert_online_only_on(site, "app", other)
+    assert site.journal("STOP-FORCED")
 
 
 def test_stop_script_that_fails_again_after_the_kill_aborts_the_move(site):

@@ -1,0 +1,120 @@
+"""The guards against a stop that is reported without proof, or forced further than it must be."""
+
+from mutants.mutant import Mutant
+
+MUTANTS = (
+    Mutant(
+        "daemon/groups/layered_stop",
+        "self._ladder.require_proof(unit)",
+        "pass",
+        "scenarios/test_stop_proof.py::test_forced_move_without_proof_waits_for_the_end_of_the_boot",
+    ),
+    Mutant(
+        "daemon/groups/_stop_ladder",
+        "if result.ok and self._lacks_proof(unit):",
+        "if False:",
+        "scenarios/test_stop_proof.py::test_planned_move_without_proof_is_aborted_before_the_pool_stops",
+    ),
+    Mutant(
+        "daemon/groups/_stop_ladder",
+        "unit in self._leaving",
+        "True",
+        "scenarios/test_stop_proof.py::test_restart_on_the_same_host_needs_no_proof",
+    ),
+    Mutant(
+        "daemon/groups/_stop_ladder",
+        "bool(zone) and any(",
+        "bool(zone) or any(",
+        "scenarios/test_stop_proof.py::test_restart_in_a_zone_that_keeps_running_repeats_the_stop_before_the_start",
+    ),
+    Mutant(
+        "daemon/groups/_stop_ladder",
+        'if trait(resource.type, "RECOVERS_AT_START"):',
+        "if False:",
+        "scenarios/test_stop_proof.py::test_failover_waits_for_the_recovery_of_a_database",
+    ),
+    Mutant(
+        "daemon/groups/_stop_ladder",
+        "self._units.is_node_leaving",
+        "False",
+        "scenarios/test_stop_proof.py::test_request_or_shutdown_ends_that_wait",
+    ),
+    Mutant(
+        "daemon/groups/_stop_ladder",
+        "self._must_finish and not failure.final",
+        "not failure.final",
+        "scenarios/test_stop_ladder.py::test_planned_move_ends_no_holder_that_appears_during_it",
+    ),
+    Mutant(
+        "daemon/groups/_stop_ladder",
+        "if storage and is_rest_down",
+        "if storage",
+        "scenarios/test_stop_ladder.py::test_holders_refuse_a_planned_move_and_are_ended_last_in_a_forced_one",
+    ),
+    Mutant(
+        "daemon/groups/_operations",
+        "self._leaving = self.scope",
+        "pass",
+        "scenarios/test_stop_proof.py::test_restarted_coordinator_still_requires_the_proof",
+    ),
+    Mutant(
+        "daemon/groups/_operations",
+        "if unit not in units.adding",
+        "if False",
+        "scenarios/test_stop_proof.py::test_resource_without_proof_does_not_leave_its_group",
+    ),
+    Mutant(
+        "daemon/groups/_forced_stops",
+        "not await self._call(self._host.can_kill_start, group, resource)",
+        "False",
+        "scenarios/test_stop_proof.py::test_move_waits_for_the_start_of_a_transient_service",
+    ),
+    Mutant(
+        "daemon/groups/_stop_ladder",
+        "ends_with_zone=self._ends_with_zone(resource)",
+        "ends_with_zone=True",
+        "scenarios/test_stop_proof.py::test_stop_command_is_repeated_after_the_kill",
+    ),
+    Mutant(
+        "daemon/groups/_group_stop",
+        "if failure:",
+        "if False:",
+        "daemon/groups/test_group_stop.py::test_copy_that_survives_the_units_fails_the_stop",
+    ),
+    Mutant(
+        "daemon/groups/execution",
+        "and not is_confirming",
+        "",
+        "daemon/groups/test_group_stop.py::test_later_order_gets_its_own_confirmation_even_while_the_units_are_redefined",
+    ),
+    Mutant(
+        "daemon/groups/execution",
+        "self._stops[order.group].cancel()",
+        "pass",
+        "daemon/groups/test_group_stop.py::test_later_order_gets_its_own_confirmation_even_while_the_units_are_redefined",
+    ),
+    Mutant(
+        "resource/parts/_start_marker",
+        "if not is_starting:",
+        "if True:",
+        "resource/test_start_marker.py::test_stop_beside_a_running_start_proves_nothing",
+    ),
+    Mutant(
+        "resource/exec",
+        "StartMarker(fmri).adopt()",
+        "pass",
+        "resource/test_start_marker.py::test_resource_that_an_earlier_release_has_started_gets_its_marker_once",
+    ),
+    Mutant(
+        "resource/service",
+        "if is_transient:",
+        "if False:",
+        "resource/test_abandoned_service.py::test_transient_service_whose_stop_method_fails_stays_in_maintenance",
+    ),
+    Mutant(
+        "resource/service",
+        "_await_method(host, params, instance).state",
+        "instance.state",
+        "resource/test_abandoned_service.py::test_stop_waits_for_a_start_and_runs_the_stop_method_if_that_start_fails",
+    ),
+)
