@@ -9,11 +9,14 @@ from sundog.errors import ConfigProblem
 from sundog.messages import msg
 from sundog.solaris import smf
 from sundog.solaris.host import Host
+from sundog.system import host_speed
 from sundog.system.run import CommandFailed
 
 ENV = "/usr/bin/env"
 SHELL = "/sbin/sh"
 _TOKEN = re.compile(r"%(?:\{([^}]*?)([,:]?)\}|(.))")
+#: The shell still expands variables and patterns in a token's value (expand.c, quote_for_shell).
+_ESCAPED = re.compile(r"""[ \t\n"&'();<>\\^`|]""")
 #: svc.startd carries these methods out itself. They undo nothing but processes.
 _BUILT_IN = (":true", ":kill")
 
@@ -74,15 +77,39 @@ class StopMethod:
         if letter:
             service, _, instance = self._fmri.removeprefix("svc:/").rpartition(":")
             words = {"%": "%", "f": self._fmri, "i": instance, "m": "stop", "r": "svc.startd", "s": service}
-            return words.get(letter, token.group())
+            if letter not in words:
+                raise self._refuse_token(token.group())
+            return words[letter]
         fmri, _, name = name.rpartition("/:properties/")
-        values = self._read_values(name if "/" in name else f"application/{name}", fmri)
-        return (separator or " ").join(re.sub(r"[^\w/.:,=@+-]", r"\\\g<0>", value) for value in values)
+        name = name if "/" in name else f"application/{name}"
+        values = self._query(name, fmri or self._fmri)
+        if values is None:
+            values = self._query(name, fmri or self._fmri, "-c")
+        # Without a contract, `smf_kill_contract $2 9 1` would signal contract 9.
+        if values is None or (name == "restarter/contract" and not values):
+            raise self._refuse_token(token.group())
+        return (separator or " ").join(_ESCAPED.sub(r"\\\g<0>", value) for value in values)
+
+    def _refuse_token(self, token: str) -> ConfigProblem:
+        return ConfigProblem(
+            msg("{token} in the stop method of {service} has no value", token=token, service=self._fmri),
+            f"svcprop -p stop/exec {self._fmri}",
+        )
 
     def _read_context(self, key: str) -> list[str]:
         """Return the values of a property of the method's context, or nothing if it has its default."""
         values = self._read_values(f"stop/{key}") or self._read_values(f"method_context/{key}")
         return [] if values == [":default"] else values
 
-    def _read_values(self, name: str, fmri: str = "") -> list[str]:
-        return shlex.split(smf.read_property(self._host.run, fmri or self._fmri, name))
+    def _read_values(self, name: str) -> list[str]:
+        return self._query(name, self._fmri) or []
+
+    def _query(self, name: str, fmri: str, *options: str) -> Optional[list[str]]:
+        """Return a property's values, or None if it does not exist. The last value may end with an escaped space."""
+        argv = [smf.SVCPROP, *options, "-p", name, fmri]
+        result = self._host.run(argv, timeout_s=host_speed.scale(smf.COMMAND_TIMEOUT_S))
+        if result.ok:
+            return shlex.split(result.out)
+        if smf.is_missing_property(result):
+            return None
+        raise CommandFailed(result)

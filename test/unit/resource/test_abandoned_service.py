@@ -7,7 +7,9 @@ import pytest
 
 from sundog.resource import service
 from sundog.solaris import _stop_method, smf
+from sundog.system.run import CommandResult
 from unit.resource.test_types import HTTP, NOTHING, SERVICE, host, svcs
+from unit.scripted import Script
 
 DISABLE = f"svcadm disable -t {HTTP}"
 
@@ -17,10 +19,20 @@ def properties(monkeypatch):
     """The service's properties, each with a list of values."""
     values = {"startd/duration": ["transient"], "stop/timeout_seconds": ["18446744073709551615"]}
 
-    def read_property(run, fmri, name, current=False):
-        return " ".join(re.sub(r"""[;&()|^<> \\"'`]""", r"\\\g<0>", value) for value in values.get(name, ()))
+    scripted = Script.__call__
 
-    monkeypatch.setattr(smf, "read_property", read_property)
+    def svcprop(argv, timeout_s):
+        """A name that begins with "new " is a property that no refresh has put into the running snapshot."""
+        found = values.get(argv[-2], values.get(f"new {argv[-2]}") if "-c" in argv else None)
+        if found is None:
+            return CommandResult(argv, 1, "", "svcprop: Couldn't find property", False, 0.0)
+        words = [re.sub(r"""[;&()|^<>\n \t\\"'`]""", r"\\\g<0>", value) or '""' for value in found]
+        return CommandResult(argv, 0, " ".join(words) + "\n", "", False, 0.0)
+
+    def run(script, argv, **options):
+        return svcprop(argv, **options) if argv[0] == smf.SVCPROP else scripted(script, argv, **options)
+
+    monkeypatch.setattr(Script, "__call__", run)
     monkeypatch.setattr(_stop_method, "SHELL", "/bin/sh")
     monkeypatch.setattr(service, "POLL_INTERVALS_S", (0.0,))
     return values
@@ -72,3 +84,26 @@ def test_start_of_a_transient_service_is_not_killed(properties):
     assert not service.can_kill_start(make_host()[0], SERVICE)
     del properties["startd/duration"]
     assert service.can_kill_start(make_host()[0], SERVICE)
+
+
+def test_tokens_are_expanded_as_by_svc_startd(properties, tmp_path):
+    (tmp_path / "a.pid").touch()
+    properties["stop/exec"] = ['/bin/echo %{files} "%{label}" %{none}%{empty} %{late} > said ']
+    properties["application/files"] = ["$PREFIX*.pid"]
+    properties["application/label"] = ["[1]"]
+    properties["application/none"] = []
+    properties["application/empty"] = [""]
+    properties["new application/late"] = ["unrefreshed"]
+    properties["stop/environment"] = ["PREFIX=a"]
+    properties["stop/working_directory"] = [str(tmp_path)]
+    service.stop(make_host()[0], SERVICE)
+    assert (tmp_path / "said").read_text() == "a.pid [1] unrefreshed\n"
+
+
+@pytest.mark.parametrize("token", ["%{config/missing}", "%{restarter/contract}", "%x", "%{open"])
+def test_stop_method_never_runs_without_the_value_of_a_token(properties, tmp_path, token):
+    properties["stop/exec"] = [f"/bin/touch {tmp_path}/ran{token}"]
+    properties["restarter/contract"] = []
+    with pytest.raises(service.ServiceFailed):
+        service.stop(make_host()[0], SERVICE)
+    assert not os.listdir(tmp_path)
