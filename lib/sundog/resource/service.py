@@ -44,6 +44,8 @@ DEPENDENCY_CHECK_S = 10.0
 _REPEATED_STARTS_S = 10.0
 #: The longest wait for a stop method whose result does not decide the stop.
 _OPTIONAL_METHOD_S = 60.0
+#: From SIGTERM to SIGKILL, for the processes that a disabled service has left.
+_LEFTOVER_EXIT_S = 10.0
 POLL_INTERVALS_S = (0.02, 0.05, 0.1, 0.2)
 RUNNING_STATES = (smf.ONLINE, smf.DEGRADED)
 SERVICE_INSTANCES = "svc:/system/sundog/resource/service:*"
@@ -173,6 +175,19 @@ def stop(host: Host, params: Params) -> None:
         _stop_in_zone(host, params, params.zone)
     else:
         _disable(host, params)
+        _end_leftovers(host, params)
+
+
+def _end_leftovers(host: Host, params: Params) -> None:
+    """End the processes of a disabled service. Its restarter ends only those of the contract that it still holds.
+
+    svc.startd abandons the contract of a failed start, and of a `child` service whose main process exits (restarter.c,
+    stop_instance). inetd leaves the servers of open connections running.
+    """
+    tracker = process_contracts.StartContractTracker()
+    if tracker.list_members(host.run, params.service) and not _is_transient(host, params):
+        now = time.monotonic()
+        tracker.terminate(host.run, params.service, now, now + _LEFTOVER_EXIT_S * host.stretch)
 
 
 def _stop_in_zone(host: Host, params: Params, zone: str) -> None:

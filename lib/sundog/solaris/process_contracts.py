@@ -186,6 +186,14 @@ class ContractTracker(ProcessTracker):
         continue_stopped(run, names)  # one ctstat for all services
 
 
+class StartContractTracker(ContractTracker):
+    """Sees only the contracts of start methods, and none that a service has created, such as for a login session."""
+
+    def list_members(self, run: Run, name: str) -> list[int]:
+        started = [contract for contract in list_contracts(run) if contract.method in ("start", "inetd_start")]
+        return [pid for contract in started if contract.belongs_to(name) for pid in contract.members]
+
+
 _TRACKER = ContractTracker()
 kill_all = _TRACKER.kill_all
 terminate = _TRACKER.terminate

@@ -24,17 +24,25 @@ sh /opt/address add $2 112
 [ ! -e {FLAGS}/slow ] || /usr/bin/sleep 60
 [ ! -e {FLAGS}/fail ] || exit 95
 """
+#: The first run exits, and leaves a worker.
+CHILD = "[ ! -e /var/run/child ] || exec sleep 7005\ntouch /var/run/child\nsleep 7004 &\n"
 MANIFEST = """<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bundle.dtd.1'>
 <service_bundle type='manifest' name='setup'><service name='site/setup' type='service' version='1'>
 <instance name='setup' enabled='false'>
 <exec_method type='method' name='start' timeout_seconds='120' exec='/usr/bin/sh /opt/setup %m %i'/>
 <exec_method type='method' name='stop' timeout_seconds='60' exec='/usr/bin/sh /opt/setup %m %i'/>
 <property_group name='startd' type='framework'><propval name='duration' type='astring' value='transient'/>
+</property_group></instance>
+<instance name='child' enabled='false'>
+<exec_method type='method' name='start' timeout_seconds='60' exec='/usr/bin/sh /opt/child'/>
+<exec_method type='method' name='stop' timeout_seconds='60' exec=':kill'/>
+<property_group name='startd' type='framework'><propval name='duration' type='astring' value='child'/>
 </property_group></instance></service></service_bundle>"""
 FILES = {
     "/opt/address": ADDRESS,
     "/opt/app-start": APP_START,
     "/opt/app-stop": APP_STOP,
+    "/opt/child": CHILD,
     "/opt/setup": SETUP,
     "/opt/setup.xml": MANIFEST,
 }
@@ -43,6 +51,7 @@ GROUPS = {
         "server": "type: exec, start: /usr/bin/sh /opt/app-start, stop: /usr/bin/sh /opt/app-stop, stop_timeout: 8s, "
         "probe: '/usr/bin/pgrep -f \"sleep [7]003\"'"
     },
+    "child": {"server": "type: service, fmri: 'svc:/site/setup:child'"},
     "setup": {"address": "type: service, fmri: 'svc:/site/setup:setup'"},
 }
 
@@ -115,3 +124,10 @@ def test_failed_start_of_a_transient_service_is_undone_by_its_stop_method(site):
         assert_online_only_on(site, "setup", here)
     finally:
         site.sh(here, "sundog group clear setup", check=False)
+
+
+def test_move_ends_the_worker_that_an_earlier_run_of_a_service_has_left(site):
+    here, other = site.places("child")
+    assert site.sh(here, "pgrep -f 'sleep [7]004'")
+    assert move(site, "child", other) == 0
+    assert not site.sh(here, "pgrep -f 'sleep [7]004'", check=False)

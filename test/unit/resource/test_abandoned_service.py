@@ -2,6 +2,8 @@
 
 import os
 import re
+import signal
+import subprocess
 
 import pytest
 
@@ -9,7 +11,7 @@ from sundog.resource import service
 from sundog.solaris import _stop_method, smf
 from sundog.system.run import CommandResult
 from unit.resource.test_types import HTTP, NOTHING, SERVICE, host, svcs
-from unit.scripted import Script
+from unit.scripted import Script, contract
 
 DISABLE = f"svcadm disable -t {HTTP}"
 
@@ -107,3 +109,27 @@ def test_stop_method_never_runs_without_the_value_of_a_token(properties, tmp_pat
     with pytest.raises(service.ServiceFailed):
         service.stop(make_host()[0], SERVICE)
     assert not os.listdir(tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("state", "duration", "method", "is_ended"),
+    [
+        ("online", "child", "start", True),
+        ("disabled", "contract", "start", True),
+        ("online", "", "inetd_start", True),
+        ("online", "contract", "", False),  # a login session
+        ("online", "transient", "start", False),
+    ],
+)
+def test_stop_ends_the_processes_of_abandoned_contracts(properties, monkeypatch, state, duration, method, is_ended):
+    properties["startd/duration"] = [duration]
+    with subprocess.Popen(["sleep", "60"]) as worker:
+        monkeypatch.setattr("sundog.platforms.processes.wait_for_exit", lambda pids, deadline: worker.wait(30))
+        listing = contract(70, HTTP, worker.pid).replace(" start\n", f" {method}\n")
+        try:
+            service.stop(
+                host(svcs=[svcs(state), svcs("disabled")], svcadm=NOTHING, ctstat=(0, listing, ""))[0], SERVICE
+            )
+            assert worker.poll() == (-signal.SIGTERM if is_ended else None)
+        finally:
+            worker.kill()
