@@ -246,7 +246,7 @@ def _stop_abandoned(host: Host, params: Params) -> None:
         if method.is_program:
             method.run((TRANSITION_TIMEOUT_S if is_transient else _OPTIONAL_METHOD_S) * host.stretch)
     except SundogError as error:
-        if is_transient:
+        if is_transient and (not isinstance(error, ConfigProblem) or _has_run_start(host, params)):
             raise ServiceFailed(
                 msg(
                     "service {service} is in maintenance, and did not stop: {error}",
@@ -259,6 +259,12 @@ def _stop_abandoned(host: Host, params: Params) -> None:
             ) from error
         log(f"sundog: {error.what}")
     _kill_members(host, params)
+
+
+def _has_run_start(host: Host, params: Params) -> bool:
+    """Return whether a start method has run since the boot. None does if its user or a token's property is missing."""
+    names = ("restarter/start_pid", "restarter/start_method_timestamp")
+    return any(smf.read_property(host.run, params.service, name) for name in names)
 
 
 def _is_transient(host: Host, params: Params) -> bool:

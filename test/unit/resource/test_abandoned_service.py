@@ -19,7 +19,11 @@ DISABLE = f"svcadm disable -t {HTTP}"
 @pytest.fixture
 def properties(monkeypatch):
     """The service's properties, each with a list of values."""
-    values = {"startd/duration": ["transient"], "stop/timeout_seconds": ["18446744073709551615"]}
+    values = {
+        "restarter/start_pid": ["700"],
+        "startd/duration": ["transient"],
+        "stop/timeout_seconds": ["18446744073709551615"],
+    }
 
     scripted = Script.__call__
 
@@ -133,3 +137,11 @@ def test_stop_ends_the_processes_of_abandoned_contracts(properties, monkeypatch,
             assert worker.poll() == (-signal.SIGTERM if is_ended else None)
         finally:
             worker.kill()
+
+
+def test_stop_method_that_cannot_run_is_not_needed_if_no_start_method_has_run(properties):
+    properties.update({"stop/exec": ["/bin/true"], "method_context/user": ["nosuchuser"]})
+    del properties["restarter/start_pid"]
+    here, script = make_host()
+    service.stop(here, SERVICE)
+    assert DISABLE in script.asked
