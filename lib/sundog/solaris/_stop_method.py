@@ -1,8 +1,10 @@
 """Runs the stop method of a service in maintenance, which svc.startd never does (smf_method(7))."""
 
+import grp
 import pwd
 import re
 import shlex
+import sys
 from typing import Optional
 
 from sundog.errors import ConfigProblem
@@ -11,6 +13,7 @@ from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.system import host_speed
 from sundog.system.run import CommandFailed
+from sundog.system.run_as_user import LOGIN_SCRIPT
 
 ENV = "/usr/bin/env"
 SHELL = "/sbin/sh"
@@ -34,7 +37,7 @@ class StopMethod:
         return bool(self._command) and not self._command.startswith(_BUILT_IN)
 
     def run(self, longest_s: float) -> None:
-        """Run the method with its own user, variables, directory and timeout, but for at most `longest_s`."""
+        """Run the method with its own credentials, variables, directory and timeout, but for at most `longest_s`."""
         user = self._find_user()
         directory = "".join(self._read_context("working_directory"))
         if directory in ("", ":home"):
@@ -49,22 +52,38 @@ class StopMethod:
         line = f"cd {shlex.quote(directory)} && exec {_TOKEN.sub(self._expand_token, self._command)}"
         # A timeout of 0, or of -1 as an unsigned number, means none.
         timeout_s = min(int("".join(self._read_values("stop/timeout_seconds")) or 0) or longest_s, longest_s)
-        result = self._host.run_as(user, [ENV, *variables, SHELL, "-c", line], timeout_s=timeout_s)
+        switch = [sys.executable, "-IS", LOGIN_SCRIPT, self._describe_credentials(user), "-"] if user else []
+        result = self._host.run_as(None, [*switch, ENV, *variables, SHELL, "-c", line], timeout_s=timeout_s)
         if not result.ok:
             # The variables may contain secrets.
             raise CommandFailed(result._replace(argv=tuple(self._command.split()[:1])))
 
     def _find_user(self) -> Optional[pwd.struct_passwd]:
-        """Return the method's user, or None for root. The method never gets more privileges than SMF would give it."""
+        """Return the method's user, or None if its context has no credentials."""
+        if self._read_context("use_profile") == ["true"]:
+            raise self._refuse_context()
+        if not any(map(self._read_context, ("user", "group", "supp_groups", "privileges", "limit_privileges"))):
+            return None
         name = "".join(self._read_context("user"))
         try:
-            user = pwd.getpwuid(int(name)) if name.isdigit() else pwd.getpwnam(name or "root")
+            return pwd.getpwuid(int(name)) if name.isdigit() else pwd.getpwnam(name or "root")
         except KeyError:
             raise self._refuse_context() from None
-        is_limited = any(self._read_context(key) not in ([], ["all"]) for key in ("privileges", "limit_privileges"))
-        if self._read_context("use_profile") == ["true"] or (is_limited and user.pw_uid == 0):
+
+    def _describe_credentials(self, user: pwd.struct_passwd) -> str:
+        """Return the first argument of system/login.py. With fewer privileges, a script may exit with 0 in vain."""
+        gid = self._read_gids("group") or str(user.pw_gid)
+        privileges = ["".join(self._read_context(key)) for key in ("privileges", "limit_privileges")]
+        if ":" in "".join(privileges):  # an extended policy of Solaris, which setppriv(2) does not take
             raise self._refuse_context()
-        return user if user.pw_uid else None
+        return ":".join([user.pw_name, gid, self._read_gids("supp_groups"), *privileges])
+
+    def _read_gids(self, key: str) -> str:
+        names = " ".join(self._read_context(key)).replace(",", " ").split()
+        try:
+            return ",".join(name if name.isdigit() else str(grp.getgrnam(name).gr_gid) for name in names)
+        except KeyError:
+            raise self._refuse_context() from None
 
     def _refuse_context(self) -> ConfigProblem:
         return ConfigProblem(

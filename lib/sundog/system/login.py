@@ -1,6 +1,9 @@
 """Switches to a user as a login does, then executes a command.
 
 Usage: python -IS login.py USER LC_CTYPE=VALUE|- PROGRAM [ARGUMENT…]
+       python -IS login.py USER:GID:GID,…:PRIVILEGES:LIMIT - PROGRAM [ARGUMENT…]
+
+The second form takes the credentials of an SMF method's context instead of those of a login.
 
 pam_setcred(3PAM) puts the process into the user's default project, with its resource controls, and sets the user's
 default and limit privileges (pam_unix_cred(7)). su(8) does that too, but it runs the user's login shell, which may be
@@ -31,6 +34,7 @@ _SUCCESS = 0
 _CONV_ERR = 6
 _ERROR_MSG = 3
 _TEXT_INFO = 4
+_PRIV_SET = 2
 
 
 class _Message(ctypes.Structure):
@@ -82,6 +86,31 @@ def switch_user(user: str) -> None:
     os.setuid(entry.pw_uid)
 
 
+def _enter_context(user: str, gid: str, groups: str, privileges: str, limit: str) -> None:
+    """Take on a method's credentials in the order of svc.startd (librestart.c, restarter_set_method_context)."""
+    uid = pwd.getpwnam(user).pw_uid
+    os.setgid(int(gid))
+    if groups:
+        os.setgroups([int(group) for group in groups.split(",")])
+    else:
+        os.initgroups(user, int(gid))
+    if privileges or limit:
+        _set_privileges(b"Limit", limit or "zone")  # the process now keeps its privileges when its uid changes
+    if privileges:
+        _set_privileges(b"Inheritable", privileges)
+    os.setuid(uid)
+    if privileges:
+        _set_privileges(b"Permitted", privileges)
+
+
+def _set_privileges(which: bytes, names: str) -> None:
+    libc = ctypes.CDLL("libc.so.1", use_errno=True)
+    libc.priv_str_to_set.restype = ctypes.c_void_p
+    privileges = libc.priv_str_to_set(os.fsencode(names), b",", None)
+    if not privileges or libc.setppriv(_PRIV_SET, which, ctypes.c_void_p(privileges)):
+        raise OSError(ctypes.get_errno(), f"cannot set the privileges {names}")
+
+
 def undo_python_startup(locale: str) -> None:
     """Undo what Python does at startup: it ignores two signals, and sets LC_CTYPE in the C locale (PEP 538)."""
     for number in (_signal.SIGPIPE, _signal.SIGXFSZ):
@@ -94,8 +123,12 @@ def undo_python_startup(locale: str) -> None:
 
 def main(arguments: Sequence[str]) -> int:
     user, locale, *argv = arguments
+    user, *context = user.split(":")
     try:
-        switch_user(user)
+        if context:
+            _enter_context(user, *context)
+        else:
+            switch_user(user)
         undo_python_startup(locale)
         os.execv(argv[0], argv)
     except (CredentialsRefused, OSError, KeyError) as error:

@@ -4,11 +4,13 @@ import os
 import re
 import signal
 import subprocess
+from unittest.mock import Mock, call
 
 import pytest
 
 from sundog.resource import service
 from sundog.solaris import _stop_method, smf
+from sundog.system import login
 from sundog.system.run import CommandResult
 from unit.resource.test_types import HTTP, NOTHING, SERVICE, host, svcs
 from unit.scripted import Script, contract
@@ -145,3 +147,30 @@ def test_stop_method_that_cannot_run_is_not_needed_if_no_start_method_has_run(pr
     here, script = make_host()
     service.stop(here, SERVICE)
     assert DISABLE in script.asked
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can change its credentials")
+def test_stop_method_runs_with_the_groups_of_its_context(properties):
+    properties["stop/exec"] = ['/usr/bin/test "$(id -un) $(id -G)" = "nobody 71 0 72"']
+    context = {"user": "nobody", "group": "71", "supp_groups": "root, 72", "working_directory": "/"}
+    properties.update({f"method_context/{key}": [value] for key, value in context.items()})
+    service.stop(make_host()[0], SERVICE)
+
+
+def test_stop_method_runs_with_the_privileges_of_its_context(properties, monkeypatch):
+    properties.update({"stop/exec": ["/bin/true"], "stop/user": ["root"], "stop/privileges": ["basic,sys_devices"]})
+    system = Mock(fsencode=os.fsencode, **{"setppriv.return_value": 0})
+    system.priv_str_to_set = lambda names, separator, end: names
+    monkeypatch.setattr(login, "os", system)
+    monkeypatch.setattr(login, "ctypes", Mock(CDLL=lambda name, use_errno: system, c_void_p=bytes))
+    monkeypatch.setattr(login, "undo_python_startup", Mock())
+    here, _ = make_host()
+    here.run_as = Mock()
+    service.stop(here, SERVICE)
+    login.main(here.run_as.call_args.args[1][3:])
+    assert system.mock_calls[-5:-1] == [
+        call.setppriv(2, b"Limit", b"zone"),
+        call.setppriv(2, b"Inheritable", b"basic,sys_devices"),
+        call.setuid(0),
+        call.setppriv(2, b"Permitted", b"basic,sys_devices"),
+    ]
