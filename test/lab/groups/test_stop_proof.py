@@ -11,8 +11,11 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(400), pytest.mark.xdist_group
 NET = 212
 FLAGS = "/var/run/flags"
 #: `sh /opt/address add|delete NAME NUMBER`
-ADDRESS = f"""ipadm delete-addr net0/$2 2> /dev/null
-[ $1 = delete ] || ipadm create-addr -t -T static -a 10.{NET}.0.$3/24 net0/$2
+ADDRESS = f"""if ipadm show-addr net0/$2; then
+    [ $1 = add ] || ipadm delete-addr net0/$2
+else
+    [ $1 = delete ] || ipadm create-addr -t -T static -a 10.{NET}.0.$3/24 net0/$2
+fi
 """
 APP_START = "sh /opt/address add app 111\n/usr/bin/sleep 7003 &\n"
 APP_STOP = f"""[ ! -e {FLAGS}/refuse ] || exit 1
