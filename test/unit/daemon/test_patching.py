@@ -9,6 +9,7 @@ from sundog.cli import main as cli
 from sundog.core.group.readiness import WARNING, Finding
 from sundog.core.ledger import formats
 from sundog.errors import SundogError
+from sundog.monitord.health_state import BAD, ProbeResult
 from virtual.cluster import run_cluster
 from virtual.shapes import DISK, build_nodes
 from virtual.two_sites import run_on_sites
@@ -560,5 +561,17 @@ def test_resumed_run_checks_again_before_it_reboots(tmp_path):
         assert len(reboots) == 1 and "quorum needs n2" in read_run(cluster).problem
         cluster.device("disk1").error = None
         await cluster.until(lambda: len(reboots) == 2, 120)
+
+    play(tmp_path, PAIR, scene)
+
+
+def test_standby_does_not_reboot_while_a_group_fails_its_checks(tmp_path):
+    async def scene(cluster):
+        cluster["n2"].smf.packages.update_s = 60
+        await start(cluster)
+        await reach(cluster, "n2", "update")
+        cluster["n1"].check_results["web.app"] = lambda: ProbeResult(BAD, "no reply")
+        await asyncio.sleep(100)
+        assert versions(cluster) == [1, 1] and "web" in read_run(cluster).problem
 
     play(tmp_path, PAIR, scene)

@@ -116,6 +116,18 @@ def test_service_manager_starts_no_second_server(tmp_path, event, is_reported):
     site.assert_waits_for_operator("app")
 
 
+@pytest.mark.parametrize("node", ["n1", "n2"])
+@scenario
+def test_restart_of_a_coordinator_starts_no_second_server(tmp_path, node):
+    site = Shop(tmp_path)
+    site.move("n2", "app")
+    site.until("the failure is reported", lambda: site.entry().is_unhealthy)
+    site[node].coordinator.kill()
+    site.start(node)
+    site.assert_waits_for_operator("app")
+    assert site.method_runs("n1", "db") == ["start"]
+
+
 @scenario
 def test_aborted_stop_starts_no_second_server(tmp_path):
     site = Shop(tmp_path)
