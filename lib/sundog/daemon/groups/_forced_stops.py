@@ -95,7 +95,11 @@ class ForcedStopper(DirectStopper):
             return
         await self._call(self._host.kill_unit, group, resource)
         await self._call(self._host.kill_other_processes, group, resource)
-        await self.stop_resource(group.name, resource.name)
+        try:
+            await self.stop_resource(group.name, resource.name)
+        except SundogError as error:
+            if isinstance(error, ProcessStuck) or not order.is_kill_enough:
+                raise
 
     async def _stop_without_holders(self, group: Group, resource: Resource) -> None:
         """End the resource's holders, and stop it. If that fails, unmount it by force. Raises SundogError."""

@@ -321,11 +321,17 @@ class Restart(Operation):
 class Change(Operation):
     """The stop of resources for a configuration change, a pause while their units are redefined, and their start."""
 
-    def __init__(self, units: PartialGroup, epoch: int, scope: tuple[Unit, ...], removed: Collection[str]) -> None:
+    def __init__(
+        self,
+        units: PartialGroup,
+        epoch: int,
+        scope: tuple[Unit, ...],
+        removed: Collection[str],
+        leaving: Collection[str],
+    ) -> None:
         super().__init__(units, epoch, scope)
         self.removed = removed
-        # Another group may take them over. One that never started is removed by the rollback of its own change.
-        self._leaving = tuple(unit for unit in units.list_units(removed) if unit not in units.adding)
+        self._leaving = units.list_units(leaving)
         self.will_pause = True  # false if another configuration has arrived during the stop
         self.pause_failure = ""
 

@@ -59,6 +59,7 @@ class ForcedStop(DirectStop):
     reason: str = ""
     ends_with_zone: bool = False
     is_repeated: bool = False
+    is_kill_enough: bool = False  # a server starts here again, and its new stop command will give the proof
 
 
 @dataclass(frozen=True)
@@ -230,6 +231,7 @@ class StopLadder:
             reason=failure.reason,
             ends_with_zone=self._ends_with_zone(resource),
             is_repeated=is_repeated,
+            is_kill_enough=resource.name in self._units.replaced_stops and unit not in self._leaving,
         )
 
     def _ends_with_zone(self, resource: Resource) -> bool:

@@ -7,13 +7,14 @@ The resources are stopped through their old units. `GroupRunner.reconfigure` sta
 import asyncio
 from typing import Callable, Collection, Mapping, NamedTuple, Optional, Sequence
 
-from sundog.config.model import Cluster
+from sundog.config.model import Cluster, Group, Resource
 from sundog.core.ledger.maintenance import MaintenanceRecords, find_suspension, suspended_parts
 from sundog.core.recovery.retries import pause_s
 from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.state_machine import ACTIVE, HELD, IDLE, PAUSED
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
+from sundog.resource import by_hook
 from sundog.system import host_speed
 
 _POLL_S = 0.02
@@ -36,6 +37,26 @@ class _FailedAttempt(NamedTuple):
     error: StopFailed
     failures: int  # since the last success
     retry_at: float
+
+
+def _list_start_commands(group: Group) -> set[str]:
+    return {command for resource in group.resources if (command := getattr(resource.params, "start", None))}
+
+
+def _list_replaced_stops(old: Group, new: Group) -> list[str]:
+    """Return the servers that keep their start command, but get another stop command or another timeout for it."""
+
+    def list_changed_keys(resource: Resource) -> set[str]:
+        params = (new.find_resource(resource.name) or resource).params
+        keys = ("start", "stop", "stop_timeout", "timeout")
+        return {key for key in keys if getattr(resource.params, key, None) != getattr(params, key, None)}
+
+    changes = {
+        resource.name: list_changed_keys(resource)
+        for resource in old.resources
+        if getattr(resource.params, "stop", None) and by_hook(resource.type, "can_die", resource.params)
+    }
+    return [name for name, keys in changes.items() if keys and "start" not in keys]
 
 
 class ResourcePauser:
@@ -86,11 +107,30 @@ class ResourcePauser:
         removed = set(names) - kept if all(map(track.has_resource, kept)) else set()  # otherwise they may be renamed
         await self._wait_until_settled(group)
         while track.phase in (ACTIVE, PAUSED) and not track.has_paused(names):
-            self._execution.pause(group, names, removed)
+            track.replaced_stops = () if new is None else _list_replaced_stops(track.group, new.groups[group])
+            self._execution.pause(group, names, removed, () if new is None else self._list_leaving(group, new))
             await self._wait_until_settled(group)
+            track.replaced_stops = ()
             if track.pause_failure:
                 return track.pause_failure
         return msg("it has failed on this host") if track.phase == HELD else ""
+
+    def _list_leaving(self, group: str, new: Cluster) -> list[str]:
+        """Return the resources whose stop must be proven now: they lose their unit, or another group takes them over.
+
+        One that has never started may just be removed, so that its change can be rolled back.
+        """
+        tracks = self._execution.tracks
+        staying = {resource.unit(group) for resource in new.groups[group].resources} | tracks[group].never_started
+        taken: set[str] = set()
+        for name in new.groups.keys() - {group}:
+            before = _list_start_commands(tracks[name].group) if name in tracks else set()
+            taken |= _list_start_commands(new.groups[name]) - before
+        return [
+            resource.name
+            for resource in tracks[group].group.resources
+            if resource.unit(group) not in staying or getattr(resource.params, "start", None) in taken
+        ]
 
     async def _wait_until_settled(self, group: str) -> None:
         while not self._execution.is_settled(group):

@@ -244,13 +244,15 @@ class GroupRunner:
         self.variables.record_restart(group, codes.ONLINE_REQUESTED)
         self.carry_out(self.tracks[group], self.tracks[group].start_withheld(epoch, resource))
 
-    def pause(self, group: str, resources: Sequence[str], removed: Collection[str] = ()) -> None:
+    def pause(
+        self, group: str, resources: Sequence[str], removed: Collection[str] = (), leaving: Collection[str] = ()
+    ) -> None:
         """Stop these resources of a running group. They start again with `resume` or `reconfigure`."""
         track = self.tracks[group]
         # The previous change may have ended with a method's outcome, which no poll has followed yet.
         self.carry_out(track, track.finish_additions())
         self.variables.record_restart(group, RECONFIGURED)
-        self.stop_first_layer(track, track.pause(resources, removed))
+        self.stop_first_layer(track, track.pause(resources, removed, leaving))
 
     def resume(self, group: str) -> None:
         self.carry_out(self.tracks[group], self.tracks[group].resume())

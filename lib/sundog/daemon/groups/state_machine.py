@@ -52,6 +52,7 @@ class GroupStateMachine(PartialGroup):
         self.activation: Optional[events.Activated] = None
         self.pause_failure = ""
         self._change: Optional[Change] = None
+        self.never_started: set[Unit] = set()  # added by a change, and no start has succeeded since
         self._was_graceful = False
         self._last_stop_epoch: Optional[int] = None  # a stop that its checks abort has not begun
         self._detached: list[Operation] = []  # earlier operations that a slow application holds up
@@ -305,14 +306,17 @@ class GroupStateMachine(PartialGroup):
         self.starts.withheld.pop(resource, None)
         return self._replace_operation(Restart(self, epoch, self.list_units([resource]), resource)).begin_return("")
 
-    def pause(self, resources: Collection[str], removed: Collection[str] = ()) -> tuple[Unit, ...]:
+    def pause(
+        self, resources: Collection[str], removed: Collection[str] = (), leaving: Collection[str] = ()
+    ) -> tuple[Unit, ...]:
         """Stop `resources` until `resume`, and return the units to stop first.
 
-        `resources` includes all dependents. The new configuration lacks those in `removed`.
+        `resources` includes all dependents. The new configuration lacks those in `removed`. Those in `leaving` need
+        the proof of their stop.
         """
         self.pause_failure = ""
         self.release(resources, resources)
-        self._change = Change(self, self.epoch, self.list_units(resources), removed)
+        self._change = Change(self, self.epoch, self.list_units(resources), removed, leaving)
         return self._replace_operation(self._change).begin_stop()
 
     def resume(self) -> list[GroupAction]:
@@ -327,6 +331,7 @@ class GroupStateMachine(PartialGroup):
         before = self.names
         old_units = self._units
         self._set_group(group)
+        self.never_started = {unit for unit in self.names if unit not in before or unit in self.never_started}
         if self._operation is not None and self.phase == PAUSED:
             untouched = set(old_units).difference(self._operation.scope)
             self._operation.scope = tuple(unit for unit in self._units if unit not in untouched)
@@ -426,6 +431,7 @@ class GroupStateMachine(PartialGroup):
             self.states[unit] = UnitStatus(RUNNING)
             self.enabling.discard(unit)
             self.commanded.discard(unit)
+            self.never_started.discard(unit)
         if ok and unit in self.names:  # a new group may start before its first poll
             self.starts.record_success([self.names[unit]])
         if ok and unit == self.group.unit and self.is_starting:
@@ -468,6 +474,7 @@ class GroupStateMachine(PartialGroup):
         self._update_states(now, states)
         self._polled_at = now
         self.unaccepted &= self.enabling
+        self.never_started = {unit for unit in self.never_started if self.states[unit].state != RUNNING}
         self.reported_failures.intersection_update(self.failed_units())
         actions = self._poll_detached(now) + self._poll_commands(now)
         if self._operation is not None:
