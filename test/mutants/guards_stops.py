@@ -107,7 +107,7 @@ MUTANTS = (
     ),
     Mutant(
         "resource/service",
-        "if is_transient:",
+        "if is_transient and (not isinstance(error, ConfigProblem) or _has_run_start(host, params)):",
         "if False:",
         "resource/test_abandoned_service.py::test_transient_service_whose_stop_method_fails_stays_in_maintenance",
     ),
