@@ -59,8 +59,26 @@ MUTANTS = (
     ),
     Mutant(
         "daemon/groups/_operations",
-        "if unit not in units.adding",
-        "if False",
+        "units.outcomes.unreached = set(units.names)",
+        "pass",
+        "scenarios/test_stop_proof.py::test_stop_command_that_hangs_costs_the_host_only_if_its_start_has_run",
+    ),
+    Mutant(
+        "daemon/groups/config_change_stops",
+        "| tracks[group].never_started",
+        "",
+        "scenarios/test_change_proof.py::test_change_is_rolled_back_although_its_new_resource_neither_starts_nor_stops",
+    ),
+    Mutant(
+        "daemon/groups/config_change_stops",
+        "in taken",
+        "in ()",
+        "scenarios/test_change_proof.py::test_added_resource_that_failed_halfway_does_not_move_to_another_group",
+    ),
+    Mutant(
+        "daemon/groups/_operations",
+        "units.list_units(leaving)",
+        "()",
         "scenarios/test_stop_proof.py::test_resource_without_proof_does_not_leave_its_group",
     ),
     Mutant(

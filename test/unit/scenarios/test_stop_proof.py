@@ -186,3 +186,16 @@ def test_requested_move_interrupts_the_recovery_of_a_database(play):
         await cluster.until(lambda: cluster.is_online("web", "n2"), 45)
 
     play(scene)
+
+
+@pytest.mark.parametrize("failing", ["data", "app"])
+def test_stop_command_that_hangs_costs_the_host_only_if_its_start_has_run(play, failing):
+    async def scene(cluster, owner):
+        target = cluster["n2"]
+        target.resource("web", failing).start_error = "status 1"
+        target.resource("web", "app").stop_hangs = True
+        await owner.sundog("group", "move", "web", "--no-wait")
+        await cluster.until(lambda: count_stops(target, "app") and cluster.is_online("web", "n1"), 90)
+        assert bool(target.resets) == (failing == "app")
+
+    play(scene)

@@ -211,6 +211,7 @@ class Start(Operation):
         must_wait = is_down and (is_unknown or bool(units.list_pending_services()))
         if previous_phase == IDLE:
             units.outcomes.permitted = set()
+            units.outcomes.unreached = set(units.names)
         units.outcomes.refusals = {}
         units.forget_absent()
         self.step = StartStep(units, self.epoch, self.scope, units.failed_units() if previous_phase == HELD else ())

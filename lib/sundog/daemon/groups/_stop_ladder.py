@@ -59,7 +59,7 @@ class ForcedStop(DirectStop):
     reason: str = ""
     ends_with_zone: bool = False
     is_repeated: bool = False
-    is_kill_enough: bool = False  # a server starts here again, and its new stop command will give the proof
+    is_kill_enough: bool = False  # the repeated stop may fail
 
 
 @dataclass(frozen=True)
@@ -231,8 +231,14 @@ class StopLadder:
             reason=failure.reason,
             ends_with_zone=self._ends_with_zone(resource),
             is_repeated=is_repeated,
-            is_kill_enough=resource.name in self._units.replaced_stops and unit not in self._leaving,
+            is_kill_enough=self._is_kill_enough(unit),
         )
+
+    def _is_kill_enough(self, unit: Unit) -> bool:
+        """A stop command proves nothing new if its start has not run, or if its successor will give the proof."""
+        if unit in self._units.outcomes.unreached and getattr(self._resources[unit].params, "stop", None):
+            return True
+        return unit.resource in self._units.replaced_stops and unit not in self._leaving
 
     def _ends_with_zone(self, resource: Resource) -> bool:
         zone = find_zone(resource)
