@@ -183,8 +183,8 @@ def can_die(params: Params) -> bool:
 
 
 def outlives_processes(params: Params) -> bool:
-    """A stop command may also undo mounts, addresses or other services. In a zone, all those end with the zone."""
-    if params.stop is None or params.zone:
+    """A stop command may also undo mounts, addresses or other services."""
+    if params.stop is None:
         return False
     only_signals = _is_one_call(params.stop) and os.path.basename(program_name(params.stop)) in _SIGNAL_SENDERS
     return is_oneshot(params) or not only_signals
@@ -319,6 +319,8 @@ def _may_leave_effects(host: Host, params: Params) -> bool:
     """Return whether only the stop command could undo this start. One that cannot run at all sets nothing up."""
     if not outlives_processes(params):
         return False
+    if params.zone:
+        return True
     try:
         check_start(host, params, {})
     except ConfigProblem:
@@ -501,6 +503,7 @@ def _request_stop_in_zone(host: Host, params: Params, fmri: str, deadline: float
     """Like `_request_stop`. Nothing is left to stop if the zone has halted or rebooted, even during the request."""
     commands = _in_zone(host, params, fmri)
     if not commands.has_started():
+        StartMarker(fmri).remove()
         return
     if params.stop is None:
         with contextlib.suppress(SundogError):  # the host can still signal all processes

@@ -72,7 +72,7 @@ def test_stop_command_runs_as_its_user_although_the_name_service_has_failed(monk
         ({}, False),
         ({"stop": "/usr/bin/kill $(cat /var/run/app.pid) 2>&1"}, False),
         ({"stop": "/opt/pg/bin/pg_ctl -D /db stop"}, False),
-        ({"stop": "/opt/app/stop", "zone": "web"}, False),
+        ({"stop": "/opt/app/stop", "zone": "web"}, True),
         ({"stop": "/opt/app/stop"}, True),
         ({"stop": "/usr/bin/pkill app && umount /app"}, True),
         ({"stop": "/usr/bin/pkill app", "oneshot": "true"}, True),

@@ -199,3 +199,16 @@ def test_stop_command_that_hangs_costs_the_host_only_if_its_start_has_run(play, 
         assert bool(target.resets) == (failing == "app")
 
     play(scene)
+
+
+def test_resource_without_proof_leaves_its_zone_only_when_that_halts(play):
+    async def scene(cluster, owner):
+        store = owner.resource("web", "store")
+        store.step_faults.append(StepFault("stop", 1, FAILS))
+        source = cluster.source.partition("      store:")[0]
+        reply = await owner.ask(op="apply", source=source, files={}, stop=True)
+        assert count_stops(owner, "store") and store.has_started, reply
+        assert (await owner.sundog("group", "move", "web")).status == 0
+        assert not store.is_active and not owner.resets
+
+    play(scene)

@@ -141,7 +141,8 @@ class StopLadder:
             self.record_failure(unit, _describe_unproven(unit))
 
     def _lacks_proof(self, unit: Unit) -> bool:
-        return unit.resource in self._units.unproven and unit in self._leaving
+        is_due = unit.resource in self._units.unproven and unit in self._leaving
+        return is_due and not self._ends_with_zone(self._resources[unit])
 
     def record_hung_stops(self, now: float) -> None:
         units = self._units
