@@ -341,3 +341,29 @@ def test_start_that_leaves_no_process_needs_one_switchover_without_suspend(old: 
     old.until("the group has settled on n1", lambda: has_placeholder(old, "n1", "routed"))
     assert old.sh("n1", "cat /var/tmp/routed") == "add\n"
     assert old.sh("n3", "cat /var/tmp/routed") == "add\ndelete\n"
+
+
+ADDRESS_GROUPS = "".join(
+    f"\n  on-{node}: {{nodes: [{node}], resources: {{ip: {{type: floating-ip, address: 10.{NET}.0.11{node[1]}/24}}}}}}"
+    for node in ("n1", "n3")
+)
+
+
+@pytest.mark.parametrize("commit, more_groups", [(SIXTH, ADDRESS_GROUPS)], ids=["sixth"])
+def test_release_stops_nothing_while_versions_are_mixed(old: Site, tmp_path: Path) -> None:
+    def release(node: str, owner: str) -> str:
+        old.until("the group is online", lambda: Site(old.lab, NODES, f"on-{owner}").owner(node) == owner)
+        output = old.sh(node, f"sundog group remove on-{owner} --keep-running --yes 2>&1", check=False)
+        assert f"10.{NET}.0.11{owner[1]}/24" in old.sh(owner, "ipadm show-addr"), output
+        return output
+
+    package = tmp_path / "package"
+    image.install_product(package)
+    pid = old.pid("n3")
+    upgrade(old, "n3", package)
+    old.until("n3 is back", partial(has_new_coordinator, old, "n3", pid))
+    assert "earlier version" in release("n3", owner="n1")
+    assert "earlier version" in release("n1", owner="n3")
+    replace_package(old, "n1", package)  # the old coordinator now has the new methods
+    release("n2", owner="n1")
+    assert {"on-n1", "on-n3"} & old.status("n2")["groups"].keys() == {"on-n3"}
