@@ -165,4 +165,10 @@ MUTANTS = (
         "suspended",
         "scenarios/test_release.py::test_neighbours_keep_running_if_the_owner_restarts_after_it_has_dropped_a_unit",
     ),
+    Mutant(
+        "core/group/group_agent",
+        "has_shrunk = not lags and",
+        "has_shrunk =",
+        "daemon/test_release_guards.py::test_restarted_owner_completes_a_group_that_has_just_lost_a_resource",
+    ),
 )

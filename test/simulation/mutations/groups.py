@@ -6,7 +6,7 @@ MUTATIONS: tuple[Mutation, ...] = (
     *of("ledger/ledger", ("and self.boot_id == boot_id and", "and")),
     *of(
         "group/group_agent",
-        ("or self._cluster.groups[group].holds != entry.exclusive_resources:", ":"),
+        ("or (holds != entry.exclusive_resources and not has_shrunk):", ":"),
         ("if (lags and entry.changed) or", "if"),
         ("record.state in _ADOPTED_STATES and record.epoch < entry.epoch:", "False:"),
         (

@@ -7,11 +7,13 @@ from types import SimpleNamespace
 import pytest
 
 from sundog import method
+from sundog.core.group.group_agent import GroupAgent
 from sundog.core.lead import _releases
 from sundog.core.lead.operator_requests import apply_configuration
 from sundog.core.ledger import formats
 from sundog.core.ledger._release import GroupRelease, Release
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger, Member
+from sundog.core.messages.effects import Activate, Deactivate
 from sundog.core.messages.requests import ApplyConfiguration
 from sundog.core.vote.voter_changes import VoterPresence
 from sundog.daemon.config_changes._release import Releases
@@ -117,3 +119,13 @@ def test_nothing_is_skipped_after_the_release(tmp_path):
 def test_cut_line_releases_nothing(tmp_path):
     (tmp_path / RELEASE_HINT_FILE).write_text("web.ip\nweb.data")
     assert not Owner(tmp_path).skips()
+
+
+@pytest.mark.parametrize("lags, expected", [(False, Activate), (True, Deactivate)])
+def test_restarted_owner_completes_a_group_that_has_just_lost_a_resource(lags, expected):
+    group = SimpleNamespace(holds=("pool tank",), resources=())
+    cluster = SimpleNamespace(groups={"web": group}, timing=SimpleNamespace(timeout_s=5))
+    ledger = Ledger(groups={"web": GroupEntry(ONLINE, "n2", 1, "boot", exclusive_resources=("pool logs", "pool tank"))})
+    agent = GroupAgent("n2", "boot", cluster, sure=True)
+    agent.adopt({"web": "partial"}, ledger)
+    assert isinstance(agent.reconcile(ledger, may_start=True, lags=lags)[-1], expected)

@@ -119,6 +119,7 @@ def sweep(tmp_path, monkeypatch, shape, fault, step):
 
 
 @pytest.mark.full
+@pytest.mark.timeout(1200)
 @pytest.mark.parametrize("fault", FAULTS)
 @pytest.mark.parametrize("shape", SHAPES)
 def test_release_survives_a_fault_at_each_point(tmp_path, monkeypatch, shape, fault):

@@ -816,7 +816,10 @@ class GroupAgent:
             record.state == PARTIAL or (record.state == "stopped" and record.epoch != entry.epoch)
         ):
             return []
-        if (lags and entry.changed) or self._cluster.groups[group].holds != entry.exclusive_resources:
+        holds = self._cluster.groups[group].holds
+        # The ledger lists what a change has taken from a running group until the owner reports that group as online.
+        has_shrunk = not lags and entry.state == ONLINE and set(holds) < set(entry.exclusive_resources)
+        if (lags and entry.changed) or (holds != entry.exclusive_resources and not has_shrunk):
             # The active configuration defines this group differently. A group that is only assumed to be active would
             # also block the installation of that configuration, so it is failed and stopped.
             return (
