@@ -28,7 +28,7 @@ sh /opt/address add $2 112
 [ ! -e {FLAGS}/fail ] || exit 95
 """
 #: The first run exits, and leaves a worker.
-CHILD = "[ ! -e /var/run/child ] || exec sleep 7005\ntouch /var/run/child\nsleep 7004 &\n"
+CHILD = "[ ! -e /var/run/child ] || exec sleep 7005\ntouch /var/run/child\n/usr/bin/env sleep 7004 &\n"
 MANIFEST = """<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bundle.dtd.1'>
 <service_bundle type='manifest' name='setup'><service name='site/setup' type='service' version='1'>
 <instance name='setup' enabled='false'>
@@ -131,6 +131,6 @@ def test_failed_start_of_a_transient_service_is_undone_by_its_stop_method(site):
 
 def test_move_ends_the_worker_that_an_earlier_run_of_a_service_has_left(site):
     here, other = site.places("child")
-    assert site.sh(here, "pgrep -f 'sleep [7]004'")
+    assert "sleep 7004" in (processes := site.sh(here, "ps -e -o args")), processes
     assert move(site, "child", other) == 0
     assert not site.sh(here, "pgrep -f 'sleep [7]004'", check=False)
