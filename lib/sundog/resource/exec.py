@@ -27,7 +27,7 @@ from sundog.kinds import CommandAbsent, CommandRefused, CommandStatus, Condition
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
 from sundog.platforms.processes import StoppedProcesses, as_all_stopped, wait_for_exit
-from sundog.resource.parts import exec_environment, host_dependencies
+from sundog.resource.parts import _failed_stops, exec_environment, host_dependencies
 from sundog.resource.parts._start_marker import StartMarker
 from sundog.resource.parts.exec_shell import (
     SHELL,
@@ -556,6 +556,10 @@ def _request_stop(host: Host, params: Params, fmri: str, deadline: float) -> Non
             is_oneshot(params) and params.probe is not None and probe(host, params).condition is Condition.OFFLINE
         ):
             raise
+        if _is_exec_unit(fmri) and StartMarker(fmri).exists():
+            _failed_stops.record_failure(params.stop)
+    else:
+        _failed_stops.forget_failure(params.stop)
 
 
 def _has_lost_user(params: Params) -> bool:
@@ -803,7 +807,12 @@ def next_start(host: Host, params: Params, known: Mapping[str, str]) -> list[Pro
 
     commands = (params.start, params.stop, params.probe)
     locations = {programs.identity_key(one): programs.ON_HOST for one in programs.find_programs(commands)}
-    return preflight(host, params, {**known, **locations})
+    problems = preflight(host, params, {**known, **locations})
+    if params.stop is not None and outlives_processes(params) and _failed_stops.has_failed(params.stop):
+        what = msg("its stop command has failed when nothing ran, so a failover may reset the host or block the group")
+        remedy = msg("make the stop command exit with 0 when nothing is left to stop")
+        problems.append(CodedProblem("stop-command-failed", what, remedy))
+    return problems
 
 
 def lacks(params: Params, files: Mapping[str, str]) -> list[Problem]:

@@ -80,3 +80,31 @@ def test_stop_command_runs_as_its_user_although_the_name_service_has_failed(monk
 )
 def test_only_a_stop_that_can_undo_more_than_processes_needs_a_marker(keys, needs_marker):
     assert exec_.outlives_processes(exec_.Params("/opt/app/start", **keys)) == needs_marker
+
+
+def list_warnings(params):
+    return [problem.code for problem in exec_.next_start(host_with({}), params, {})]
+
+
+@pytest.mark.parametrize("repair", ["program", "command", "state"])
+def test_owner_warns_of_a_stop_command_that_has_failed_in_a_restart_until_it_is_repaired(tmp_path, repair):
+    program = tmp_path / "stop"
+    program.write_text(f"#!/bin/sh\ntest -e {tmp_path}/repaired\n")
+    program.chmod(0o755)
+    params = exec_.Params("/bin/true", stop=str(program), probe="/bin/false", oneshot="true")
+    assert is_marked_after(params, "start") and not list_warnings(params)
+    assert is_marked_after(params, "stop", "start") and list_warnings(params) == ["stop-command-failed"]
+    if repair == "program":
+        os.utime(program, (1, 1))
+    elif repair == "command":
+        params = params._replace(stop=f"{program} || true")
+    else:
+        (tmp_path / "repaired").touch()
+        is_marked_after(params, "stop", "start")
+    assert not list_warnings(params)
+
+
+def test_failed_stop_command_that_needs_no_proof_causes_no_warning(tmp_path):
+    (tmp_path / "kill").symlink_to("/bin/false")
+    params = exec_.Params("/bin/true", stop=f"{tmp_path}/kill")
+    assert not is_marked_after(params, "start", "stop") and not list_warnings(params)
