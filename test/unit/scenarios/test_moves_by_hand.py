@@ -239,3 +239,13 @@ def test_change_that_would_start_a_second_copy_is_refused(tmp_path, change):
     ran = site.run("n1", f"sundog apply --yes {tmp_path}/new.yaml")
     assert ran.status == 1 and "second copy" in " ".join((ran.out + ran.err).split()), ran
     assert site.method_runs("n1", "app") == ["start"] and not site.method_runs("n1", "extra")
+
+
+@pytest.mark.parametrize(("name", "advises_stop"), [("vip", False), ("app", True)])
+@scenario
+def test_resume_advises_no_stop_of_a_resource_that_it_can_adopt(tmp_path, name, advises_stop):
+    site = Shop(tmp_path)
+    site.sh("n1", "sundog group suspend shop --for 1h --reason work")
+    site.move("n2", name)
+    reply = site.sh("n1", "sundog group resume shop")
+    assert "active outside the cluster on n2" in reply and ("to stop it there" in reply) == advises_stop

@@ -7,7 +7,7 @@ from typing import Any, Mapping, Protocol, Sequence
 from sundog import polling
 from sundog.config.model import Group
 from sundog.core.ledger._features import Feature, supports
-from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOPPING
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOPPING, Stray
 from sundog.core.recovery.retries import transitive_dependencies
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
@@ -25,6 +25,19 @@ _RECORD_TIMEOUT_S = 3.0
 _BEFORE_START_S = 3.0
 _POLL_S = 0.05
 _MAX_LISTED = 3
+
+
+def _describe_stray(group: str, stray: Stray) -> str:
+    """Leave out the command that stops the stray if the group may have adopted it before the operator reads this."""
+    if not (stray.adoptable and stray.resources):
+        return msg("group {name} is {stray}", name=group, stray=stray)
+    return msg(
+        "group {group} is active outside the cluster on {node} ({resources}), and may be adopted there; "
+        "see 'sundog status {group}' before you stop anything",
+        group=group,
+        node=stray.node,
+        resources=", ".join(stray.resources),
+    )
 
 
 class SurveyContext(Coordinator, Protocol):
@@ -138,11 +151,7 @@ class StraySurvey:
         entries = self._daemon.node.ledger.groups
         members = self._daemon.members()
         groups = sorted({name for reply in replies.values() for name in reply.get("strays", ())})
-        notes = [
-            msg("group {name} is {stray}", name=name, stray=stray)
-            for name in groups
-            for stray in entries.get(name, NEW_ENTRY).strays
-        ]
+        notes = [_describe_stray(name, stray) for name in groups for stray in entries.get(name, NEW_ENTRY).strays]
         unchecked = sorted(node for node, reply in replies.items() if node in members and not reply.get("complete"))
         if unchecked:
             notes.append(
