@@ -212,3 +212,20 @@ def test_resource_without_proof_leaves_its_zone_only_when_that_halts(play):
         assert not store.is_active and not owner.resets
 
     play(scene)
+
+
+@pytest.mark.parametrize("command", ["move", "restart", "apply"])
+def test_command_for_a_blocked_group_fails_at_once_and_names_the_way_out(play, tmp_path, command):
+    async def scene(cluster, owner):
+        app = break_stop_halfway(owner)
+        await owner.sundog("group", "move", "web", "--force", "--no-wait")
+        await cluster.until(lambda: owner.run.node.ledger.groups["web"].state == "stop-failed")
+        (tmp_path / "new.yaml").write_text(cluster.source.replace("app stop", "app halt"))
+        arguments = ("apply", tmp_path / "new.yaml", "--yes") if command == "apply" else ("group", command, "web")
+        result = await asyncio.wait_for(owner.sundog(*arguments), 5)
+        assert result.status == 1 and "sundog group clear web" in result.err
+        app.step_faults.clear()
+        assert "its stop is repeated on n1" in (await owner.sundog("group", "clear", "web")).out
+        await cluster.until(lambda: cluster.is_online("web", "n2"))
+
+    play(scene, SOURCE.partition("      setup:")[0] + "recovery: {on_stop_failed: block}\n")

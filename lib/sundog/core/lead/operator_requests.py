@@ -332,7 +332,7 @@ def _restart(
                 state=describe_group_state(entry.state),
                 reason=entry.reason,
             ),
-            f"sundog group online {name}",
+            _describe_way_online(name, entry),
             code=_maintenance_or(codes.WRONG_STATE, name, "", ledger),
         )
     later = group_placement.place_group(
@@ -477,7 +477,7 @@ def _switch_over(
                 state=describe_group_state(entry.state),
                 reason=entry.reason,
             ),
-            f"sundog group online {request.group}",
+            _describe_way_online(request.group, entry),
             code=_maintenance_or(codes.WRONG_STATE, request.group, "", ledger),
         )
     if request.node == entry.owner:
@@ -506,6 +506,10 @@ def _switch_over(
     return RequestOutcome(_with_entry(ledger, request.group, entry, new), True, text)
 
 
+def _describe_way_online(name: str, entry: GroupEntry) -> str:
+    return _host_losses.describe_remedy(name) if entry.state == STOP_FAILED else f"sundog group online {name}"
+
+
 def _hand_over(
     request: HandOverGroup, ledger: Ledger, group: Group, entry: GroupEntry, nodes: group_placement.NodeConditions
 ) -> RequestOutcome:
@@ -530,15 +534,13 @@ def _clear_failures(
     new = failure_records.clear_failures(entry, request.node)
     if entry.host_loss is not None and request.node in ("", entry.host_loss.node):
         new = _host_losses.after_repair(new, entry.host_loss.node)
+    text = msg("failures of group {group} are cleared", group=request.group)
     if entry.state == STOP_FAILED:
         new = replace(new, state=STOPPING, graceful=False).with_causes(Cause(codes.STOP_RETRIED))
+        text += msg("; its stop is repeated on {owner}; 'sundog status' shows the result", owner=entry.owner)
     elif entry.state in (STARTING, ONLINE) and state_change_causes.is_cause_cleared(new, entry.owner or ""):
         new = new.with_causes(Cause(codes.NODE_AVAILABLE, entry.owner or ""))
-    return RequestOutcome(
-        _with_entry(ledger, request.group, entry, new),
-        True,
-        msg("failures of group {group} are cleared", group=request.group),
-    )
+    return RequestOutcome(_with_entry(ledger, request.group, entry, new), True, text)
 
 
 def _accept_identity(

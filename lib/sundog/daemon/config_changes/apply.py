@@ -10,6 +10,8 @@ from sundog import polling
 from sundog._cautions import forcing_a_stop
 from sundog.core.lead import config_change_probation, operator_requests
 from sundog.core.ledger._release import Release
+from sundog.core.ledger.ledger import STOP_FAILED, Ledger
+from sundog.core.recovery._host_losses import describe_remedy
 from sundog.daemon.config import unit_setup_failures
 from sundog.daemon.config.rollout import LAYOUT_TIMEOUT_S
 from sundog.daemon.config.unit_setup_failures import LayoutReports
@@ -36,6 +38,15 @@ _RELEASE_TIMEOUTS = 3  # multiples of timing.timeout
 class ChangeContext(AdoptionContext, GroupRestartContext, ResourceStartContext, VerificationContext, Protocol):
     layouts: LayoutReports
     _releases: Releases
+
+
+def _refuse_if_blocked(groups: Collection[str], ledger: Ledger) -> None:
+    """Raise SundogError if the stop of one of these groups has failed, before the others are stopped in vain."""
+    for name in groups:
+        entry = ledger.groups[name]
+        if entry.state == STOP_FAILED:
+            reason = msg("group {name} did not stop: {reason}", name=name, reason=entry.reason)
+            raise SundogError(msg("nothing was applied: {reason}", reason=reason), describe_remedy(name))
 
 
 class ConfigChange:
@@ -79,6 +90,8 @@ class ConfigChange:
         if stop and not self._is_removal_step:
             if plan.refusal is not None:
                 raise plan.refusal
+            if undone is None:  # nobody repeats an automatic rollback, so it waits for a reset to end the group
+                _refuse_if_blocked(plan.groups_to_stop, ledger)
             groups_to_restart += plan.groups_to_stop
         groups_to_restart += [
             name
