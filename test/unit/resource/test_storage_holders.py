@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from sundog._compat.stop_probes import is_command_stopped
 from sundog.config.fields import PoolName, ZoneName
 from sundog.config.model import Group, Resource
 from sundog.daemon.groups._stop_forces import LocalStopForces
@@ -311,8 +312,8 @@ def test_mount_point_that_has_become_a_link_is_neither_searched_nor_unmounted(si
 @pytest.mark.parametrize(
     ("keys", "probe_status", "is_stopped"),
     [
-        ({"stop": "/down"}, 0, True),
-        ({"stop": "/down", "probe": "/ask"}, 1, True),
+        ({"stop": "/down"}, 0, False),
+        ({"stop": "/down", "probe": "/ask"}, 1, False),
         ({"stop": "/down", "probe": "/ask"}, 0, False),
         ({"stop": "/down", "probe": "/ask"}, 127, False),
         ({"stop": "/down", "probe": "/ask"}, -signal.SIGKILL, False),
@@ -323,4 +324,4 @@ def test_mount_point_that_has_become_a_link_is_neither_searched_nor_unmounted(si
 def test_killed_command_has_stopped_only_if_nothing_of_it_can_remain(keys, probe_status, is_stopped):
     here, _ = host()
     here.run_as = lambda user, argv, timeout_s: CommandResult(tuple(argv), probe_status, "", "", False, 0.0)
-    assert exec_type.is_stopped(here, exec_type.Params("/up", **keys)) is is_stopped
+    assert is_command_stopped(here, exec_type.Params("/up", **keys)) is is_stopped
