@@ -180,13 +180,13 @@ class Client:
             self._confirm(order.group, machine.name, order.resource)
         return result
 
-    def _start(self, machine, group, start, variables):
+    def _start(self, machine, group, start, *arguments):
         self._results.pop((machine.name, group, REQUESTING_CHECKS[group]), None)
         outage = self.current.get(group)
         if outage:
             outage.starts.append(Sighting(self.cluster.scheduler.now, machine.name))
         try:
-            start(variables)
+            start(*arguments)
         except SundogError:
             if outage:
                 outage.failed_starts.append(machine.name)
