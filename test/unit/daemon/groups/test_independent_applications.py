@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from sundog.monitord.health_state import BAD, ProbeResult
+from sundog.monitord.health_state import BAD, GOOD, ProbeResult
 from virtual.cluster import run_cluster
 from virtual.shapes import build_nodes
 
@@ -164,7 +164,7 @@ def test_slow_start_gets_its_own_stop_before_it_is_killed(tmp_path, stop_s):
         assert killed_at[0] - stopped_at[0] == pytest.approx(min(stop_s, 10), abs=1)
         assert not cluster["n1"].active_groups()
 
-    run_cluster(tmp_path, SOURCE, scene)
+    run_cluster(tmp_path, SOURCE.replace("/opt/shop,", "/opt/shop, stop: /opt/shop stop,"), scene)
 
 
 def test_first_start_runs_everything_whose_needs_are_met(tmp_path):
@@ -173,6 +173,8 @@ def test_first_start_runs_everything_whose_needs_are_met(tmp_path):
         owner.resource("web", "mail").start_error = "injected"
         owner.resource("web", "shop").start_error = "injected"
         owner.resource("web", "wiki").start_s = 8
+        # Only the starts fail. The text of a failed check would replace their error in the status.
+        owner.check_results = dict.fromkeys(("web.mail", "web.shop"), ProbeResult(GOOD))
         await asyncio.sleep(40)
         assert await read_applications(owner) == {"shop": "down", "wiki": "serving", "mail": "down", "spam": "down"}
         status = (await owner.sundog("status")).out
