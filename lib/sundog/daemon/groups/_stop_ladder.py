@@ -91,12 +91,20 @@ class StopLadder:
     """The failures in one stop of the units in `scope`. `must_finish` means that the stop cannot be aborted.
 
     The units in `leaving` may start on another host afterwards. The others start here again, which needs no proof.
+    Those in `unreached` have had no permit since the group came to this host.
     """
 
     def __init__(
-        self, units: GroupUnits, epoch: int, scope: Collection[Unit], must_finish: bool, leaving: Collection[Unit] = ()
+        self,
+        units: GroupUnits,
+        epoch: int,
+        scope: Collection[Unit],
+        must_finish: bool,
+        leaving: Collection[Unit] = (),
+        unreached: Collection[Unit] = (),
     ) -> None:
         self._leaving = leaving
+        self._unreached = unreached
         self._units = units
         self._epoch = epoch
         self._must_finish = must_finish
@@ -237,7 +245,7 @@ class StopLadder:
 
     def _is_kill_enough(self, unit: Unit) -> bool:
         """A stop command proves nothing new if its start has not run, or if its successor will give the proof."""
-        if unit in self._units.outcomes.unreached and getattr(self._resources[unit].params, "stop", None):
+        if unit in self._unreached and getattr(self._resources[unit].params, "stop", None):
             return True
         return unit.resource in self._units.replaced_stops and unit not in self._leaving
 

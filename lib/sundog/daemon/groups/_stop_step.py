@@ -23,7 +23,7 @@ class StopStep:
         self.direct_stop: Optional[DirectStop] = None  # the direct stops in progress
         outcomes = units.outcomes
         units.begin_order(scope, outcomes.leftovers())
-        self.ladder = StopLadder(units, epoch, scope, must_finish, leaving)
+        self.ladder = StopLadder(units, epoch, scope, must_finish, leaving, outcomes.unreached)
         self.layers = LayeredStop(units, outcomes, scope, self.ladder)
         for unit in units.names:
             # A failed start may be unreported: starts are retried, and this daemon may have been restarted since.
