@@ -123,6 +123,14 @@ def list_searched_paths(script):
     return {path for line in script.asked if line.startswith("fuser -cu") for path in line.split()[2:]}
 
 
+def test_loopback_mount_inside_the_storage_is_named_and_unmounted(signals):
+    """Like any mount, it holds the directory that it covers (vfs.c, domount). Its users have no file on the pool."""
+    here, script = make_host("/opt/tools - /tank/tools lofs - no rw\n", pgrep=(1, "", ""))
+    assert zpool.holders(here, POOL) == ["/opt/tools is mounted on /tank/tools (lofs)"]
+    list(zpool.end_holders(here, POOL))
+    assert list_unmounts(script) == ["umount /tank/tools"] and list_searched_paths(script) == {"/tank"}
+
+
 def test_zone_that_cannot_halt_does_not_choose_the_processes_to_end(signals):
     """Its root may have renamed a parent of a mount point, and put a link to the host's / in that place."""
     here, script = make_host(

@@ -182,7 +182,7 @@ def list_nested_mounts(host: Host, mountpoints: Sequence[str], tree: str) -> lis
         for mount in mnttab.list_mounts(host.run)
         if mount.place not in places
         and not mount.in_zone
-        and parents.covers(mount.source if mount.kind == "lofs" else mount.place)
+        and (parents.covers(mount.place) or mount.kind == "lofs" and parents.covers(mount.source))
         and not (mount.kind == "zfs" and is_in_tree(mount.source, tree))
     ]
 

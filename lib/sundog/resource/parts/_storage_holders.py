@@ -81,7 +81,9 @@ def end_mount_holders(host: Host, mountpoints: Sequence[str], tree: str = "") ->
     groups = search.find_mount_groups(host, search.list_nested_mounts(host, mountpoints, tree))
     trusted = select_trusted(host, [mount.place for mount, group in groups.items() if not group])
     nested = [mount for mount in groups if mount.place in trusted]
-    yield from end_file_users(host, [*mountpoints, *(mount.place for mount in nested if mount.kind == "lofs")])
+    storage = PathSet(mountpoints)
+    loopbacks = [mount.place for mount in nested if mount.kind == "lofs" and storage.covers(mount.source)]
+    yield from end_file_users(host, [*mountpoints, *loopbacks])
     for mount in reversed(nested):
         yield search.describe_mount(mount)
         # The users of another file system keep running, and only lose their files on it.
