@@ -274,6 +274,17 @@ def test_each_type_forces_only_its_own_mounts(signals, kind, values, commands):
     assert list_unmounts(script) == commands
 
 
+def test_root_of_a_halted_zone_is_not_left_to_zfs(signals):
+    """`zfs unmount` skips a dataset with zoned=on, and exits with 0 (libzfs_changelist.c, changelist_prefix)."""
+    here, script = make_host(
+        "tank/wiki/rpool/ROOT/solaris - /tank/wiki/root zfs - no rw\n",
+        zoneadm_list=(0, "-:wiki:installed:/tank/wiki:u:solaris:excl\n", ""),
+        zfs=NOTHING,
+    )
+    list(zone.force_unmount(here, zone.Params(ZoneName("wiki"), "wiki.cfg")))
+    assert list_unmounts(script) == ["umount -f /tank/wiki/root"]
+
+
 @pytest.mark.parametrize(("zonepath", "group"), [("/tank/wiki", "own"), ("/tank/wiki", "web"), ("/zones/wiki", "own")])
 def test_nothing_is_forced_under_a_zone_that_has_not_stopped(signals, zonepath, group):
     here, script = make_host(

@@ -49,8 +49,9 @@ def unmount_all(host: Host, mounts: Sequence[mnttab.Mount], tree: str = "") -> I
     for mount in sorted(mounts, key=lambda mount: mount.place, reverse=True):
         if topmost.get(mount.place) != mount:  # either command would unmount the file system that covers it
             continue
-        # zfs(8) also removes the shares, and looks no path up. It refuses a legacy mount.
-        if mount.kind == "zfs" and _run(host, [zfs.ZFS, "unmount", "-f", mount.source], UNMOUNT_TIMEOUT_S).ok:
+        # zfs(8) also removes the shares, and looks no path up. It refuses a legacy mount. It would skip a zone's
+        # root, which has zoned=on, and still exit with 0 (libzfs_changelist.c, changelist_prefix).
+        if tree and _run(host, [zfs.ZFS, "unmount", "-f", mount.source], UNMOUNT_TIMEOUT_S).ok:
             continue
         if _storage_holders.select_trusted(host, [mount.place]):
             _run(host, [UMOUNT, "-f", mount.place], UNMOUNT_TIMEOUT_S)
