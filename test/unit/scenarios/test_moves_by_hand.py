@@ -249,3 +249,17 @@ def test_resume_advises_no_stop_of_a_resource_that_it_can_adopt(tmp_path, name, 
     site.move("n2", name)
     reply = site.sh("n1", "sundog group resume shop")
     assert "active outside the cluster on n2" in reply and ("to stop it there" in reply) == advises_stop
+
+
+@pytest.mark.parametrize(
+    "command",
+    ["group move shop", "group move shop --force", "group restart shop", "node drain n1 --no-wait --reason repair"],
+)
+@scenario
+def test_command_during_a_suspension_starts_no_second_server(tmp_path, command):
+    site = Shop(tmp_path)
+    site.sh("n1", "sundog resource suspend shop.app --for 1h --reason work")
+    site.move("n3", "app")
+    site.run("n1", f"sundog {command}")
+    threads.sleep(5)
+    assert site.count_starts("app") == [1, 0, 0] and site.method_runs("n1", "db") == ["start"]

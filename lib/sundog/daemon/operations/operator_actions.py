@@ -64,7 +64,7 @@ async def change_maintenance(
     entry = MaintenanceRecord(
         one_line(reason), one_line(by) or msg("a program"), now, now + for_s if for_s else 0, fail_over
     )
-    note = await call.daemon.check_strays_before(request, group)
+    note = await call.daemon.check_strays_before(verb, group)
     if request == "resume":
         await call.daemon.host_services.catch_up()
         return _with_note(await call.daemon.request(EndMaintenance(group, node, record=entry)), note)

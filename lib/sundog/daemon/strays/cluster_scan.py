@@ -25,6 +25,7 @@ _RECORD_TIMEOUT_S = 3.0
 _BEFORE_START_S = 3.0
 _POLL_S = 0.05
 _MAX_LISTED = 3
+_STOP_AND_START = ("move", "move-anyway", "online", "restart", "drain")
 
 
 def _describe_stray(group: str, stray: Stray) -> str:
@@ -109,9 +110,15 @@ class StraySurvey:
                 )
 
     async def check_before_request(self, request: str, group: str) -> str:
-        """Run `check_all` if the request lets groups start. `group` may be GROUP.RESOURCE."""
-        is_offline = self._daemon.node.ledger.groups.get(group, NEW_ENTRY).state == OFFLINE
-        if request in ("resume", "start-cluster") or (request == "online" and is_offline):
+        """Run `check_all` if the request lets groups start. `group` may be GROUP.RESOURCE.
+
+        A running group needs the check only during maintenance. Otherwise the restart of a resource that has left its
+        owner has caused one already.
+        """
+        ledger = self._daemon.node.ledger
+        is_offline = ledger.groups.get(group, NEW_ENTRY).state == OFFLINE
+        starts_again = request in _STOP_AND_START and bool(ledger.maintenance)
+        if request in ("resume", "start-cluster") or (request == "online" and is_offline) or starts_again:
             return await self.check_all(group.partition(".")[0])
         return ""
 
