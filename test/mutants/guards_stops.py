@@ -83,7 +83,7 @@ MUTANTS = (
     ),
     Mutant(
         "daemon/groups/_forced_stops",
-        "not await self._call(self._host.can_kill_start, group, resource)",
+        "not (order.is_urgent or await self._call(self._host.can_kill_start, group, resource))",
         "False",
         "scenarios/test_stop_proof.py::test_move_waits_for_the_start_of_a_transient_service",
     ),

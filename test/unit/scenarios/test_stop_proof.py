@@ -140,6 +140,16 @@ def test_move_waits_for_the_start_of_a_transient_service(play):
     play(scene)
 
 
+def test_shutdown_kills_the_start_of_a_transient_service_and_undoes_it(play):
+    async def scene(cluster, owner):
+        await start_slowly(cluster, owner, "setup", 3000)
+        owner.disable()
+        await cluster.until(lambda: cluster.is_online("web", "n2"), 90)
+        assert not owner.resets and not owner.active_groups()
+
+    play(scene, SOURCE + "protection: {shutdown: 1m}\n")
+
+
 def test_failed_start_of_a_transient_service_is_undone_without_a_reset(play):
     async def scene(cluster, owner):
         cluster["n2"].resource("web", "setup").start_error = "status 1"

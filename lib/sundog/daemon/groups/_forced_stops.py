@@ -60,7 +60,9 @@ class ForcedStopper(DirectStopper):
         """A kill that fails is no failure of the stop, which then waits for the start's own timeout."""
         resource = self._without_released(group).find_resource(order.resources[0])
         try:
-            if resource is None or not await self._call(self._host.can_kill_start, group, resource):
+            if resource is None or not (
+                order.is_urgent or await self._call(self._host.can_kill_start, group, resource)
+            ):
                 return
         except SundogError:
             return

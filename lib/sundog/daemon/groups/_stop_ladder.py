@@ -66,6 +66,8 @@ class ForcedStop(DirectStop):
 class StartKill(DirectStop):
     """Kill the start method of the one resource in `resources`."""
 
+    is_urgent: bool = False  # the host is reset if the stop takes too long, so even a transient service is killed
+
 
 def has_processes(resource: Resource) -> bool:
     """Return whether the resource runs processes that can be killed."""
@@ -183,7 +185,7 @@ class StopLadder:
             is_due = min(units._measure_start_s(now, unit), now - self._start_killed_at.get(unit, -limit_s)) >= limit_s
             if is_due and unit in disabled and self._may_kill_start(resource):
                 self._start_killed_at[unit] = now
-                return StartKill(units.group.name, self._epoch, (resource.name,))
+                return StartKill(units.group.name, self._epoch, (resource.name,), is_urgent=units.is_node_leaving)
         return None
 
     def _may_kill_start(self, resource: Resource) -> bool:
