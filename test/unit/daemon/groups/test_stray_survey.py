@@ -7,6 +7,7 @@ import pytest
 
 from sundog.config.load import parse
 from sundog.core.ledger import formats
+from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.strays.cluster_scan import StraySurvey
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.strays.probe_commands import StandbyProbes
@@ -35,7 +36,7 @@ async def note(folder, pool_answers, probe_answer):
         log=print,
         members=lambda: ["n1"],
         rollout=SimpleNamespace(cluster=parse(SOURCE, name="cluster.yaml", types=parameters(), files={})),
-        node=SimpleNamespace(leader="n1", ledger=SimpleNamespace(format=formats.THIRD, groups={})),
+        node=SimpleNamespace(leader="n1", ledger=Ledger(format=formats.THIRD)),
         execution=SimpleNamespace(snapshots=SimpleNamespace(latest={})),
     )
     host = SimpleNamespace(check_activity=lambda _: pool_answers, run_probe=lambda _: probe_answer)
