@@ -61,7 +61,7 @@ def find_group_problems(evidence: Evidence) -> Iterator[Problem]:
             yield outage
             yield from _site_wait_problems(group, entry, evidence)
         yield from _placement_problems(group, entry, evidence, load)
-        yield from _recorded_problems(name, entry, service)
+        yield from _recorded_problems(name, entry, service, evidence)
 
 
 def find_unexplained_doubts(evidence: Evidence, explained: Collection[Optional[str]]) -> Iterator[Problem]:
@@ -233,7 +233,7 @@ def _placement_problems(group: Group, entry: GroupEntry, evidence: Evidence, loa
         )
 
 
-def _recorded_problems(name: str, entry: GroupEntry, service: ServiceState) -> Iterator[Problem]:
+def _recorded_problems(name: str, entry: GroupEntry, service: ServiceState, evidence: Evidence) -> Iterator[Problem]:
     # A failure on the node where the group serves again keeps it off no node.
     failures = [one for one in entry.failures if service.state != SERVING or one.node != entry.owner]
     if failures:
@@ -258,13 +258,11 @@ def _recorded_problems(name: str, entry: GroupEntry, service: ServiceState) -> I
     if restriction := _host_losses.describe_restriction(name, entry):
         yield Problem("group-cost-host", name, None, restriction, _host_losses.describe_remedy(name), name)
     for stray in entry.strays:
+        remedy = msg("stop the resource on {node}; until then the group starts on no other node", node=stray.node)
+        if stray.adoptable and stray.resources and maintenance.find_suspension(evidence.ledger.maintenance, name):
+            remedy = msg("if you have moved it on purpose, leave it running: the group can follow it when you resume")
         yield Problem(
-            "stray-resource",
-            name,
-            stray.node,
-            msg("group {group} is {stray}", group=name, stray=stray),
-            msg("stop the resource on {node}; until then the group starts on no other node", node=stray.node),
-            name,
+            "stray-resource", name, stray.node, msg("group {group} is {stray}", group=name, stray=stray), remedy, name
         )
     for identity, devices in entry.devices.items():
         if devices.stale_since:

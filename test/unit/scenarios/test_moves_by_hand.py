@@ -263,3 +263,17 @@ def test_command_during_a_suspension_starts_no_second_server(tmp_path, command):
     site.run("n1", f"sundog {command}")
     threads.sleep(5)
     assert site.count_starts("app") == [1, 0, 0] and site.method_runs("n1", "db") == ["start"]
+
+
+@pytest.mark.parametrize(("name", "advises_resume"), [("vip", True), ("app", False)])
+@scenario
+def test_status_of_a_suspended_group_says_that_it_can_follow_a_moved_resource(tmp_path, name, advises_resume):
+    site = Shop(tmp_path)
+    site.sh("n1", "sundog group suspend shop --for 1h --reason work")
+    site.move("n2", name)
+    site.await_report()
+    status = " ".join(site.run("n1", "sundog status shop").out.split())
+    assert ("stop the resource on n2" in status, "the group can follow it" in status) == (
+        not advises_resume,
+        advises_resume,
+    )
