@@ -33,7 +33,7 @@ MUTATIONS: tuple[Mutation, ...] = (
         ),
         ("if self.fenced: return now", "if False:\n    return now"),
         ("if may_start and group in self._cluster.groups", "if group in self._cluster.groups"),
-        ('any(record.state != "stopped" for', "any(record.state in _RUNNING_STATES for"),
+        ('any(other.state != "stopped" for', "any(other.state in _RUNNING_STATES for"),
         (
             "return record is None or record.state not in _RUNNING_STATES",
             "return record is not None and record.state not in _RUNNING_STATES",

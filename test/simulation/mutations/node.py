@@ -60,8 +60,9 @@ MUTATIONS: tuple[Mutation, ...] = (
         ),
         (
             "self._out += self._standing.update(now, self._agent, self._following.lease_until, "
-            "self.detached)\nself._out += orders",
-            "self._out += orders\nself._out += self._standing.update(now, self._agent, self._following.lease_until, "
+            "self.detached)\nself._out += self._without_false_stops(orders)",
+            "self._out += self._without_false_stops(orders)\n"
+            "self._out += self._standing.update(now, self._agent, self._following.lease_until, "
             "self.detached)",
             "defence in depth: no start method gets its permit before the deadline is set",
         ),

@@ -25,7 +25,7 @@ def test_check_that_fails_while_smf_runs_the_stop_method_starts_no_recovery(tmp_
         failed_checks = []
 
         def check():
-            if server.is_active:
+            if server.is_whole:
                 return ProbeResult(GOOD)
             failed_checks.append(cluster.scheduler.now)
             return ProbeResult(BAD, "it is down")

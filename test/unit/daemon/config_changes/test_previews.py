@@ -31,13 +31,15 @@ def mock_daemon_on_n2(configured):
     daemon.host_health.unready_reason = ""
     daemon.secrets = Mock(wrong_values={})
     daemon.journal.path = "journal"
-    daemon.rollout.cluster = configured
+    daemon.cluster = daemon.rollout.cluster = configured
     daemon.node.ledger = stable_ledger(configured)
     daemon.rollout.layout_errors = {}
     daemon.child_runner.call = AsyncMock(return_value={})
     daemon.explain = AsyncMock(return_value={"candidates": []})
     daemon.peers.ask = AsyncMock(side_effect=lambda node, asked, _: {"obstacles": [f"a shell in {asked['group']}"]})
     daemon.execution.active.return_value = ()
+    daemon.strays.register.list_copies.return_value = ()
+    daemon.strays.is_active = AsyncMock(return_value=False)
     return daemon
 
 
