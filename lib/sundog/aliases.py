@@ -98,7 +98,8 @@ def _create_module(spec: "ModuleSpec") -> "ModuleType":
 def _find_old_name(module: "ModuleType", name: str) -> object:
     if name == "__all__":
         return _list_public_names(module)
-    if not name.startswith("__") and sys._getframe(1).f_globals.get("__name__") not in _PROBING_MODULES:
+    caller = sys._getframe(1).f_globals.get("__name__")  # noqa: SLF001 (documented, and `inspect` is large)
+    if not name.startswith("__") and caller not in _PROBING_MODULES:
         new = read_table().get(f"{module.__name__}:{name}")
         if new:
             path, _, new_name = new.rpartition(":")

@@ -121,10 +121,10 @@ class PeerClient:
         self._key = key
         self._members = members
         self._is_down = is_down
-        self._find_relayed_node: Callable[[], Optional[str]] = lambda: None
+        self.find_relayed_node: Callable[[], Optional[str]] = lambda: None
         self._message_ids = message_ids
         self._idle: dict[tuple[object, ...], IdleConnections] = {}  # by event loop and addresses of the node
-        self._paths = _path_health.PathHealth()
+        self.paths = _path_health.PathHealth()
         self._tests: "dict[str, asyncio.Future[None]]" = {}  # by address; the event loop keeps only weak references
 
     def others(self) -> list[str]:
@@ -187,7 +187,7 @@ class PeerClient:
             try:
                 return await self._send(node, ask_for_ids(request) if self._message_ids else request, within_s)
             except Unreachable as error:
-                if isinstance(error, PeerTooOld) or node != self._find_relayed_node():
+                if isinstance(error, PeerTooOld) or node != self.find_relayed_node():
                     raise
             raise Unreachable(
                 msg("{observer} reaches {node} only through a quorum device", observer=self.name, node=node),
@@ -199,9 +199,9 @@ class PeerClient:
         if node not in cluster.nodes:
             raise Unreachable(msg("there is no node {node}", node=node), msg("sundog status lists the nodes"))
         ports = self._list_ports(node)
-        addresses = [(address, ports[address]) for address in self._paths.sort(ports)]
+        addresses = [(address, ports[address]) for address in self.paths.sort(ports)]
         idle = self._idle.setdefault((asyncio.get_running_loop(), *addresses), IdleConnections())
-        is_brief = request.get("op") in _QUERIES and self._is_down(node) or node == self._find_relayed_node()
+        is_brief = request.get("op") in _QUERIES and self._is_down(node) or node == self.find_relayed_node()
         connect_timeout_s = _DOWN_CONNECT_TIMEOUT_S if is_brief else _CONNECT_TIMEOUT_S
         try:
             return await exchange(node, addresses, self._key, request, within_s, idle, connect_timeout_s)
@@ -209,10 +209,10 @@ class PeerClient:
             if not _is_timeout(error) or not addresses or self._is_down(node):
                 raise
         first = addresses[0][0]
-        self._paths.note_failure(first)
-        for address in self._paths.begin_tests(ports):
+        self.paths.note_failure(first)
+        for address in self.paths.begin_tests(ports):
             self._tests[address] = asyncio.ensure_future(self._test_while_lossy(node, address))
-        raise _no_answer(node, self._paths.explain_timeout(first))
+        raise _no_answer(node, self.paths.explain_timeout(first))
 
     def _list_ports(self, node: str) -> dict[str, int]:
         """Return the node's port by address, for each link that it shares with this host."""
@@ -221,7 +221,7 @@ class PeerClient:
         theirs = heartbeat_links.lan_endpoints(cluster, node) if node in cluster.nodes else {}
         return dict(endpoint for link, endpoint in theirs.items() if link in own)
 
-    async def _answers_on(self, node: str, link: str, within_s: float) -> bool:
+    async def answers_on(self, node: str, link: str, within_s: float) -> bool:
         """Return whether a request to the node gets its reply over this link."""
         cluster = self.cluster()
         if node in cluster.nodes and (endpoint := heartbeat_links.lan_endpoints(cluster, node).get(link)):
@@ -233,11 +233,11 @@ class PeerClient:
     async def _test_while_lossy(self, node: str, address: str) -> None:
         try:
             while port := self._list_ports(node).get(address):
-                if not self._paths.record_test(address, await self._is_lossy(node, address, port)):
+                if not self.paths.record_test(address, await self._is_lossy(node, address, port)):
                     return
                 await asyncio.sleep(_path_health.RETEST_INTERVAL_S)
         finally:
-            self._paths.end_tests(address)
+            self.paths.end_tests(address)
 
     async def _is_lossy(self, node: str, address: str, port: int) -> Optional[bool]:
         try:

@@ -108,7 +108,7 @@ class Runtime:
         return low + (high - low) * int.from_bytes(self.random_bytes(4), "big") / 2**32
 
 
-class _Selection(_thread._local):
+class _Selection(_thread._local):  # noqa: SLF001 (this is threading.local)
     runtime = Runtime()
 
 

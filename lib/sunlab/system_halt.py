@@ -90,7 +90,7 @@ def freeze_devices() -> None:
         time.sleep(1)
 
 
-def panic(_action: str = "reboot") -> None:
+def panic(action: str = "reboot") -> None:
     """Imitate A_DUMP (panic.c): stop all processes, flush UFS unless AD_NOSYNC came first, and reset or halt.
 
     ZFS is not flushed.
@@ -103,7 +103,7 @@ def panic(_action: str = "reboot") -> None:
             os.kill(pid, signal.SIGSTOP)
     for mount_point in mount_points:
         linux.syncfs(mount_point)
-    reboot_or_power_off(_action)
+    reboot_or_power_off(action)
 
 
 def ufs_mount_points() -> list[str]:

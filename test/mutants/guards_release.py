@@ -143,7 +143,7 @@ MUTANTS = (
     ),
     Mutant(
         "daemon/config_changes/apply",
-        "not stop and plan._resources.kept",
+        "not stop and plan.resources.kept",
         "False",
         "scenarios/test_release.py::test_rollback_that_would_stop_a_resource_needs_consent",
     ),

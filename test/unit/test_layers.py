@@ -20,8 +20,8 @@ SUNDOG = LIB / "sundog"
 
 #: The modules that every layer may import.
 SHARED = """
-_facets _missing_facet
-_cautions atomic_files directories durations errors fmris json_lines json_types kinds message_codec message_cuts
+_cautions _facets _missing_facet _old_keywords
+atomic_files directories durations errors fmris json_lines json_types kinds message_codec message_cuts
 messages method_args method_files polling records runtime text unavailability units version
 """
 #: Every layer except these may also import `platforms`. These are pure, or are imported by `platforms`.

@@ -53,7 +53,7 @@ class VirtualFailfast:
         before = self.state.at
         if self.is_hung:
             return
-        if self.state._has_expired(self._machine.clock.monotonic()):
+        if self.state.has_expired(self._machine.clock.monotonic()):
             self._machine.reset("failfast", self.state.expiry)
         elif at == before:
             self._set_timer(self.state.at)  # the clock has stood still, or a request was lost

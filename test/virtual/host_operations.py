@@ -50,7 +50,7 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
                     findings.setdefault(check.group.name, []).append(finding)
         return findings
 
-    def _list_links_down(self, resources):
+    def list_links_down(self, resources):
         threads.sleep(0.02)
         return {key: [] if self.machine.has_link else ["net0"] for key in resources}
 
@@ -103,10 +103,10 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
         while holders:
             report(holders.pop(0))
 
-    def _is_powering_off(self):
+    def is_powering_off(self):
         return self.is_powering_off
 
-    def _get_update_host(self):
+    def get_update_host(self):
         return Host(self.packages.run)
 
     def shut_down(self, is_reboot):

@@ -46,7 +46,7 @@ class Refused(SundogError):
     """The receiver refused this message, but may accept others. Later messages do not wait for it."""
 
 
-class _Deferred(Refused):
+class Deferred(Refused):
     """Some recipients have the message, so the receiver works. The others get it at a later attempt."""
 
 

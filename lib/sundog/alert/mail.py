@@ -5,7 +5,7 @@ import os
 from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any, Mapping, NamedTuple, Optional, Sequence
 
-from sundog.alert import Message, Partly, Refused, _Deferred
+from sundog.alert import Deferred, Message, Partly, Refused
 from sundog.alert.parts.tls import Certificate, context, reason
 from sundog.config.fields import AbsPath, Field, Word, strangers
 from sundog.config.monitor_fields import PasswordFile, Port, ServerHost
@@ -162,7 +162,7 @@ def _send_by_smtp(params: Params, message: Message) -> None:
             if params.user is not None:
                 server.login(str(params.user), password)
             recipients = [one for one in params.to if one not in delivered]
-            refused = server._deliver(_sender(params), recipients, partial(_compose, params, message))
+            refused = server.deliver(_sender(params), recipients, partial(_compose, params, message))
             server.reply_s = min(server.reply_s, _QUIT_S)
             with contextlib.suppress(OSError, SundogError):  # the server has accepted the mail, whatever it replies now
                 server.quit()
@@ -175,7 +175,7 @@ def _send_by_smtp(params: Params, message: Message) -> None:
     deferred = {name for name, (code, _) in refused.items() if code < 500}
     if deferred:
         _DELIVERED[key] = {str(one) for one in params.to} - deferred
-        raise _Deferred(
+        raise Deferred(
             msg("{host} does not accept mail for {recipients} yet", host=params.server, recipients=", ".join(refused)),
             quote_answer(refused[min(deferred)][1], [password]),
         )
@@ -256,7 +256,7 @@ def _explain(params: Params, error: Exception, secrets: list[str], is_partly_del
     where = msg("{host} port {port}", host=params.server, port=_port(params))
     if isinstance(error, smtplib.SMTPRecipientsRefused):
         name, (_, answer) = next(iter(error.recipients.items()))
-        kind = _Deferred if is_partly_delivered else SundogError
+        kind = Deferred if is_partly_delivered else SundogError
         return kind(
             msg("{host} does not accept mail for {recipient}", host=params.server, recipient=name),
             _with_advice(params, quote_answer(answer, secrets)),

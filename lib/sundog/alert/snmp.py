@@ -239,7 +239,7 @@ def _use_installed_aes() -> None:
     except (ImportError, AttributeError):
         mode = modes.CFB
     aes.PysnmpCryptoError = False
-    aes._cryptography_cipher = lambda key, iv: Cipher(algorithms.AES(key), mode(iv))
+    aes._cryptography_cipher = lambda key, iv: Cipher(algorithms.AES(key), mode(iv))  # noqa: SLF001 (no public hook)
 
 
 def _credentials(snmp: Any, params: Params) -> Any:

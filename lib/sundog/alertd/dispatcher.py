@@ -113,9 +113,9 @@ class AlertDispatcher:
         for one in due:
             self._problems.record_recoveries(list_recovered_groups(one.message))
             self._offer(one, now, wall)
-        is_over = {**self._problems._is_over, **dict.fromkeys(self._notes._list_recoveries(now), True)}
+        is_over = {**self._problems.is_over, **dict.fromkeys(self._notes.list_recoveries(now), True)}
         for channel in self._channels.values():
-            channel._follow_outcomes(is_over, now)
+            channel.follow_outcomes(is_over, now)
         if due or (
             now >= self._asked_at + POLL_INTERVAL_S and any(one.is_waiting() for one in self._channels.values())
         ):
@@ -125,7 +125,7 @@ class AlertDispatcher:
         self._send(cluster)
         if status is not None and status["leader"] == status["node"] and self._duty.is_settled(now):
             for channel in self._channels.values():
-                channel._repeat(lambda: self._list_open(cluster), now)
+                channel.repeat_open(lambda: self._list_open(cluster), now)
         return self._notes.has_pending() or any(channel.is_waiting() for channel in self._channels.values())
 
     def finish(self, within_s: float) -> None:
@@ -204,7 +204,7 @@ class AlertDispatcher:
         self._last_wall = wall
 
     def _list_open(self, cluster: Cluster) -> list[DueMessage]:
-        return [*self._notes._list_open(cluster.name), *self._problems._list_open(cluster)]
+        return [*self._notes.list_open(cluster.name), *self._problems.list_open(cluster)]
 
     def _catch_up_added(self, cluster: Cluster, now: float, wall: float) -> None:
         """Offer the open messages to the alerts that have just been added. They may replace one that has failed."""
@@ -258,7 +258,7 @@ class AlertDispatcher:
     ) -> Optional[Message]:
         if not config.ping_s:
             return build_state_message(cluster.name, self._notes.unresolved, status, config.groups)
-        failing = [not channel._can_reach_anyone(self._clock.now()) for channel in self._channels.values()]
+        failing = [not channel.can_reach_anyone(self._clock.now()) for channel in self._channels.values()]
         if self._error or (failing and all(failing)):
             return None  # This node could not send an alert.
         return ping_message(cluster.name, self._duty.me, config.ping_s, wall)

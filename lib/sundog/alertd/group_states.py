@@ -27,7 +27,7 @@ class GroupStates:
             services = {name: one["service"] for name, one in status.get("groups", {}).items() if "service" in one}
         self._unserved = {name: one for name, one in services.items() if one["state"] not in _SETTLED}
         problems = status.get("problems", ()) if status else ()
-        self._has_leader = bool(status and status.get("leader"))
+        self.has_leader = bool(status and status.get("leader"))
         self._relayed_nodes = {one["node"] for one in problems if one["code"] == "all-links-lost"}
         self._down_nodes = {one["node"] for one in problems if one["code"] == "node-down"}
 
@@ -35,7 +35,7 @@ class GroupStates:
         """Return those of the groups that should serve, and are not known to."""
         return [name for name in groups if name in self._unserved]
 
-    def _are_back(self, groups: Sequence[str], nodes: Sequence[str]) -> bool:
+    def are_back(self, groups: Sequence[str], nodes: Sequence[str]) -> bool:
         return not self.select_unserved(groups) and self._down_nodes.isdisjoint(nodes)
 
     def list_last_owners(self) -> dict[str, str]:
@@ -43,7 +43,7 @@ class GroupStates:
         known = {name: one.get("last_known") or {} for name, one in self._unserved.items()}
         return {name: last["node"] for name, last in known.items() if last.get("node") and last["state"] != "stopped"}
 
-    def _presume_recoveries(self, incident: Incident) -> Incident:
+    def presume_recoveries(self, incident: Incident) -> Incident:
         """Count as serving each group that has come online on a node whose word on its health cannot arrive."""
         unheard = {name for name, node in self.list_last_owners().items() if node in self._relayed_nodes}
         return incident._replace(

@@ -13,6 +13,7 @@ import os
 from itertools import takewhile
 from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
+from sundog._old_keywords import accepts_old_keywords
 from sundog.alertd._flapping_nodes import FLAP_QUIET_S as FLAP_QUIET_S
 from sundog.alertd._flapping_nodes import FLAPS as FLAPS
 from sundog.alertd._flapping_nodes import FLAPS_WITHIN_S as FLAPS_WITHIN_S
@@ -80,8 +81,9 @@ class IncidentTracker:
     `states` has the current state of each incident, and `late` the incidents that this node learned of only afterwards.
     """
 
-    def __init__(self, folder: str, now: float, wall: float, _flapping: Optional[FlappingNodes] = None) -> None:
-        self._flapping = _flapping or FlappingNodes()
+    @accepts_old_keywords("_flapping")
+    def __init__(self, folder: str, now: float, wall: float, flapping: Optional[FlappingNodes] = None) -> None:
+        self._flapping = flapping or FlappingNodes()
         self._path = os.path.join(folder, FILE)
         self._notes = parse_rows(read_object(self._path), lambda row: _parse(row, now))
         self._saved = dict(self._notes)
@@ -228,7 +230,7 @@ class IncidentTracker:
                 return str(later.id)
         return ""
 
-    def _list_recoveries(self, now: float) -> list[str]:
+    def list_recoveries(self, now: float) -> list[str]:
         """Return the IDs of the incidents whose next message is good news, and is due soon."""
         soon = (self._changed[name] for name, at in self._schedule().items() if at <= now + MAX_DELAY_S)
         return [one.id for one in soon if not _is_unresolved(one) or (self._notes[one.id].down and not _list_down(one))]
@@ -252,7 +254,7 @@ class IncidentTracker:
     def _report(self, cluster: str, incident: Incident, now: float) -> DueMessage:
         name = incident.id
         note = self._notes[name]
-        presumed = self._groups._presume_recoveries(incident)
+        presumed = self._groups.presume_recoveries(incident)
         message = incident_message(cluster, presumed, note.messages, self._causes.select(incident))
         if presumed != incident:
             message = self._groups.keep_open(message)
@@ -277,13 +279,13 @@ class IncidentTracker:
         self._forget_outages(list_recovered_groups(message))
         return DueMessage(message, self._notes[name].state, note.only, _signature(incident))
 
-    def _list_open(self, cluster: str) -> Iterator[DueMessage]:
+    def list_open(self, cluster: str) -> Iterator[DueMessage]:
         """Yield a message for each unresolved incident that has not changed since its last message."""
         for incident in self.unresolved:
             # Only the operator closes the alert about a double run, which a repetition would open again.
             if self._is_open(incident) and incident.id not in self._changed and not incident.double_run:
                 note = self._notes[incident.id]
-                presumed = self._groups._presume_recoveries(incident)
+                presumed = self._groups.presume_recoveries(incident)
                 message = incident_message(cluster, presumed, note.messages - 1, self._causes.select(incident))
                 yield DueMessage(message if presumed == incident else self._groups.keep_open(message), note.state)
 
@@ -375,7 +377,7 @@ class IncidentTracker:
         """Close the open alerts of incidents that were merged into another, or rotated out of the history."""
         for name in sorted(self._vanished):
             note = self._notes[name]
-            if note.opened is not None and self._groups._are_back(note.opened["groups"], note.opened.get("nodes", ())):
+            if note.opened is not None and self._groups.are_back(note.opened["groups"], note.opened.get("nodes", ())):
                 self._vanished.remove(name)
                 del self._notes[name]
                 yield DueMessage(closing_message(cluster, name, note.messages, note.opened, wall), "closed")

@@ -4,6 +4,7 @@ import os
 from collections import Counter
 from typing import Any, Collection, Iterator, Mapping, NamedTuple, Optional, Sequence
 
+from sundog._old_keywords import accepts_old_keywords
 from sundog.alert import DEGRADED, problem_key
 from sundog.alertd._flapping_nodes import FLAPS_WITHIN_S, FlappingNodes
 from sundog.alertd.group_states import GroupStates
@@ -66,10 +67,11 @@ class OpenProblem(NamedTuple):
 
 
 class ProblemTracker:
-    def __init__(self, folder: str, _flapping: Optional[FlappingNodes] = None) -> None:
-        self._flapping = _flapping or FlappingNodes()
+    @accepts_old_keywords("_flapping")
+    def __init__(self, folder: str, flapping: Optional[FlappingNodes] = None) -> None:
+        self._flapping = flapping or FlappingNodes()
         self._leaderless_at = float("-inf")  # when this node last had no leader
-        self._is_over: dict[str, bool] = {}  # True if an open problem is gone, False if one is not reported yet
+        self.is_over: dict[str, bool] = {}  # True if an open problem is gone, False if one is not reported yet
         self._path = os.path.join(folder, FILE)
         self._opened = parse_rows(read_object(self._path), _parse)
         self._saved = dict(self._opened)
@@ -141,7 +143,7 @@ class ProblemTracker:
         }
         due += self._resolve(cluster, now, wall, recorded)
         returned = (key for key, one in present.items() if key not in self._opened and not view.is_suppressed(one))
-        self._is_over = {**dict.fromkeys(returned, False), **dict.fromkeys(self._gone_since, True)}
+        self.is_over = {**dict.fromkeys(returned, False), **dict.fromkeys(self._gone_since, True)}
         return due
 
     def _find_excused_at(self, key: str, problem: Problem) -> float:
@@ -174,7 +176,7 @@ class ProblemTracker:
         self._reported.setdefault(key, set()).update(_find_down_groups(opened.problem))
         return _describe_open(cluster, opened)
 
-    def _list_open(self, cluster: Cluster) -> list[DueMessage]:
+    def list_open(self, cluster: Cluster) -> list[DueMessage]:
         """Return the last message about each reported problem that is still in the status."""
         return [_describe_open(cluster, one) for key, one in self._opened.items() if key in self._present]
 

@@ -72,7 +72,7 @@ class AlertChannel:
     def follow_groups(self, groups: GroupStates) -> None:
         self._groups = groups
 
-    def _follow_outcomes(self, is_over: Mapping[str, bool], now: float) -> None:
+    def follow_outcomes(self, is_over: Mapping[str, bool], now: float) -> None:
         """Learn which troubles have ended, or have returned, before their next message is due."""
         self._is_over = is_over
         self._apply_limits(now)
@@ -193,7 +193,7 @@ class AlertChannel:
         """Return whether the message is no longer true. It waits until it is replaced, or is true again."""
         message = item.message
         has_changed = self._is_over.get(message.key, message.resolved) != message.resolved
-        has_regained_quorum = bool(message.facts.get("leaderless")) and self._groups._has_leader
+        has_regained_quorum = bool(message.facts.get("leaderless")) and self._groups.has_leader
         return _is_late(item, now) and (has_changed or has_regained_quorum)
 
     # ---- deliveries by other nodes
@@ -270,7 +270,7 @@ class AlertChannel:
             self._final_message(ready[-1], now) if is_suspect else None,
         )
 
-    def _repeat(self, list_open: Callable[[], list[DueMessage]], now: float) -> None:
+    def repeat_open(self, list_open: Callable[[], list[DueMessage]], now: float) -> None:
         """Repeat the open alerts to a forgetful receiver. They are not queued, so that none arrives after its end."""
         is_idle = not (self.outlet.is_busy or self.is_waiting())
         forgets = ALERTS.hook(self.alert.type, "forgets_alerts")
@@ -291,7 +291,7 @@ class AlertChannel:
     def _drop_false_alarms(self, duty: SenderElection) -> None:
         """Drop the end of each loss of quorum that no node has sent. An outage has its own incident."""
         # An attempt that has timed out may have opened an alert, and closing none disturbs nobody there.
-        if duty._has_heard_all() and not alert.keeps_alerts_open(self.alert.type, self.alert.params):
+        if duty.has_heard_all() and not alert.keeps_alerts_open(self.alert.type, self.alert.params):
             for item in list(self._progress):
                 if (
                     item.closes
@@ -309,7 +309,7 @@ class AlertChannel:
             for item, progress in self._progress.items()
             if progress.free_since is not None
             and now >= progress.retry_at
-            and not (item.message.facts.get("leaderless") and duty._has_peer_with_leader(item.alert, now))
+            and not (item.message.facts.get("leaderless") and duty.has_peer_with_leader(item.alert, now))
             and now >= progress.free_since + self._wait_s(duty, item.message, now)
         ]
 
@@ -332,7 +332,7 @@ class AlertChannel:
             message = message._replace(number=max(message.number, last.number + 1))
         return self._groups.qualify(add_omitted_count(message, missed))
 
-    def _can_reach_anyone(self, now: float) -> bool:
+    def can_reach_anyone(self, now: float) -> bool:
         return not self.report(now)["failing"] or (self._was_partial and not self.outlet.overdue(self.alert))
 
     def report(self, now: float) -> dict[str, Any]:
@@ -349,7 +349,7 @@ class AlertChannel:
             "error": error,
             "claimed": self.has_claim or (self.outlet.is_busy and not overdue),
             "sending_s": round(self.outlet.sending_s, 1),
-            "has_leader": self._groups._has_leader,
+            "has_leader": self._groups.has_leader,
             "paused": now < self._paused_until,
         }
 

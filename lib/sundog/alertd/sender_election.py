@@ -82,11 +82,11 @@ class SenderElection:
                 reports.get(node), now, node in answer.get("receipts", {}) and node not in reports
             )
 
-    def _has_peer_with_leader(self, alert: str, now: float) -> bool:
+    def has_peer_with_leader(self, alert: str, now: float) -> bool:
         fresh = (peer for peer in self._peers.values() if now - peer.asked_at < STALE_S)
         return any(peer.channel(alert).get("has_leader") for peer in fresh)
 
-    def _has_heard_all(self) -> bool:
+    def has_heard_all(self) -> bool:
         """Return whether the deliveries of every node are known."""
         return all(name in self._peers and self._peers[name].is_working for name in self._members)
 

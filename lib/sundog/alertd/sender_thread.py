@@ -40,7 +40,7 @@ def try_to_send(config: Alert, message: Message) -> SendResult:
         alert.send(config.type, config.params, message)
     except alert.Partly as error:
         log_line(f"{config.name}: {describe_error(error, config)}")
-    except alert._Deferred as error:
+    except alert.Deferred as error:
         return SendResult(message, describe_error(error, config), is_refused=True, is_partial=True)
     except alert.RetryLater as error:
         return SendResult(message, describe_error(error, config), pause_s=min(error.after_s, LONGEST_PAUSE_S))

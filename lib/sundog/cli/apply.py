@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Optional, cast
 import click
 
 from sundog import platforms, polling
+from sundog._old_keywords import accepts_old_keywords
 from sundog.cli.parts import completion, config_change, dialogue, export_version_comment
 from sundog.cli.parts._next_boot_option import next_boot_option, require_support
 from sundog.cli.parts.cause_codes import is_unknown_operation
@@ -228,8 +229,9 @@ def _preview_once_started(
     raise NoDaemon(msg("the coordinator on this host is starting or stopping"), msg("repeat the command in a moment"))
 
 
+@accepts_old_keywords("_options")
 def preview_change(
-    session: Session, cluster: Cluster, base: Optional[int], check: bool, _options: Optional[Plain] = None
+    session: Session, cluster: Cluster, base: Optional[int], check: bool, options: Optional[Plain] = None
 ) -> ConfigurationDiff:
     """Return the effects of applying `cluster`.
 
@@ -237,7 +239,7 @@ def preview_change(
     """
     try:
         return config_change.request_preview(
-            session, **config_change.source_texts(cluster), base_version=base, check=check, **(_options or {})
+            session, **config_change.source_texts(cluster), base_version=base, check=check, **(options or {})
         )
     except Refused as refused:
         if not is_unknown_operation(refused):

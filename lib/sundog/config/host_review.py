@@ -1,7 +1,7 @@
 """Lets resource types compare their parameters with what is installed on this host, for `sundog check`.
 
 A parameter class takes part by defining `review()`, or `review_replica(spec, timing)` if it needs its group's
-`ReplicaSpec`, or `_review_as(type_name)` if several types share it. All may run commands. The daemons never do this,
+`ReplicaSpec`, or `review_as(type_name)` if several types share it. All may run commands. The daemons never do this,
 because a configuration must load in the same way on every node.
 """
 
@@ -37,8 +37,8 @@ def review_resources(top: ParsedSection, cluster: Cluster, file: str) -> Iterato
                 findings = resource.params.review()
             elif hasattr(resource.params, "review_replica"):
                 findings = resource.params.review_replica(group.replica, cluster.timing)
-            elif hasattr(resource.params, "_review_as"):
-                findings = resource.params._review_as(resource.type)
+            elif hasattr(resource.params, "review_as"):
+                findings = resource.params.review_as(resource.type)
             else:
                 continue
             section = top.record("groups").record(group.name).record("resources").record(resource.name)

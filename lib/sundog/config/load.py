@@ -12,6 +12,7 @@ from functools import lru_cache, partial
 from pathlib import Path
 from typing import Any, Mapping, NamedTuple, Optional
 
+from sundog._old_keywords import accepts_old_keywords
 from sundog.config import (
     _critical,
     _zone_volumes,
@@ -334,13 +335,14 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
     return placement.with_node_sites(cluster)
 
 
+@accepts_old_keywords("_files")
 def build_group(
     name: str,
     spec: ParsedSection,
     types: Mapping[str, type],
     inherited: Steps,
     timing: Timing,
-    _files: Mapping[str, str] = {},
+    files: Mapping[str, str] = {},
 ) -> Group:
     steps = recovery.build_recovery_policy(spec.record("recovery"), inherited)
     section = spec.record("resources")
@@ -354,7 +356,7 @@ def build_group(
         model_value(spec.value("nodes")),
         resources,
         model_value(spec.value("failback", Group.failback)),
-        monitors.build(spec.record("monitors"), at_all_sites, _files),
+        monitors.build(spec.record("monitors"), at_all_sites, files),
         placement.build(spec),
         replicas.build(name, spec, timing),
         drills.build(spec),

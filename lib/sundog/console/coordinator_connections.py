@@ -135,11 +135,11 @@ class RemoteEndpoint(Endpoint):
         self._url = urlsplit(url)
         self._cluster = cluster
         self._token = token
-        self._trust = trust
+        self.trust = trust
 
     async def connect(self) -> Streams:
         return await asyncio.open_connection(
-            self._url.hostname, self._url.port or PORT, ssl=self._trust, limit=MAX_LINE_BYTES
+            self._url.hostname, self._url.port or PORT, ssl=self.trust, limit=MAX_LINE_BYTES
         )
 
     async def send(self, line: bytes, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

@@ -77,7 +77,7 @@ class DiskRelay:
         note = self._recent_note(now)
         return self._is_asking or self._is_relaying or (note is not None and (note.is_asking or note.is_relaying))
 
-    def _needs_contacts(self, now: float) -> bool:
+    def needs_contacts(self, now: float) -> bool:
         note = self._recent_note(now)
         return self._is_asking or (note is not None and note.is_asking)
 
@@ -144,7 +144,7 @@ class DiskRelay:
 
     # ---- relaying
 
-    def _record_link_frame(self, now: float, event: FrameReceived) -> None:
+    def record_link_frame(self, now: float, event: FrameReceived) -> None:
         """Record a frame that has come on a network or a serial line."""
         if event.sender != self._partner:
             return
@@ -153,7 +153,7 @@ class DiskRelay:
             self._linked_at = max(self._linked_at, body.sent_at)
         elif type(body) is Heartbeat and self._state.leadership is not None:
             self._linked_at = now
-        if self._state.peers._relayed_node is not None:
+        if self._state.peers.relayed_node is not None:
             self._update_relayed_node()
 
     def update_relaying(self, now: float, not_ready: Iterable[str] = ()) -> None:
@@ -167,7 +167,7 @@ class DiskRelay:
         note = self._recent_note(now)
         self._is_linked = now < self._linked_at + _LINKED_BEATS * state.timing.beat_s
         self._is_relaying = partner is not None and not (self._is_linked and (note is None or note.hears_reader))
-        state.voting._has_note = partner is not None and self.is_in_use(now)
+        state.voting.has_note = partner is not None and self.is_in_use(now)
         self._update_relayed_node()
 
     def _update_relayed_node(self) -> None:
@@ -177,13 +177,13 @@ class DiskRelay:
         heard_at = max([self._partner_at, *(at for link, at in links.items() if not link.startswith(DISK_LINK_PREFIX))])
         is_relayed = self._relayed_at > min(heard_at, self._asked_since) + _RELAYED_FRACTION * state.timing.timeout_s
         node = self._partner if is_relayed else None
-        if node != state.peers._relayed_node and state.leadership is not None:
+        if node != state.peers.relayed_node and state.leadership is not None:
             state.leadership.dirty = True
-        state.peers._relayed_node = node
+        state.peers.relayed_node = node
 
     # ---- writing
 
-    def _find_next_write_at(self, now: float, effects: Iterable[Effect]) -> float:
+    def find_next_write_at(self, now: float, effects: Iterable[Effect]) -> float:
         """Return when this node must write its next note, if that cannot wait for the next interval (claim 122)."""
         state = self._state
         if not self._is_relaying or now >= self._read_at + _RUNNING_BEATS * state.timing.beat_s:
@@ -219,7 +219,7 @@ class DiskRelay:
         contacts = {
             subnet: {address: contact.aged(now - self._listed_at) for address, contact in by_address.items()}
             for subnet, by_address in self._contacts.items()
-            if self._needs_contacts(now)
+            if self.needs_contacts(now)
         }
         return DiskNote(
             run=self._run,

@@ -150,6 +150,14 @@ class Node:
         """Return when each link last delivered anything from `node`."""
         return self._peers.last_heard_by_link(node)
 
+    def find_relayed_node(self, now: float) -> Optional[str]:
+        """Return the other member of a pair if it is alive, but no heartbeat link works (core/disk_relay.py)."""
+        name = self._peers.relayed_node
+        member = self.ledger.members.get(name or "")
+        if name is None or member is None or not member.joined:
+            return None
+        return name if now <= self._peers.last_heard(name) + self.cluster.timing.timeout_s else None
+
     def link_states(self, now: float, node: str) -> Mapping[str, str]:
         """Return the state of each link to `node`: up, lost, down or never (core/lead/link_health.py).
 
@@ -250,7 +258,7 @@ class Node:
         self._generation.start(now)
         self._leading.renew_after_delay(now)
         if type(event) is events.FrameReceived:
-            self.disk_relay._record_link_frame(now, event)
+            self.disk_relay.record_link_frame(now, event)
         self._handlers[type(event)](now, event)
         self.voting.check_timers(now)
         if self._state.leadership is not None and not self.voting.is_leading(now):
@@ -271,7 +279,7 @@ class Node:
         effects = self._out.copy()
         self._out.clear()
         self.disk_relay.attach_notes(now, effects)
-        self._heartbeats.next_at = min(self._heartbeats.next_at, self.disk_relay._find_next_write_at(now, effects))
+        self._heartbeats.next_at = min(self._heartbeats.next_at, self.disk_relay.find_next_write_at(now, effects))
         voting = self.voting
         if (
             voting.blocks is not self._stored.blocks

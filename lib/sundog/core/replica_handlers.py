@@ -99,7 +99,7 @@ class ReplicaHandlers:
         for name, replica in self._replicas.items():
             local = agent.local.get(name)
             if local is not None:
-                local_state: str = "starting" if name in agent._partly_started else local.state
+                local_state: str = "starting" if agent.is_partly_started(name) else local.state
             else:
                 local_state = "stopped" if agent.has_adopted and not self._may_be_active(name) else "unknown"
             has_stopped = local is not None and local.epoch == state.ledger.groups[name].epoch

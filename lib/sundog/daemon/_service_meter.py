@@ -156,7 +156,7 @@ class ServiceMeter:
         onsets = (one.onset or (one.since, one.first_at) for one in runs)
         dates = (self.stop_began_at if good < self.stop_began_at < bad else good for good, bad in onsets)
         failing_s = now - min([stopped_at, *dates])
-        failing_s = max(failing_s, self._owner.checks._find_failing_s(self._group))
+        failing_s = max(failing_s, self._owner.checks.find_failing_s(self._group))
         failed_at = now - self._owner.history.exclude_suspension(self._group, failing_s)
         began_at = max(failed_at, self._ended_at)
         if is_confirmed and self._serial and failed_at < began_at - self._lag_s:  # the previous outage has hidden it

@@ -80,7 +80,7 @@ class HistoryRecorder:
         #: Returns when this node's replica of a group got its last round, in seconds since 1970; 0 if unknown.
         self.last_round_at: Callable[[str], int] = lambda group: 0
         #: Returns the field `served` for a group and its entry, given how long its owner has been silent.
-        self._describe_proof: Callable[[str, GroupEntry, float], dict[str, Any]] = lambda group, entry, heard_s: {}
+        self.describe_proof: Callable[[str, GroupEntry, float], dict[str, Any]] = lambda group, entry, heard_s: {}
         self._lacked_quorum = True  # no leader since this daemon started, or since it lost quorum
         self._awaits_first_ledger = True  # no ledger has arrived since this daemon started
         self._leader_seen_at = float("inf")
@@ -265,7 +265,7 @@ class HistoryRecorder:
             if not late and _is_owner_lost(old, after):
                 extra_keys.update(describe_loss(old))
                 if "down_s" in extra_keys:  # the loss has bounds
-                    extra_keys.update(self._describe_proof(line.group, old, extra_keys["heard_s"]))
+                    extra_keys.update(self.describe_proof(line.group, old, extra_keys["heard_s"]))
             if line.code == "OFFLINE" and all_leave:
                 extra_keys["planned"] = 1
             if line.code == "NODE-DOWN":

@@ -115,8 +115,8 @@ class Daemon(LocalNode):
     strays: StrayScanner
     survey: StraySurvey
     confirmer: StopConfirmer
-    _releases: Releases
-    _patching: PatchScheduler
+    releases: Releases
+    patching: PatchScheduler
     ledger_changed: Callable[[], None]
     network_changed: Callable[[], None]
 
@@ -200,7 +200,7 @@ class Daemon(LocalNode):
             self, execution, self.health_tracker, self.history_recorder, self.defects, lambda: self.deadline.enforced_at
         )
         rollout.link_states = lambda peer: self.node.link_states(self.loop.time(), peer)
-        rollout._list_added_endpoints = lan._list_added_endpoints
+        rollout.list_added_endpoints = lan.list_added_endpoints
         self._unknown_groups = UnknownGroups(self.node, execution)
         self._connect_event_loop()
 
@@ -214,7 +214,7 @@ class Daemon(LocalNode):
             lambda: explain_no_leader(self) or explain_election(self),
             lambda: self.deadline.at,
         )
-        self.history_recorder._describe_proof = lambda *loss: self.board._describe_proof(*loss)
+        self.history_recorder.describe_proof = lambda *loss: self.board.describe_proof(*loss)
         history_feed.check_quorum = QuorumLossReporter(self, self.history_recorder, history_feed.contacts).check_quorum
         self.history_recorder.last_round_at = lambda group: self.replication.bridge.last_round_at(group)
         self.journal.follow(history_feed.record_journal_entry)
@@ -236,7 +236,7 @@ class Daemon(LocalNode):
                 lambda now: maintenance_expiry.end_expired(),
                 lambda now: reattacher.attach_if_needed(),
                 FailbackWindows(self).check_windows,
-                lambda now: self._patching.check_run(now),
+                lambda now: self.patching.check_run(now),
             ),
         )
 
@@ -286,11 +286,11 @@ class Daemon(LocalNode):
     def replica_statuses(self) -> Mapping[str, ReplicaInfo]:
         return self.replication.statuses()
 
-    def _list_network_warnings(self) -> list[Finding]:
-        return self.network_watch._list_warnings()
+    def list_network_warnings(self) -> list[Finding]:
+        return self.network_watch.list_warnings()
 
-    def _list_lossy_addresses(self) -> frozenset[str]:
-        return self.peers._paths.lossy.union(self.replication.bridge.report.lossy_addresses)
+    def list_lossy_addresses(self) -> frozenset[str]:
+        return self.peers.paths.lossy.union(self.replication.bridge.report.lossy_addresses)
 
     def set_replica_orders(self, orders: SetReplicaOrders) -> None:
         self.replication.bridge.set_orders(orders)
@@ -323,7 +323,7 @@ class Daemon(LocalNode):
 
     async def quorum(self) -> QuorumStatus:
         status = await build_quorum_status(self)
-        status["todo"] = self.board._list_quorum_remedies()
+        status["todo"] = self.board.list_quorum_remedies()
         return status
 
     async def links(self) -> LinkMatrix:

@@ -23,7 +23,7 @@ class PropagationContext(Coordinator, Protocol):
     node_timestamps: NodeTimestamps
     pinger: Pinger
     quorum_devices: QuorumDevices
-    _releases: Releases
+    releases: Releases
     replication: ReplicationComponent
     secrets: SecretReplicator
     suspensions: Suspensions
@@ -36,7 +36,7 @@ def propagate_config(daemon: PropagationContext, old: Cluster) -> None:
     daemon.lan.ledger_format = daemon.node.ledger.format
     daemon.timeout_multipliers.follow()
     daemon.suspensions.follow()
-    daemon._releases.follow()
+    daemon.releases.follow()
     daemon.host_services.follow()
     daemon.secrets.wake()
     daemon.ledger_changed()

@@ -55,7 +55,7 @@ class Coordinator(Protocol):
     def members(self) -> list[str]:
         """Return the nodes that have joined the cluster."""
 
-    def _find_relayed_node(self) -> Optional[str]:
+    def find_relayed_node(self) -> Optional[str]:
         """Return the member that this node reaches only through a quorum device."""
 
     def describe_outage(self, group: str) -> str:

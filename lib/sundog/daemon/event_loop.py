@@ -60,7 +60,7 @@ class EventLoop:
         self._loop = loop
         self._node = node
         self._log = log
-        self._before_effects: Callable[[], None] = lambda: None
+        self.before_effects: Callable[[], None] = lambda: None
         self.cluster = cluster  # the configuration of which the listener has last been told
         self._clocks = ClockJumpDetector(cluster.timing.guard_s, cluster.timing.timeout_s)
         self._late_logged_at = float("-inf")
@@ -106,7 +106,7 @@ class EventLoop:
         self.listener.before_step(now, event)
         before = self._node.ledger
         effects = self._node.step(now, event)
-        self._before_effects()
+        self.before_effects()
         if self._node.ledger is not before or self._node.cluster is not self.cluster:
             self.propagate_config()
         elif not effects and isinstance(event, events.FrameReceived) and event.body is None:

@@ -112,12 +112,12 @@ class HistoryFeed:
         if at is None or self.contacts.is_backlog(at):
             fields["unseen"] = 1
         elif not decides:
-            is_recent = max(at, self.contacts._leader_since) > now - _WITNESS_WAITS * wait_s
+            is_recent = max(at, self.contacts.leader_since) > now - _WITNESS_WAITS * wait_s
             is_witness = supports(before.format, Feature.OUTAGE_EVIDENCE) and is_recent
             fields["witness" if is_witness else "unseen"] = 1
         if supports(before.format, Feature.SERVICE_RECORDS):
             # Another owner may have served until the end of its lease, or until its host has booted again.
-            down_s = max((heard_s - wait_s) * decides, self.contacts._find_replaced_s(owner, entry.boot_id, now))
+            down_s = max((heard_s - wait_s) * decides, self.contacts.find_replaced_s(owner, entry.boot_id, now))
             fields["down_s"] = round(now - began_at if owner == self._daemon.name else down_s, 3)
         return fields
 

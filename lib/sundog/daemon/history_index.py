@@ -75,7 +75,7 @@ class HistoryIndex:
         self._is_damaged = False
 
     @property
-    def _has_unwritten(self) -> bool:
+    def has_unwritten(self) -> bool:
         return bool(self._unwritten)
 
     def __len__(self) -> int:

@@ -96,9 +96,9 @@ class HistoryStore:
         return self._sealed.digest
 
     @property
-    def _is_write_due(self) -> bool:
+    def is_write_due(self) -> bool:
         """Whether records wait for space, so that `add` would try again. This does not block."""
-        return self._index._has_unwritten
+        return self._index.has_unwritten
 
     @property
     def is_checkpoint_due(self) -> bool:

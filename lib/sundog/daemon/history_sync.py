@@ -296,7 +296,7 @@ class HistorySync:
                     self._is_loaded = True
                     self._loading = None
                 count = len(self._unstored)
-                if count or self._store._is_write_due:
+                if count or self._store.is_write_due:
                     await self._in_thread(partial(self._store.add, self._unstored[:count]))
                     del self._unstored[:count]
         except SundogError:  # No thread can be started, or the files may not be read.

@@ -14,7 +14,6 @@ from sundog.daemon.groups.durations import MethodDurations
 from sundog.daemon.rpc.leader_requests import LeaderClient
 from sundog.daemon.tasks import TaskSet
 from sundog.errors import NotPermitted
-from sundog.health._relayed_node import find_relayed_node
 from sundog.health.core_evidence import has_quorum
 from sundog.incident.repeated_attempts import RepeatedAttempts
 from sundog.journal.audit_journal import AuditedJournal
@@ -105,8 +104,8 @@ class LocalNode:
         heard_at = max([self._listening_since, *self.node.last_heard_by_link(name).values()])
         return self.loop.time() > heard_at + self.cluster.timing.timeout_s
 
-    def _find_relayed_node(self) -> Optional[str]:
-        return find_relayed_node(self.node, self.loop.time())
+    def find_relayed_node(self) -> Optional[str]:
+        return self.node.find_relayed_node(self.loop.time())
 
     async def request(self, request: LeaderRequest) -> Answer:
         """Send a request to the leader and return the reply. Raises NotPermitted if the leader refuses."""

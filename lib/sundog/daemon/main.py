@@ -201,7 +201,7 @@ class DaemonRun:
         self.cluster = replace(self.cluster.at_node(self.name), retired=self.racks.devices)
         self.node = Node(self.cluster, self.name, self.boot, stored, measure_ledger)
         contacts_path = os.path.join(paths.run, "leader-contacts")
-        self.node.voting._inherit_contacts(load_contacts(contacts_path))
+        self.node.voting.inherit_contacts(load_contacts(contacts_path))
         self._contacts_file = ContactsFile(contacts_path)
         self.journal = AuditedJournal(os.path.join(paths.var, "journal"), log_line)
         self.manager_pool = runtime.current().create_pool(_MANAGER_THREADS, "manager")
@@ -405,7 +405,7 @@ class DaemonRun:
         paths = self.paths
         cluster = self.cluster
         daemon = Daemon(loop, self.node, cluster, self.name, self.boot, self.store, self.journal, self._terminate)
-        daemon.event_loop._before_effects = lambda: self._contacts_file.save(self.node.voting._list_contacts())
+        daemon.event_loop.before_effects = lambda: self._contacts_file.save(self.node.voting.list_contacts())
         self.readiness = Readiness(daemon, self.host, self.identity, self.slow_pool)
         daemon.readiness = self.readiness
         self.shutdown = Shutdown(daemon, self.host, self.readiness, self.manager_pool, self.begun)
@@ -417,7 +417,7 @@ class DaemonRun:
             os.path.join(paths.run, "failfast"),
             self.boot.incarnation * 1_000_000,
             daemon.log,
-            lambda: reset_host(daemon.failfast_settings._expiry),
+            lambda: reset_host(daemon.failfast_settings.expiry_action),
         )
         deadline.inherited = read_lease_deadline(os.path.join(paths.run, "deadline"))
         failfast_settings = FailfastSettings(loop, self.name, deadline.send, daemon.log)
@@ -539,13 +539,13 @@ class DaemonRun:
         daemon.peers = PeerClient(
             lambda: rollout.cluster, self.name, self.key, daemon.members, message_ids=True, is_down=daemon.is_down
         )
-        daemon.peers._find_relayed_node = daemon._find_relayed_node
+        daemon.peers.find_relayed_node = daemon.find_relayed_node
         run_replication = functools.partial(self.host.manager.set_daemon_running, "replication")
         daemon.replication = ReplicationComponent(daemon, daemon.peers, run_replication, paths.var)
-        daemon.network_watch = NetworkWatch(daemon, self.host.list_next_hops, paths.var, self.host._list_links_down)
+        daemon.network_watch = NetworkWatch(daemon, self.host.list_next_hops, paths.var, self.host.list_links_down)
         daemon.drills = DrillController(daemon, self.host.has_drill_leftovers, paths.var)
         daemon.host_shutdown = HostShutdown(daemon, daemon.peers, self.host.shut_down, paths.run, paths.var)
-        daemon._patching = PatchScheduler(daemon, daemon.control.path, self.host._get_update_host)
+        daemon.patching = PatchScheduler(daemon, daemon.control.path, self.host.get_update_host)
         daemon.layouts = LayoutReports(rollout, daemon.peers, str(self.boot.incarnation), daemon.start_task)
         rollout.on_groups_changed = self.readiness.recheck_groups
         rollout.on_failures_changed = self._layout_failures_changed
@@ -600,7 +600,7 @@ class DaemonRun:
             is_failing=lambda group: daemon.health_tracker.is_failing(group),
             check_target=TargetChecker(daemon).find_objection,
             confirm_stop=lambda group, is_graceful: daemon.confirmer.after_stop(group, is_graceful),
-            without_released=lambda group: daemon._releases.without_released(group),
+            without_released=lambda group: daemon.releases.without_released(group),
         )
         runner = GroupRunner(
             daemon.loop,
@@ -622,12 +622,12 @@ class DaemonRun:
         daemon.strays.changed = self.readiness.start_preflight
         daemon.survey = StraySurvey(daemon, daemon.strays, daemon.peers)
         daemon.confirmer = StopConfirmer(daemon, daemon.strays)
-        daemon._releases = Releases(daemon, self.host, self.paths.run, self.paths.var)
+        daemon.releases = Releases(daemon, self.host, self.paths.run, self.paths.var)
 
     # ---- in a thread
 
     def _stop_resource_directly(self, group: str, name: str) -> None:
-        if not self.daemon._releases.is_released(group, name):
+        if not self.daemon.releases.is_released(group, name):
             self.host.stop_directly(self.daemon.rollout.cluster.groups[group], name)
 
     # ---- shutdown

@@ -31,7 +31,7 @@ class HostFindingsContext(Coordinator, Protocol):
     reservations: ScsiReservations
     secrets: SecretReplicator
 
-    def _list_network_warnings(self) -> list[Finding]: ...
+    def list_network_warnings(self) -> list[Finding]: ...
 
 
 def list_host_findings(daemon: HostFindingsContext) -> list[Finding]:
@@ -39,7 +39,7 @@ def list_host_findings(daemon: HostFindingsContext) -> list[Finding]:
     return [
         *([Finding("identity-wrong", "", WARNING, daemon.identity_problem)] if daemon.identity_problem else ()),
         *(_describe_secret(name, state, WARNING) for name, state in daemon.secrets.wrong_values.items()),
-        *daemon._list_network_warnings(),
+        *daemon.list_network_warnings(),
         *(Finding("reservation-refused", "", ERROR, text) for text in daemon.reservations.start_problems()),
     ]
 

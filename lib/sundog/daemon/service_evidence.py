@@ -21,4 +21,4 @@ class VerdictRecorder(ServiceMeter):
         self.stop_began_at = self._owner.daemon.loop.time()
 
     def unconfirmed_failure_s(self) -> float:
-        return self._owner.checks._find_failing_s(self._group)
+        return self._owner.checks.find_failing_s(self._group)

@@ -7,6 +7,7 @@ verdict. Times are on the loop's clock.
 from dataclasses import replace
 from typing import Callable, Optional
 
+from sundog._old_keywords import accepts_old_keywords
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
 from sundog.core.group.service_verdict import FAILED, SERVING, Stoppage, Verdict, assess_service
@@ -42,6 +43,7 @@ class _Assignment:
 
 
 class ServiceVerdicts:
+    @accepts_old_keywords("_reset_at")
     def __init__(
         self,
         daemon: Coordinator,
@@ -49,12 +51,12 @@ class ServiceVerdicts:
         checks: HealthTracker,
         recorder: HistoryRecorder,
         defects: InternalErrors,
-        _reset_at: Callable[[], Optional[float]] = lambda: None,
+        reset_at: Callable[[], Optional[float]] = lambda: None,
     ) -> None:
         self._daemon = daemon
         self._execution = execution
         self._checks = checks
-        self._owner = OwnerContext(daemon, execution, checks, recorder, _reset_at, _reset_at())
+        self._owner = OwnerContext(daemon, execution, checks, recorder, reset_at, reset_at())
         self._defects = defects
         self._assignments: dict[str, _Assignment] = {}
         self._groups = execution.snapshots.latest

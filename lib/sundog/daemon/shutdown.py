@@ -106,14 +106,14 @@ class Shutdown:
             await sleep_aligned(_RUN_LEVEL_POLL_S)
             if not all(map(execution.is_settled, execution.active())):
                 with contextlib.suppress(SundogError):
-                    if await in_thread(self.loop, self.host._is_powering_off) and await self._is_disabled():
+                    if await in_thread(self.loop, self.host.is_powering_off) and await self._is_disabled():
                         execution.shutting_down.set()
 
     async def _keep_host_off(self) -> None:
         """If the host was told to halt or power off, keep a reset from booting it again."""
         with contextlib.suppress(SundogError):
-            if await in_thread(self.loop, self.host._is_powering_off):
-                self.daemon.failfast_settings._halt_at_expiry()
+            if await in_thread(self.loop, self.host.is_powering_off):
+                self.daemon.failfast_settings.halt_at_expiry()
 
     async def _hurry_before_reset(self) -> None:
         """Have the applications killed just before a reset, which would also cost the storage its orderly stop."""

@@ -78,7 +78,7 @@ class ClonedPostgreSQL(ClonedServer, PostgreSQLServer):
             # Subscriptions and the schedulers of extensions are background workers.
             "max_worker_processes": "0",
         }
-        major = int(self._read_data_version().partition(".")[0])
+        major = int(self.read_data_version().partition(".")[0])
         if major >= 10:
             settings["max_logical_replication_workers"] = "0"
         if major < 15:
@@ -98,7 +98,7 @@ class ClonedMySQL(ClonedServer, MySQLServer):
     def read_settings(self, setup: ServerSetup) -> Mapping[str, Any]:
         """The last value of an option counts."""
         settings = super().read_settings(setup)
-        configured = self._read_options(setup, [f"--defaults-file={self.params.config}"] if self.params.config else [])
+        configured = self.read_options(setup, [f"--defaults-file={self.params.config}"] if self.params.config else [])
         socket = f"{self.user_directory}/mysql.sock"
         options = [
             *settings["options"],

@@ -100,7 +100,7 @@ def reset_host(how: str = DEFAULT_EXPIRY, ready: ResetChild | None = None) -> No
     line of defence, and waits longer so that failfast can act first.
     """
     if linux_reset.is_available():
-        linux_reset._end_boot(how)
+        linux_reset.end_boot(how)
         return
     if how == "reset":
         if ready is not None:

@@ -56,7 +56,7 @@ def reboot() -> None:
         _reboot_call(_RB_AUTOBOOT)
 
 
-def _end_boot(how: str) -> None:
+def end_boot(how: str) -> None:
     """Carry out an expiry action. Returns as `reboot` does."""
     if how == "halt" and _reboot_call is not None:
         _reboot_call(_RB_POWER_OFF)

@@ -39,7 +39,7 @@ FINAL = 2
 #: The position at which the coordinator itself keeps the lease's deadline that it last requested.
 REQUESTED = 3
 #: The ID of a request begins with this if its sender keeps that record. An earlier release leaves the record stale.
-_RECORDED = "r"
+RECORDED = "r"
 LOCK_ALL_MEMORY = 3  # MCL_CURRENT | MCL_FUTURE
 
 _RECORD = struct.Struct(">dI")  # deadline (0: none), CRC-32 of it
@@ -72,11 +72,11 @@ class MappedDeadline:
         self._map = mmap.mmap(fd, mmap.PAGESIZE)
         os.close(fd)
         self._offset = which * _STRIDE
-        at = self._read()
+        at = self.read()
         # If an update was interrupted, a deadline was armed, so the safe assumption is one that expires soon.
         self.at = now() + _MAX_WAIT_S if at is None else at or None
 
-    def _read(self) -> float | None:
+    def read(self) -> float | None:
         """Return the time in the file, 0 if there is none, or None if the record is torn."""
         at, crc = _RECORD.unpack_from(self._map, self._offset)
         return float(at) if not (at or crc) or zlib.crc32(struct.pack(">d", at)) == crc else None
@@ -267,14 +267,14 @@ class FailfastState:
         armed = [deadline.at for deadline in (self.lease, self.stop, self.final) if deadline.at is not None]
         return min(armed) if armed else None
 
-    def _has_expired(self, instant: float) -> bool:
+    def has_expired(self, instant: float) -> bool:
         """Return whether the host must be reset. Once that is true, it stays true.
 
         A failfast that hung has missed requests. The coordinator's own record shows whether the lease is still valid,
         without a wait that would delay the reset of a host whose lease is not.
         """
         if self.lease.at is not None and instant >= self.lease.at:
-            self.lease.set(max(self.lease.at, self._requested._read() or 0.0))
+            self.lease.set(max(self.lease.at, self._requested.read() or 0.0))
         if self.at is None or instant < self.at:
             return False
         self.final.at = self.at
@@ -304,7 +304,7 @@ class FailfastState:
             self.stop.set(None)
         elif verb in ("arm", "stop") and _parse_positive(value):
             (self.lease if verb == "arm" else self.stop).set(_parse_positive(value))
-            if verb == "arm" and not args[1].startswith(_RECORDED):
+            if verb == "arm" and not args[1].startswith(RECORDED):
                 self._requested.set(None)
         elif verb == "final" and _parse_positive(value):
             self.final.set(min(float(str(value)), self.final.at or float("inf")))
@@ -393,7 +393,7 @@ def serve(
     poller.register(sock, select.POLLIN)
     while not (keeper.is_stopping and keeper.is_idle):
         instant = clock()
-        if keeper._has_expired(instant):
+        if keeper.has_expired(instant):
             expire(keeper.expiry)
             if once:
                 return

@@ -22,7 +22,7 @@ class Assessment(NamedTuple):
     evidence: Evidence
     problems: list[Problem]
 
-    def _list_remedies(self, is_selected: Callable[[Problem], bool]) -> list[str]:
+    def list_remedies(self, is_selected: Callable[[Problem], bool]) -> list[str]:
         """Return the remedies for the root causes of the selected problems, worst first."""
         roots = {one.caused_by or one.id for one in self.problems if is_selected(one)}
         # Without a command, a group's remedy mostly refers to `sundog explain`.

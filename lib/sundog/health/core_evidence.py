@@ -11,7 +11,6 @@ from sundog.core.node import Node
 from sundog.core.placement import cut_off_nodes, standby_forecast
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.vote import device_polling, site_votes, voters
-from sundog.health._relayed_node import find_relayed_node
 from sundog.health.evidence import DISTRUSTED, NOT_ADMITTED, REINITIALISED, SILENT, ClusterView, NodeReport
 
 # Multiples of timing.timeout, the time after which the leader counts a vote as lost. At that moment no report lists a
@@ -117,7 +116,7 @@ def _lost_votes(node: Node, now: float) -> dict[str, str]:
             continue  # each node pings the targets itself, and reports the result
         if name in ledger.distrusted and ledger.distrusted[name] == (seen or named):
             lost[name] = DISTRUSTED
-        elif name == find_relayed_node(node, now):
+        elif name == node.find_relayed_node(now):
             continue  # it has a problem of its own, and would still vote if this node failed
         elif name != voters.ARBITER and ages.get(name, float("inf")) > node.cluster.timing.timeout_s:
             lost[name] = SILENT

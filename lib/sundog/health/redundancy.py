@@ -8,7 +8,6 @@ from sundog.core.placement.group_placement import expected_standbys
 from sundog.core.placement.survivor_forecast import ClusterCondition, find_failover_obstacles
 from sundog.core.vote import site_votes, voters
 from sundog.health import replica_problems, service_state
-from sundog.health._relayed_node import describe_relay
 from sundog.health.evidence import (
     DISTRUSTED,
     NOT_ADMITTED,
@@ -306,3 +305,7 @@ def _are_in_maintenance(evidence: Evidence, nodes: list[str]) -> bool:
     return all(
         maintenance.find_drain(ledger.maintenance, node) is not None or node in ledger.detached for node in nodes
     )
+
+
+def describe_relay(observer: str, node: str) -> str:
+    return msg("{observer} reaches {node} only through a quorum device", observer=observer, node=node)

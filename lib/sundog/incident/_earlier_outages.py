@@ -63,7 +63,7 @@ class EarlierOutages(GroupOutages):
         elif code in ("RESOURCE-WELL", "GROUP-WELL", "ADOPTED"):
             self._on_healthy(step)
         elif code == "NODE-LEAVES":
-            self._on_shutdown(step)
+            self.on_shutdown(step)
         elif code in ("MOVE", "STOPPING", "GROUP-STOPPING"):
             self._on_stop_order(step)
         elif code in _ABORTED_STOPS:
@@ -214,7 +214,7 @@ class EarlierOutages(GroupOutages):
         if outage and outage.is_only_silent and entry_fields.entry_cause(entry).code == codes.NODE_RETURNED:
             self.open = None
         if outage and outage.awaits_owner and (outage.failed_checks or self._has_owner_reported):
-            self._arrive(outage, node)
+            self.record_arrival(outage, node)
         else:
             self._end(step, node)
 
@@ -223,7 +223,7 @@ class EarlierOutages(GroupOutages):
         if outage is None:
             return
         outage.is_local = False
-        outage.is_planned = outage.is_planned and self._is_planned(entry_fields.entry_cause(step.entry))
+        outage.is_planned = outage.is_planned and self.is_planned_cause(entry_fields.entry_cause(step.entry))
         if not step.entry.get("late"):
             outage.seen_at = step.at
 
@@ -263,7 +263,7 @@ class EarlierOutages(GroupOutages):
         self._served_at = at = step.at - ago_s
         if outage is None or (not outage.source and at - outage.beginning.at < REPORTED_AFTER_S):
             return
-        self._arrive(outage, node)
+        self.record_arrival(outage, node)
         is_late = bool(step.entry.get("late"))
         until = outage.seen_at if is_late else at
         if outage.beginning.is_unseen:  # a lower bound counts only the time in which the group is known to be down

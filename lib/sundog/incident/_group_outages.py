@@ -94,7 +94,7 @@ class GroupOutages:
         """Record that the group serves on `node`, or with "" that it is offline on purpose."""
         raise NotImplementedError
 
-    def _on_shutdown(self, step: Step) -> None:
+    def on_shutdown(self, step: Step) -> None:
         """Handle a clean shutdown. After the last node's, a group that waited for a node is off on purpose."""
         is_waiting = self.open is not None and self.open.is_planned and self.code == "OFFLINE"
         if self.name in entry_fields.names_in(step.entry, "stopped"):
@@ -103,7 +103,7 @@ class GroupOutages:
         elif is_waiting and self.losses.is_last_to_leave(step.entry):
             self._end(step, "")
 
-    def _is_planned(self, cause: codes.Cause) -> bool:
+    def is_planned_cause(self, cause: codes.Cause) -> bool:
         if cause.code in CONSEQUENCES and cause.group in self.groups:
             other = self.groups[cause.group]
             if other.open is not None:
@@ -114,6 +114,6 @@ class GroupOutages:
             return all(one.is_planned for one in self.closed[-1:])
         return cause.code in codes.PLANNED
 
-    def _arrive(self, outage: OpenOutage, node: str) -> None:
+    def record_arrival(self, outage: OpenOutage, node: str) -> None:
         outage.moves += bool(node) and outage.node not in ("", node)
         outage.node = self.node = node

@@ -65,16 +65,20 @@ class MeteredOutages(GroupOutages):
             return self.closed
         present = copy.copy(self)
         present.open = copy.copy(self.open)
+        return [*self.closed, present.count_until(present.open, now_at, end)]
+
+    def count_until(self, tally: _Tally, now_at: float, end: int) -> Outage:
+        """Count the open outage up to the present, and return it. Further records need a copy from before."""
         if self._silence is not None:
-            present._count_loss(self._silence)
+            self._count_loss(self._silence)
         is_proven = self._silence is not None or self.code in ("OFFLINE", "SUSPENDED-DOWN", "GROUP-ILL")
-        present._count(Evidence.PROVEN if is_proven else Evidence.PRESUMED, now_at)
-        return [*self.closed, present._describe(present.open, end)]
+        self._count(Evidence.PROVEN if is_proven else Evidence.PRESUMED, now_at)
+        return self._describe(tally, end)
 
     def advance(self, step: Step, doubt_s: float) -> None:
         entry = step.entry
         if entry["code"] == "NODE-LEAVES":
-            self._on_shutdown(step)
+            self.on_shutdown(step)
         elif self._upcoming and self._upcoming[0] is step:
             self._read_record(step)
         elif not entry.get("own"):
@@ -156,7 +160,7 @@ class MeteredOutages(GroupOutages):
         if code == "OFFLINE" and (entry.get("planned") or cause.code in codes.WANTED_OFFLINE):
             self._end(step, "")
         elif self.open is not None and code not in ("STAYS", "GROUP-ONLINE", "GROUP-ILL", "GROUP-WELL"):
-            self.open.is_planned &= self._is_planned(cause)
+            self.open.is_planned &= self.is_planned_cause(cause)
         self.code = code
         self.changed = step.position
 
@@ -186,7 +190,7 @@ class MeteredOutages(GroupOutages):
         if self._has_owner and self.open and not (self._last and self._last.state == STOPPED):
             if "heard_s" in step.entry:
                 self._count_loss(step)
-                if cause == codes.OFFLINE_REQUESTED and self.losses._has_crashed(self.open.node):
+                if cause == codes.OFFLINE_REQUESTED and self.losses.has_crashed(self.open.node):
                     self.open.is_planned = False
             elif self._last or not self._is_starting or is_unexplained:  # otherwise its start has failed
                 self._count(Evidence.UNSEEN, step.at)
@@ -238,7 +242,7 @@ class MeteredOutages(GroupOutages):
         elif following and self._is_starting and following.entry["code"] == SERVICE_UP and is_prompt:
             self._read_record(step)
         if self.open is not None:
-            self._arrive(self.open, node)
+            self.record_arrival(self.open, node)
 
     def _begin(self, step: Step, source: str) -> _Tally:
         self.open = _Tally(step, source)
@@ -269,7 +273,7 @@ class MeteredOutages(GroupOutages):
         self._is_starting = False
         self._ended_at = at if tally else self._ended_at
         if tally is not None and (tally.source or at - tally.first.at >= REPORTED_AFTER_S):
-            self._arrive(tally, node)
+            self.record_arrival(tally, node)
             self._unproven = tally if is_unproven else None
             found = self._describe(tally, step.position, is_unproven)
             self.closed.append(found._replace(ended=step.timestamp(at), target=node))

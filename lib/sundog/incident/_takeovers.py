@@ -10,7 +10,7 @@ that continues, with the groups that it has run meanwhile (`refile_abandoned`).
 from typing import Any, Iterator, Sequence
 
 from sundog.incident import model
-from sundog.incident.double_runs import DoubleRunEvidence, _collect_runs
+from sundog.incident.double_runs import DoubleRunEvidence, collect_runs
 from sundog.incident.entry_fields import QUORUM_LOST, names_in
 from sundog.incident.history_merge import record_position, version
 from sundog.incident.model import OFF, SERVES, DoubleRun, Entry, Incident
@@ -26,7 +26,7 @@ def refile_abandoned(records: Sequence[Entry], generation: int, ledger: int) -> 
     for record in [one for one in records if one["code"] == SITE_TAKEOVER][:1]:
         runs = [
             [group, run.start["node"], run.start["time"], (run.end or run.last)["time"]]
-            for group, found in _collect_runs(records).items()
+            for group, found in collect_runs(records).items()
             for run in found
         ]
         fields = {**record["fields"], "abandoned": records[-1]["time"], "runs": runs}
@@ -152,7 +152,7 @@ def _find_abandoned_double_runs(record: Entry, history: Sequence[Entry]) -> Iter
         for one in history
         if one.get("elected") and one["time"] > record["time"] and parse_timestamp(one["time"]) < until
     ]
-    runs = _collect_runs([one for one in history if version(one) <= version(admission)])
+    runs = collect_runs([one for one in history if version(one) <= version(admission)])
     for group, node, since, ended in filter(_is_run, record["fields"].get("runs") or ()):
         other = next((run.start for run in runs.get(group, ()) if run.end is None), None)
         if other is not None and other["node"] != node and max(elections, default="") < other["time"] < ended:

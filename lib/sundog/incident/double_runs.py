@@ -68,7 +68,7 @@ def _find_reported(history: Sequence[Entry]) -> Iterator[DoubleRunEvidence]:
 def _find_across_generations(history: Sequence[Entry]) -> Iterator[DoubleRunEvidence]:
     if len({_generation(entry) for entry in history}) < 2:
         return
-    for group, runs in _collect_runs(history).items():
+    for group, runs in collect_runs(history).items():
         for generation in sorted({_generation(run.start) for run in runs})[1:]:
             forced = [run for run in runs if _generation(run.start) == generation]
             superseded = [
@@ -81,7 +81,7 @@ def _find_across_generations(history: Sequence[Entry]) -> Iterator[DoubleRunEvid
                 yield _describe_overlap(group, pairs, history)
 
 
-def _collect_runs(history: Sequence[Entry]) -> dict[str, list[_GroupRun]]:
+def collect_runs(history: Sequence[Entry]) -> dict[str, list[_GroupRun]]:
     """Return the runs of each group, in all generations."""
     runs: dict[str, list[_GroupRun]] = {}
     unfinished: dict[tuple[int, str], _GroupRun] = {}

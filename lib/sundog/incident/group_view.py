@@ -15,7 +15,7 @@ def restrict_to_groups(incidents: list[Incident], groups: Optional[Sequence[str]
     return [
         _restrict(incident, groups)
         for incident in incidents
-        if incident._list_named_groups().intersection(groups) or (incident.finding and incident.finding.group in groups)
+        if incident.list_named_groups().intersection(groups) or (incident.finding and incident.finding.group in groups)
     ]
 
 

@@ -112,7 +112,7 @@ class Incident(NamedTuple):
     silent_sites: tuple[str, ...] = ()  # the sites with missing votes from which no node was heard
     takeover: Optional[Takeover] = None
 
-    def _list_named_groups(self) -> set[str]:
+    def list_named_groups(self) -> set[str]:
         runs = self.takeover.double_runs if self.takeover else [self.double_run]
         return {one.group for one in self.groups}.union(run.group for run in runs if run)
 

@@ -70,7 +70,7 @@ def _withdraw_proofs(outages: list[Outage], history: Sequence[Entry]) -> None:
                 outages[index] = outage._replace(downtime_s=0.0, is_lower_bound=True, min_s=0.0)
 
 
-def _list_unproven_times(history: Sequence[Entry], group: str) -> Iterator[dict[str, Any]]:
+def list_unproven_times(history: Sequence[Entry], group: str) -> Iterator[dict[str, Any]]:
     """Yield the times in which no check showed that the group served, although it had no outage."""
     for entry in (one for one in history if one.get("group") == group and "meter" in one):
         record = ServiceRecord(*entry["meter"])

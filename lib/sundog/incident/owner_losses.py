@@ -84,7 +84,7 @@ class OwnerLosses:
         """Return whether the node is down without a shutdown."""
         return node in self._down and node not in self._left
 
-    def _has_crashed(self, node: str) -> bool:
+    def has_crashed(self, node: str) -> bool:
         """Like `has_failed`, for a lost owner that may have joined again since."""
         return (node in self._down or node in self._reset) and node not in self._left
 

@@ -18,7 +18,7 @@ from sundog.incident.failover_timeline import OWNER_CODES, find_moves, with_firs
 from sundog.incident.group_view import restrict_to_groups
 from sundog.incident.journal_entries import Entry, EntryFilter
 from sundog.incident.model import Incident
-from sundog.incident.outage_record import _list_unproven_times, find_outages
+from sundog.incident.outage_record import find_outages, list_unproven_times
 from sundog.incident.recent_history import read_sealed_ids
 from sundog.json_types import Answer
 from sundog.messages import join, msg, strerror
@@ -52,7 +52,7 @@ def incidents(
     every = restrict_to_groups(every, visible)
     listed = [one for one in every if planned or not _is_hidden(one)]
     found = [_find_by_id(wanted, every, listed, history, now, visible)] if wanted else listed
-    found = [one for one in found if not group or group in one._list_named_groups()]
+    found = [one for one in found if not group or group in one.list_named_groups()]
     if wanted and not found:
         raise ConfigProblem(
             msg("incident {id} is not about group {group}", id=quoted(wanted), group=group),
@@ -166,7 +166,7 @@ def timeline(folder: str, group: str, count: int, files: Sequence[str] = (), for
     return {
         "moves": [move.plain() for move in found],
         "outages": [outage.to_plain() for outage in outages[-count:]],
-        "unproven": list(_list_unproven_times(known, group))[-count:],
+        "unproven": list(list_unproven_times(known, group))[-count:],
         "skipped": skipped,
         "gaps": any(one.get("late") and one.get("group") == group for one in known),
     }

@@ -26,8 +26,8 @@ class LinuxHostControl(HostControl):
             raise SundogError(msg("only a coordinator that systemd has started may shut this host down"))
         run_systemctl(run, "--no-block", "reboot" if is_reboot else "poweroff")
 
-    def _is_powering_off(self, run: Run) -> bool:
+    def is_powering_off(self, run: Run) -> bool:
         return any(read_job(run, target) == "start" for target in ("poweroff.target", "halt.target"))
 
     def reset(self, how: str) -> None:
-        linux_reset._end_boot(how)
+        linux_reset.end_boot(how)

@@ -46,7 +46,7 @@ def objection(params: Params, zone: str) -> str:
     return msg("level write needs 'share'") if params.level == "write" and params.share is None else ""
 
 
-def _list_facets(params: Params) -> list[str]:
+def list_facets(params: Params) -> list[str]:
     return [] if params.user is None else [_facets.SMB]
 
 

@@ -157,7 +157,7 @@ class HeartbeatLinks:
             link = self.cluster.links[name]
             yield name, link.devices[self.name] if isinstance(link, SerialLink) else endpoints[name]
 
-    def _list_added_endpoints(self) -> list[tuple[str, int]]:
+    def list_added_endpoints(self) -> list[tuple[str, int]]:
         """Return the source addresses of the authenticated nodes that this node's configuration lacks."""
         added = sorted(self.replay_filter.runs.keys() - self.cluster.nodes.keys())
         runs = [run for name in added for run in self.replay_filter.live_runs(name)]

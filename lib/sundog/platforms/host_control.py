@@ -14,7 +14,7 @@ class HostControl:
         """Begin a reboot or a power-off that stops all services in order, and return at once. Raises SundogError."""
         raise NotImplementedError
 
-    def _is_powering_off(self, run: Run) -> bool:
+    def is_powering_off(self, run: Run) -> bool:
         """Return whether a shutdown is under way after which the host must not boot. Raises SundogError."""
         raise NotImplementedError
 

@@ -56,7 +56,7 @@ class IncomingRound:
         self._copy = copy
         self._source = source
         self._addressing = addressing
-        self._manifest = manifest
+        self.manifest = manifest
         self._is_cancelled = is_cancelled
         self._planned_tree = Tree(copy.dataset, ())
         self._modified: set[str] = set()
@@ -84,13 +84,13 @@ class IncomingRound:
             if plan.is_last and not self._must_replan:
                 break
             view = self._read_after(view, plan.steps)
-        self._copy.note_view(view, self._manifest.round)
+        self._copy.note_view(view, self.manifest.round)
         for name in {each.name for each in self._copy.report.kept} - kept_before:
             log_line(f"{self._copy.dataset} had data that {self._source.node} lacks; it is kept as {name}")
         return plan.cleanup
 
     def _plan_stage(self, view: PoolView) -> Plan:
-        return plan_round(confirm_writes(self._context.zfs, view), self._manifest, self._modified)
+        return plan_round(confirm_writes(self._context.zfs, view), self.manifest, self._modified)
 
     def _read_after(self, view: PoolView, steps: Sequence[PlanStep]) -> PoolView:
         """A usual stage only receives into the live tree, so the store need not be read again."""
@@ -194,8 +194,8 @@ class IncomingRound:
 
     def _receive(self, step: ReceiveSnapshot) -> None:
         zfs = self._context.zfs
-        wanted = WantedStream(self._manifest.round.guid, step.guid, step.base_guid, step.resume_token)
-        listed = self._manifest.by_guid.get(step.guid)
+        wanted = WantedStream(self.manifest.round.guid, step.guid, step.base_guid, step.resume_token)
+        listed = self.manifest.by_guid.get(step.guid)
         raw_properties = listed[0].properties if listed and listed[0].is_encrypted else None
 
         def is_stopped() -> bool:
@@ -207,6 +207,10 @@ class IncomingRound:
             )
 
         self.fetch_stream(step.dataset, wanted, receive, is_stopped)
+
+    def wait_for_workers(self) -> None:
+        with self._changed:
+            self._changed.wait_for(lambda: not self._workers)
 
     def fetch_stream(
         self, dataset: str, wanted: WantedStream, receive: Callable[[int], None], is_stopped: Callable[[], bool]

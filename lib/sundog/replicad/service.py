@@ -121,7 +121,7 @@ class ReplicationService:
     def build_report(self) -> ServiceReport:
         with self._lock:
             replicas = (self._report_on(duty) for duty in self._context.duties.duties)
-            lossy = tuple(sorted(self._context.channels._paths.lossy))
+            lossy = tuple(sorted(self._context.channels.paths.lossy))
             return ServiceReport(tuple(filter(None, replicas)), tuple(filter(None, self._results.values())), lossy)
 
     def _report_on(self, duty: Duty) -> Optional[ReplicaReport]:

@@ -80,7 +80,7 @@ class Params(NamedTuple):
     timeout: StartTimeoutKey = ApplicationTimeout("5m")
     stop_timeout: StopTimeoutKey = ApplicationTimeout("5m")
 
-    def _review_as(self, type_name: str) -> list[Any]:
+    def review_as(self, type_name: str) -> list[Any]:
         from sundog.resource.parts.application._identity import review_resource
 
         return review_resource(type_name, self)
@@ -135,7 +135,7 @@ class MySQLServer(Application):
         version = re.search(r"Ver (\d+\.\d+\.\d+)(-MariaDB)?", output)
         return Installation(program, "MariaDB" if version[2] else "MySQL", version[1]) if version else None
 
-    def _read_data_version(self) -> Installation:
+    def read_data_version(self) -> Installation:
         """Return the product and version that have written the data. Either is empty if the files do not show it."""
         text = self.shell.read(*(f"{self.subject}/{name}" for name in VERSION_FILES))
         versions = re.findall(r"(\d{1,2}\.\d+\.\d+)(-MariaDB)?", text)
@@ -162,7 +162,7 @@ class MySQLServer(Application):
     def choose_installation(self, installed: Sequence[Installation]) -> Installation:
         """Choose the data's own release series. A later one converts the data for good, so only `bin` selects it."""
         self.require_data()
-        data = self._read_data_version()
+        data = self.read_data_version()
         names = ", ".join(map(str, installed))
         if self.params.bin is not None:
             if data.product in ("", installed[0].product) and installed[0].numbers[:2] >= data.numbers[:2]:
@@ -222,7 +222,7 @@ class MySQLServer(Application):
         options = [] if config is None else [f"--defaults-file={config}"]
         if config is not None:
             self._require_readable_includes(setup, config)
-        configured = self._read_options(setup, options)
+        configured = self.read_options(setup, options)
         socket = self.params.socket or configured.get("socket") or f"{self.user_directory}/mysql.sock"
         socket = posixpath.join(self.subject, socket)
         options += [f"--datadir={self.subject}", f"--socket={socket}", f"--pid-file={self.user_directory}/mysqld.pid"]
@@ -237,7 +237,7 @@ class MySQLServer(Application):
             log += ".err"
         return {"options": options, "socket": socket, "log": log and posixpath.join(self.subject, log)}
 
-    def _read_options(self, setup: ServerSetup, options: Sequence[str]) -> dict[str, str]:
+    def read_options(self, setup: ServerSetup, options: Sequence[str]) -> dict[str, str]:
         is_valid, output = self.capture(setup, [setup.installation.program, *options, "--print-defaults"])
         self.shell.script(': >"$1"', self.scratch_file, user=setup.user)  # an option may be a password
         if not is_valid:
@@ -258,7 +258,7 @@ class MySQLServer(Application):
         )
         return {name.replace("_", "-").removeprefix("loose-"): value for name, _, value in pairs}
 
-    def _test_configuration(self, setup: ServerSetup) -> None:
+    def run_configuration_test(self, setup: ServerSetup) -> None:
         """Let the program parse its options. It is not given the data, so it lacks the plugins installed there."""
         options = [*self.read_settings(setup)["options"], f"--datadir={self.user_directory}", "--skip-log-bin"]
         if setup.installation.product == "MariaDB":
@@ -319,7 +319,7 @@ class MySQLServer(Application):
     def read_facts(self, setup: ServerSetup) -> ServerFacts:
         from sundog.resource.parts.application.survey.mysql import read_facts
 
-        return read_facts(self, setup, lambda arguments: self._read_options(setup, arguments))
+        return read_facts(self, setup, lambda arguments: self.read_options(setup, arguments))
 
     def ask(self, setup: ServerSetup, timeout_s: float) -> ServerReply:
         socket = setup.settings["socket"]

@@ -103,7 +103,7 @@ class Params(NamedTuple):
     timeout: StartTimeoutKey = ApplicationTimeout("10m")
     stop_timeout: StopTimeoutKey = ApplicationTimeout("10m")
 
-    def _review_as(self, type_name: str) -> list[Any]:
+    def review_as(self, type_name: str) -> list[Any]:
         from sundog.resource.parts.application._identity import review_resource
 
         return review_resource(type_name, self)

@@ -82,7 +82,7 @@ class Params(NamedTuple):
     timeout: StartTimeoutKey = ApplicationTimeout("5m")
     stop_timeout: StopTimeoutKey = ApplicationTimeout("5m")
 
-    def _review_as(self, type_name: str) -> list[Any]:
+    def review_as(self, type_name: str) -> list[Any]:
         from sundog.resource.parts.application._identity import review_resource
 
         return review_resource(type_name, self)
@@ -165,7 +165,7 @@ class PostgreSQLServer(Application):
         version = re.search(r"\(PostgreSQL\) (\d+(?:\.\d+)*)", output)
         return Installation(program, self.PRODUCT, version[1]) if version else None
 
-    def _read_data_version(self) -> str:
+    def read_data_version(self) -> str:
         major = self.shell.read(f"{self.subject}/PG_VERSION").strip()
         if not re.fullmatch(r"[0-9]{1,2}(\.[0-9])?", major):
             raise ConfigProblem(
@@ -175,10 +175,10 @@ class PostgreSQLServer(Application):
         return major
 
     def require_data(self) -> None:
-        self._read_data_version()
+        self.read_data_version()
 
     def choose_installation(self, installed: Sequence[Installation]) -> Installation:
-        major = self._read_data_version()
+        major = self.read_data_version()
         for installation in installed:
             if major_version(installation) == major:
                 return installation
@@ -209,7 +209,7 @@ class PostgreSQLServer(Application):
         return options if self.params.port is None else [*options, "-p", self.params.port]
 
     def _parameters_command(self, program: str, *names: str) -> list[str]:
-        arguments = [self._read_data_version(), " ".join(names), program, *self._options()]
+        arguments = [self.read_data_version(), " ".join(names), program, *self._options()]
         return [SH, "-c", _PRINT_PARAMETERS, "sh", *arguments]
 
     def _parse_parameters(self, result: CommandResult, *names: str) -> list[str]:
@@ -251,7 +251,7 @@ class PostgreSQLServer(Application):
             "host": "localhost" if host in ("*", "0.0.0.0", "::") else host,
         }
 
-    def _test_configuration(self, setup: ServerSetup) -> None:
+    def run_configuration_test(self, setup: ServerSetup) -> None:
         """Only the running server can test pg_hba.conf, and only if the check may log in."""
         self.read_settings(setup)
         query = "select 'line=' || min(line_number) from pg_hba_file_rules where type is null"

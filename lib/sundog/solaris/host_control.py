@@ -15,7 +15,7 @@ class SolarisHostControl(HostControl):
     def shut_down(self, run: Run, is_reboot: bool) -> None:
         Host(run).shut_down(is_reboot)
 
-    def _is_powering_off(self, run: Run) -> bool:
+    def is_powering_off(self, run: Run) -> bool:
         """svc.startd records the new run level before it stops a service (graph.c, dgraph_set_runlevel)."""
         output = run([WHO, "-r"], timeout_s=COMMAND_TIMEOUT_S).out
         return "run-level 0" in output or "run-level 5" in output

@@ -83,7 +83,7 @@ def start(argv: Sequence[str], environment: Mapping[str, str], streams: Optional
     """
     if spawner is not None:
         return spawner.start(argv, environment, streams or (0, 1, 2), None, None)
-    if streams and _thread._count():
+    if streams and _thread._count():  # noqa: SLF001 (`threading` knows only its own threads)
         # An SMF method has no threads, and should not pay for importing ctypes.
         from sundog.system.spawn import posix_spawn
 

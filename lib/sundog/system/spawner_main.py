@@ -127,7 +127,7 @@ class SpawnServer:
         except ValueError:
             send_number(setup, errno.EINVAL)  # a null byte in an argument
         finally:
-            posix._exit(_CANNOT_EXECUTE)
+            posix._exit(_CANNOT_EXECUTE)  # noqa: SLF001 (this is os._exit)
 
     def _report_exits(self) -> None:
         for pid in list(self._running):

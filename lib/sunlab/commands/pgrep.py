@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import sys
 
-from sunlab.commands.pkill import PROCPS, _resolve_zone, pids_in_zone
+from sunlab.commands.pkill import PROCPS, pids_in_zone, resolve_zone
 
 
 def list_contracts(contracts: list[str]) -> int:
@@ -27,7 +27,7 @@ def main(argv: list[str]) -> int:
     from sunlab.zones import registry
 
     index = argv.index("-z")
-    wanted = list(map(_resolve_zone, argv[index + 1].replace(",", " ").split()))
+    wanted = list(map(resolve_zone, argv[index + 1].replace(",", " ").split()))
     rest = argv[:index] + argv[index + 2 :]
     running = [name for name in registry.index() if name != "global" and registry.running(name)]
     for zone in wanted:

@@ -79,10 +79,10 @@ def _change_facet(argv: list[str]) -> int:
             plan.check_children(installation, "-g" in options)
         for name, _, word in (setting.partition("=") for setting in settings):
             name = _facets.PREFIX + name.removeprefix(_facets.PREFIX)
-            installation._planned_facets.pop(name, None)
+            installation.planned_facets.pop(name, None)
             if (value := values[word.lower()]) is not None:
-                installation._planned_facets[name] = value
-        if installation._planned_facets == installation._facets:
+                installation.planned_facets[name] = value
+        if installation.planned_facets == installation.facets:
             _print_unless_quiet(options, "No updates necessary for this image.")
             return NOTHING_TO_DO
         planner = plan.Planner(installation, options.get("-g", []))
@@ -97,7 +97,7 @@ def _change_facet(argv: list[str]) -> int:
 def _list_facets(argv: list[str]) -> int:
     options, patterns = parse(argv, "Hai")
     installation = Installation()
-    names = set() if "-i" in options else set(installation._facets)
+    names = set() if "-i" in options else set(installation.facets)
     if "-a" in options or "-i" in options:
         actions = (action for manifest in installation.packages.values() for action in manifest.actions)
         names |= {name for action in actions for name, _ in action.pairs if name.startswith(_facets.PREFIX)}
@@ -110,7 +110,7 @@ def _list_facets(argv: list[str]) -> int:
     if "-H" not in options:
         sys.stdout.write(f"{'FACET':64} VALUE SRC\n")
     for name in sorted(names):
-        is_on, source = _facets.look_up(name, installation._facets)
+        is_on, source = _facets.look_up(name, installation.facets)
         sys.stdout.write(f"{name.removeprefix(_facets.PREFIX):64} {is_on!s:5} {source}\n")
     return 0
 

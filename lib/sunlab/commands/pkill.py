@@ -22,7 +22,7 @@ def pids_in_zone(zone: str) -> list[int]:
     return pids
 
 
-def _resolve_zone(word: str) -> str:
+def resolve_zone(word: str) -> str:
     """Return the zone that -z names. The ID of a running zone comes before a name (libzonecfg.c, zone_get_id)."""
     from sunlab.zones import registry
 
@@ -60,7 +60,7 @@ def main(argv: list[str]) -> int:
     if "-z" not in argv:
         os.execv(PROCPS, ["pkill", *argv])
     index = argv.index("-z")
-    zone = _resolve_zone(argv[index + 1])
+    zone = resolve_zone(argv[index + 1])
     rest = argv[:index] + argv[index + 2 :]
     signum = signal.SIGTERM
     if rest[0].startswith("-"):

@@ -10,6 +10,7 @@ import signal
 import socket
 import struct
 import sys
+import sysconfig
 
 _SOCKET_CALLS = {"x86_64": 41, "aarch64": 198}
 _PR_SET_SECCOMP = 22
@@ -22,7 +23,7 @@ _ALLOW, _FAIL = 0x7FFF0000, 0x00050000
 def _deny_ip_sockets() -> None:
     instructions = [
         (_LOAD, 0, 0, 0),  # the number of the call
-        (_JUMP_IF_EQUAL, 0, 3, _SOCKET_CALLS[sys.implementation._multiarch.partition("-")[0]]),
+        (_JUMP_IF_EQUAL, 0, 3, _SOCKET_CALLS[sysconfig.get_config_var("MULTIARCH").partition("-")[0]]),
         (_LOAD, 0, 0, 16),  # its first argument
         (_JUMP_IF_EQUAL, 2, 0, socket.AF_INET),
         (_JUMP_IF_EQUAL, 1, 0, socket.AF_INET6),

@@ -21,7 +21,7 @@ See zfs(8) for more information.
 """
 
 
-def mount(name: str, place: str, _overlay: bool = False) -> int:
+def mount(name: str, place: str, overlay: bool = False) -> int:
     """Run `mount -F zfs`. Return the exit status. Unlike `zfs mount`, it accepts a directory that is not empty."""
     status, output = run(["/usr/sbin/zfs", "get", "-H", "-o", "value", "mountpoint", name])
     if status:
@@ -30,7 +30,7 @@ def mount(name: str, place: str, _overlay: bool = False) -> int:
     if output.strip() != "legacy":
         sys.stderr.write(NOT_LEGACY_MESSAGE.format(name=name, place=place))
         return 1
-    is_busy = os.path.ismount(place) and not _overlay  # zfs_mount in zfs_vfsops.c
+    is_busy = os.path.ismount(place) and not overlay  # zfs_mount in zfs_vfsops.c
     error_number = errno.EBUSY if is_busy else request_mount(name, place)
     if error_number:
         sys.stderr.write(f"mount failed: {os.strerror(error_number)}\n")

@@ -44,15 +44,15 @@ class Installation:
         #: Name -> its "origins" and "properties". The publisher of the operating system is not among them.
         self.publishers: dict[str, dict[str, Any]] = state.get("publishers", {})
         #: Name or pattern, with "facet." -> whether it is on.
-        self._facets: dict[str, bool] = state.get("facets", {})
+        self.facets: dict[str, bool] = state.get("facets", {})
         #: The facets after the planned change.
-        self._planned_facets = dict(self._facets)
+        self.planned_facets = dict(self.facets)
         #: The directories that exist only for these packages. All others belong to the operating system.
         self._own_directories: set[str] = set(state.get("folders", ()))
 
     def save(self) -> None:
         (self.folder / "state/installed").mkdir(parents=True, exist_ok=True)
-        state = {"publishers": self.publishers, "folders": sorted(self._own_directories), "facets": self._facets}
+        state = {"publishers": self.publishers, "folders": sorted(self._own_directories), "facets": self.facets}
         (self.folder / _STATE).write_text(json.dumps(state))
         # This file has the format of pkg5 (doc/catalog-v1.txt).
         catalog: dict[str, dict[str, Any]] = {}
@@ -62,8 +62,8 @@ class Installation:
 
     def difference(self, install: Sequence[Manifest], remove: Sequence[str]) -> Difference:
         replaced = [*remove, *(manifest.fmri.name for manifest in install)]
-        old = _by_key((self.packages[name] for name in replaced if name in self.packages), self._facets)
-        new = _by_key(install, self._planned_facets)
+        old = _by_key((self.packages[name] for name in replaced if name in self.packages), self.facets)
+        new = _by_key(install, self.planned_facets)
         return Difference(
             [old[key] for key in old if key not in new],
             [new[key] for key in new if key not in old],
@@ -82,7 +82,7 @@ class Installation:
         for name in remove:
             del self.packages[name]
         self.packages.update({manifest.fmri.name: manifest for manifest in install})
-        self._facets = dict(self._planned_facets)
+        self.facets = dict(self.planned_facets)
         salvaged = self._remove_unused_directories(difference.removed) if difference.removed else []
         (self.folder / "installed").mkdir(parents=True, exist_ok=True)
         for name in remove:
@@ -144,7 +144,7 @@ class Installation:
         """
         named = {to_merged_usr(action.get("path")) for action in removed if action.kind == "dir"}
         needed: set[str] = set()
-        for action in _by_key(self.packages.values(), self._facets).values():
+        for action in _by_key(self.packages.values(), self.facets).values():
             path = to_merged_usr(action.get("path"))
             while path and path not in needed:
                 needed.add(path)

@@ -76,7 +76,9 @@ def set_mtu(name: str, mtu: int) -> None:
     from _struct import pack
 
     header = pack("BBHiII", 0, 0, 0, address_objects.links()[name].index, 0, 0)
-    netlink._request(netlink.NEWLINK, netlink.ACK, header + netlink.pack_attribute(netlink.IFLA_MTU, pack("I", mtu)))
+    netlink.send_request(
+        netlink.NEWLINK, netlink.ACK, header + netlink.pack_attribute(netlink.IFLA_MTU, pack("I", mtu))
+    )
 
 
 def restore(stubs: list[str], macvlans: dict[str, list[str]]) -> None:

@@ -100,7 +100,7 @@ def parse_attributes(message: bytes, offset: int) -> dict[int, bytes]:
     return result
 
 
-def _request(kind: int, flags: int, body: bytes) -> list[bytes]:
+def send_request(kind: int, flags: int, body: bytes) -> list[bytes]:
     """Send a request and return the bodies of the replies. Raise `NetlinkError` on error."""
     with_header = pack("IHHII", 16 + len(body), kind, REQUEST | flags, 1, 0) + body
     kernel = _socket.socket(_socket.AF_NETLINK, _socket.SOCK_RAW, 0)
@@ -134,12 +134,12 @@ def parse_link(body: bytes) -> Link:
 
 
 def links() -> list[Link]:
-    return [parse_link(body) for body in _request(GETLINK, DUMP, pack("BBHiII", 0, 0, 0, 0, 0, 0))]
+    return [parse_link(body) for body in send_request(GETLINK, DUMP, pack("BBHiII", 0, 0, 0, 0, 0, 0))]
 
 
 def addresses() -> list[KernelAddress]:
     result = []
-    for body in _request(GETADDR, DUMP, pack("BBBBi", 0, 0, 0, 0, 0)):
+    for body in send_request(GETADDR, DUMP, pack("BBBBi", 0, 0, 0, 0, 0)):
         family, prefix, flags, _, index = unpack_from("BBBBi", body)
         if family not in FAMILIES:
             continue
@@ -170,7 +170,7 @@ def add_address(index: int, address: str, prefix: int, deprecated: bool = False)
     )
     if deprecated:
         body += pack_attribute(IFA_CACHEINFO, pack("IIII", 0, FOREVER, 0, 0))
-    _request(NEWADDR, ACK | CREATE | EXCL, body)
+    send_request(NEWADDR, ACK | CREATE | EXCL, body)
 
 
 def delete_address(index: int, address: str, prefix: int) -> None:
@@ -179,11 +179,11 @@ def delete_address(index: int, address: str, prefix: int) -> None:
     # Linux would delete the other addresses of that subnet with its first one.
     with open("/proc/sys/net/ipv4/conf/all/promote_secondaries", "w") as file:
         file.write("1")
-    _request(DELADDR, ACK, pack("BBBBi", family, prefix, 0, 0, index) + pack_attribute(IFA_LOCAL, raw))
+    send_request(DELADDR, ACK, pack("BBBBi", family, prefix, 0, 0, index) + pack_attribute(IFA_LOCAL, raw))
 
 
 def set_up(index: int, up: bool) -> None:
-    _request(NEWLINK, ACK, pack("BBHiII", 0, 0, 0, index, IFF_UP if up else 0, IFF_UP))
+    send_request(NEWLINK, ACK, pack("BBHiII", 0, 0, 0, index, IFF_UP if up else 0, IFF_UP))
 
 
 def add_macvlan(name: str, over: int, mac: bytes, namespace: int = -1) -> None:
@@ -202,17 +202,17 @@ def add_macvlan(name: str, over: int, mac: bytes, namespace: int = -1) -> None:
         + pack_attribute(IFLA_ADDRESS, mac)
         + namespace_attribute
     )
-    _request(NEWLINK, ACK | CREATE | EXCL, body + pack_attribute(IFLA_LINKINFO, link_info))
+    send_request(NEWLINK, ACK | CREATE | EXCL, body + pack_attribute(IFLA_LINKINFO, link_info))
 
 
 def add_bridge(name: str) -> None:
     """Create a bridge without ports. Raise `NetlinkError` on error."""
     body = pack("BBHiII", 0, 0, 0, 0, IFF_UP, IFF_UP) + pack_attribute(IFLA_IFNAME, name.encode() + b"\0")
-    _request(NEWLINK, ACK | CREATE | EXCL, body + pack_attribute(IFLA_LINKINFO, pack_attribute(KIND, b"bridge")))
+    send_request(NEWLINK, ACK | CREATE | EXCL, body + pack_attribute(IFLA_LINKINFO, pack_attribute(KIND, b"bridge")))
 
 
 def delete_link(index: int) -> None:
-    _request(DELLINK, ACK, pack("BBHiII", 0, 0, 0, index, 0, 0))
+    send_request(DELLINK, ACK, pack("BBHiII", 0, 0, 0, index, 0, 0))
 
 
 def open_event_socket(groups: int) -> _socket.socket:
@@ -240,4 +240,6 @@ def split_messages(data: bytes) -> list[tuple[int, bytes]]:
 
 def rename(index: int, name: str) -> None:
     """Rename a link, which must be down. Raise `NetlinkError` on error."""
-    _request(NEWLINK, ACK, pack("BBHiII", 0, 0, 0, index, 0, 0) + pack_attribute(IFLA_IFNAME, name.encode() + b"\0"))
+    send_request(
+        NEWLINK, ACK, pack("BBHiII", 0, 0, 0, index, 0, 0) + pack_attribute(IFLA_IFNAME, name.encode() + b"\0")
+    )

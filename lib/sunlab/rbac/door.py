@@ -21,7 +21,7 @@ def main() -> None:
         os._exit(0)  # the door accepts requests, so the start method is done
     _signal.signal(_signal.SIGCHLD, _signal.SIG_IGN)
     while True:
-        descriptor = listener._accept()[0]  # type: ignore[attr-defined]
+        descriptor = listener._accept()[0]  # type: ignore[attr-defined]  # noqa: SLF001 (`socket` loads slowly)
         import socket
 
         from sunlab.rbac.pfexecd import serve_request

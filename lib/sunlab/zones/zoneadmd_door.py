@@ -38,7 +38,7 @@ class ZoneadmdDoor:
         """Accept a connection and return its command with the arguments, or [] if the caller only checked that the
         daemon runs.
         """
-        self.caller, _ = self.socket._accept()  # type: ignore[attr-defined]
+        self.caller, _ = self.socket._accept()  # type: ignore[attr-defined]  # noqa: SLF001 (`socket` loads slowly)
         request = b""
         while not request.endswith(b"\n"):
             try:

@@ -89,7 +89,7 @@ class Invariants:
         self._last_ledger: dict[str, Ledger] = {}  # machine -> its ledger after the last step
         self._led_until: dict[str, float] = {}  # machine -> end of its leadership, by its own clock
         self._lease_bound: dict[str, float] = {}  # machine -> latest lease end that its grants allow, by its own clock
-        self._acknowledged_at: dict[str, float] = {}  # node -> its newest probe that a majority acknowledged
+        self.acknowledged_at: dict[str, float] = {}  # node -> its newest probe that a majority acknowledged
         self._led_stale: set[str] = set()  # nodes that last led a superseded generation
         self.waived: frozenset[str] = frozenset()
         if world.pings is not None:
@@ -215,7 +215,7 @@ class Invariants:
                 )
         timing = Timing(grant.lease_s) if grant.lease_s else machine.timing
         until = grant.sent_at + timing.timeout_s - timing.guard_s
-        acknowledged_at = self._acknowledged_at.get(leader, NEVER)
+        acknowledged_at = self.acknowledged_at.get(leader, NEVER)
         # A clock reading from before a pause cannot be converted to true time.
         grantor = self.world.machines.get(leader, machine)
         is_comparable = (
@@ -355,8 +355,8 @@ class Invariants:
         self._extend_lease_bound(machine, probed_at + timing.timeout_s - timing.guard_s)
         (self._led_stale.add if self.generations.is_stale(machine) else self._led_stale.discard)(machine.name)
         if probed_at > machine.woke_at:
-            self._acknowledged_at[machine.name] = max(
-                machine.clock.true_time(probed_at), self._acknowledged_at.get(machine.name, NEVER)
+            self.acknowledged_at[machine.name] = max(
+                machine.clock.true_time(probed_at), self.acknowledged_at.get(machine.name, NEVER)
             )
 
     def _check_single_leader(self, machine: "Machine") -> None:
@@ -387,7 +387,7 @@ class Invariants:
         if node.voting.led_at <= machine.woke_at:
             return
         counts_from = machine.clock.true_time(node.voting.led_at)
-        for name, probed_at in self._acknowledged_at.items():
+        for name, probed_at in self.acknowledged_at.items():
             # A voter measures the age with its own clock. The wait that follows has the opposite error.
             slack = max(machine.pace.guard_s, _AGE_DRIFT * (self.world.now - probed_at))
             if name != machine.name and probed_at > counts_from + slack and name not in self._led_stale:

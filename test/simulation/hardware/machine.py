@@ -132,7 +132,7 @@ class Machine(SimulatedHost):
             Boot(self.boot_id, self.incarnation, self.hostid, self.distrusted),
             self.stored,
         )
-        self.node.voting._inherit_contacts(self._contacts)
+        self.node.voting.inherit_contacts(self._contacts)
         self._tick_due = self._wake = float("inf")
         self.disturbed_at = self.world.now
         self.timing = self.leased_by = cluster.timing
@@ -153,7 +153,7 @@ class Machine(SimulatedHost):
         if self.node is None:
             return
         self.world.note(self.key, "daemon ends")
-        self._contacts = self.node.voting._list_contacts()
+        self._contacts = self.node.voting.list_contacts()
         self.node, self.stalled, self.disturbed_at = None, False, self.world.now
         self._effects.clear()
         self._deferred_calls.clear()

@@ -16,12 +16,12 @@ MUTATIONS: tuple[Mutation, ...] = (
         "vote/acceptor",
         ("if highest > block.mbal:", "if False:"),
         (
-            "self._acknowledged_at = now\nself._ballot_before_start",
-            'self._acknowledged_at = float("-inf")\nself._ballot_before_start',
+            "self.acknowledged_at = now\nself._ballot_before_start",
+            'self.acknowledged_at = float("-inf")\nself._ballot_before_start',
         ),
         (
-            "self._acknowledged_at + self._extra_lease_s[timeout_s]",
-            "self._acknowledged_at",
+            "self.acknowledged_at + self._extra_lease_s[timeout_s]",
+            "self.acknowledged_at",
         ),
         ("(block.bal, block.version) < (known.bal, known.version):", "False:"),
         ("() if best is None else (best,)", "()"),

@@ -276,7 +276,7 @@ def test_the_pings_continue_while_only_some_recipients_are_deferred(pinged):
             raise error
 
     pinged.refuse = refuse
-    error = alert._Deferred("mailbox full")
+    error = alert.Deferred("mailbox full")
     pinged.happens(fails(0), serves(1))
     pinged.until(30)
     assert len(pings(pinged, 300)) >= 4

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from sundog.alert import Message, Partly, Refused, _Deferred, send
+from sundog.alert import Deferred, Message, Partly, Refused, send
 from sundog.alertd.alert_tests import build_test_message
 from sundog.errors import SundogError
 from sundog.kinds import ALERTS
@@ -241,7 +241,7 @@ def test_deferred_recipient_gets_the_mail_later_and_the_others_once() -> None:
     with fake_server(mails) as port:
         where = {"server": "127.0.0.1", "port": str(port), "to": "a@example.com,x@example.com"}
         for _ in range(2):
-            with pytest.raises(_Deferred, match="for x@example.com.*greylisted"):
+            with pytest.raises(Deferred, match="for x@example.com.*greylisted"):
                 tell("mail", **where)
         mails.refuses = ()
         tell("mail", **where)

@@ -59,10 +59,19 @@ def describe(qualified_name):
     if is_field(owner, name) or (not hasattr(owner, name) and is_set_by_constructor(owner, name)):
         return None
     try:
-        parameters = inspect.signature(getattr(owner, name)).parameters.values()
+        return list_parameters(getattr(owner, name))
     except (TypeError, ValueError):
         return None
-    return [[one.name, one.kind, one.default is one.empty] for one in parameters]
+
+
+def list_parameters(target):
+    """Look behind `accepts_old_keywords`, whose own signature accepts every call."""
+    wrapper = target.__init__ if isinstance(target, type) else target
+    old_names = {name[1:]: name for name in getattr(wrapper, "old_keywords", ())}
+    parameters = list(inspect.signature(wrapper.present_form if old_names else target).parameters.values())
+    if old_names and wrapper is not target:
+        del parameters[0]  # self
+    return [[old_names.get(one.name, one.name), one.kind, one.default is one.empty] for one in parameters]
 
 
 def main(library):

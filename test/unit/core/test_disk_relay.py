@@ -18,7 +18,7 @@ def read_note(echo_run, echo_at, timeout_s=10.0):
     """Return the relay of a node without links that has read a note at time 100, and the frames that it took."""
     state = SimpleNamespace(
         boot=SimpleNamespace(boot_id="boot1", incarnation=2),
-        peers=SimpleNamespace(peers=("n1", "n2"), last_heard_by_link=lambda node: {}, _relayed_node=None),
+        peers=SimpleNamespace(peers=("n1", "n2"), last_heard_by_link=lambda node: {}, relayed_node=None),
         name="n1",
         voting=SimpleNamespace(),
         ledger=Ledger(format=formats.SIXTH),

@@ -22,7 +22,7 @@ PROBE = Block("n1", (1, "n1"), (1, "n1"), Ledger(), 0, counter=7, leads=True, le
 def start(now, contacts=None, boot_id="boot", incarnation=2, store_id="store"):
     stored = VoteState(blocks={"n1": PROBE}, store_id=store_id)
     voting = Voting(CLUSTER, "n2", Boot(boot_id, incarnation, "host"), stored, Membership(NODES, 10.0), [])
-    voting._inherit_contacts(contacts)
+    voting.inherit_contacts(contacts)
     voting.start(now)
     return voting
 
@@ -34,7 +34,7 @@ def contacts():
     voting.handle_write(20.0, "n1", "leader", Write(1, PROBE))
     for now in (21.0, 22.0):
         voting.disks.record_read(now, "disk1", "label", (PROBE,))
-    return voting._list_contacts()
+    return voting.list_contacts()
 
 
 def find_end_of_promise(voting, now):

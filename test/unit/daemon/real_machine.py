@@ -30,7 +30,7 @@ class InstantHost(HostOperations, FakeManager):
     def is_coordinator_disabled(self):
         return False
 
-    def _is_powering_off(self):
+    def is_powering_off(self):
         return False
 
     def states(self):

@@ -130,8 +130,8 @@ def test_failfast_that_hung_enforces_the_newest_deadline_of_the_coordinator(kept
     keeper = FailfastState(kept)
     MappedDeadline(kept, server.REQUESTED).set(requested_at)
     keeper.handle_request(b"arm r2 100.100000")  # it has waited in the socket
-    assert keeper._has_expired(101.0) == FailfastState(kept)._has_expired(101.0) == is_reset
-    assert keeper._has_expired(200.0)
+    assert keeper.has_expired(101.0) == FailfastState(kept).has_expired(101.0) == is_reset
+    assert keeper.has_expired(200.0)
 
 
 def test_record_does_not_extend_a_lease_that_an_earlier_release_has_shortened(kept):
@@ -139,7 +139,7 @@ def test_record_does_not_extend_a_lease_that_an_earlier_release_has_shortened(ke
     MappedDeadline(kept, server.REQUESTED).set(200.0)
     keeper.handle_request(b"arm r2 200.000000")
     keeper.handle_request(b"arm 1000001 100.000000")  # after a downgrade of the coordinator
-    assert FailfastState(kept)._has_expired(101.0) and keeper._has_expired(101.0)
+    assert FailfastState(kept).has_expired(101.0) and keeper.has_expired(101.0)
 
 
 def test_torn_or_late_request_does_not_prevent_a_reset(kept):
@@ -148,9 +148,9 @@ def test_torn_or_late_request_does_not_prevent_a_reset(kept):
     requested = MappedDeadline(kept, server.REQUESTED)
     requested.set(200.0)
     requested._map[requested._offset] ^= 1
-    assert keeper._has_expired(101.0)
+    assert keeper.has_expired(101.0)
     requested.set(200.0)
-    assert keeper._has_expired(101.0)
+    assert keeper.has_expired(101.0)
 
 
 LIBRARY = str(Path(server.__file__).parents[2])
@@ -373,7 +373,7 @@ def test_sigterm_during_a_reboot_that_bypasses_smf_resets_the_host(kept, tmp_pat
     resetting.touch()
     server.handle_sigterm(keeper, expired.append)
     MappedDeadline(kept, server.REQUESTED).set(now() + 3600)
-    assert expired == ["reset"] and FailfastState(kept)._has_expired(now())
+    assert expired == ["reset"] and FailfastState(kept).has_expired(now())
 
 
 GROUPS = """

@@ -174,9 +174,9 @@ def test_requests_leave_the_link_and_report_it_until_it_is_repaired(port, direct
             with pytest.raises(peer_requests.Unreachable):
                 await client.ask("n2", {"text": LARGE}, TIMEOUT_S)
             assert (await client.ask("n2", {"text": LARGE}, PATIENCE_S))["text"] == LARGE
-            await until(lambda: client._paths.lossy == {LOSSY})
+            await until(lambda: client.paths.lossy == {LOSSY})
             proxy.direction = None
-            await until(lambda: not client._paths.lossy)
+            await until(lambda: not client.paths.lossy)
 
     with contextlib.closing(SmallWritesOnly(port, direction)) as proxy:
         asyncio.run(wait_for(scene(proxy), PATIENCE_S))
@@ -188,7 +188,7 @@ def test_the_only_link_still_carries_small_requests_and_large_ones_name_the_mtu(
         async with coordinator(port):
             with pytest.raises(peer_requests.Unreachable):
                 await client.ask("n2", {"text": LARGE}, TIMEOUT_S)
-            await until(lambda: client._paths.lossy)
+            await until(lambda: client.paths.lossy)
             with pytest.raises(peer_requests.Unreachable, match=f"{LOSSY}.*MTU"):
                 await client.ask("n2", {"text": LARGE}, TIMEOUT_S)
             assert await client.ask("n2", {"text": "small"}, PATIENCE_S)

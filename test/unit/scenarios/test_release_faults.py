@@ -80,7 +80,7 @@ def play(folder, patch, shape, fault, point, reached):
         return is_current and not (ledger.release and ledger.release.pending)
 
     patch.setattr(site.cluster.invariants, "check_resource_start", check_start)
-    patch.setattr(InMemoryHost, "_hand_back", hand_back)
+    patch.setattr(InMemoryHost, "hand_back", hand_back)
     with patch.context() as hooks:
         note = site.cluster.note
         follow = Releases.follow

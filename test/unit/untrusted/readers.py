@@ -193,7 +193,7 @@ FILE_READERS = {
     "lock file": ("lock", lambda path: ignore(server(postgresql, path)._is_stale_lock(str(path)))),
     "PG_VERSION": ("PG_VERSION", lambda path: server(postgresql, path).require_data()),
     "current_logfiles": ("current_logfiles", lambda path: server(postgresql, path).list_logs(SETUP)),
-    "version of MySQL": (mysql.VERSION_FILES[0], lambda path: str(server(mysql, path)._read_data_version())),
+    "version of MySQL": (mysql.VERSION_FILES[0], lambda path: str(server(mysql, path).read_data_version())),
     "saved setup": ("setup", load_setup),
     "log of a start": ("log", explain_start),
     "log of Apache": (

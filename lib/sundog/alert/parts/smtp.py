@@ -56,7 +56,7 @@ class SmtpClient(smtplib.SMTP):
             raise
         return self._last_code, text
 
-    def _deliver(
+    def deliver(
         self, sender: str, recipients: Sequence[str], compose: Callable[[Sequence[str]], bytes]
     ) -> dict[str, tuple[int, bytes]]:
         """Work like `sendmail`, but compose the mail last. `compose` gets the recipients that are rejected for good."""
@@ -75,6 +75,8 @@ class SmtpClient(smtplib.SMTP):
         if code != _ACCEPTED:
             raise smtplib.SMTPDataError(code, text)
         return refused
+
+    _deliver = deliver  # a running alertd of 0.5.0 loads this module late
 
     def address_literal(self) -> str:
         """Return this end's address, which RFC 5321, 4.1.4 wants in the greeting of a host without a domain name."""

@@ -2,7 +2,7 @@
 
 import click
 
-from sundog.cli.parts.completion import TIMEOUT_S, _create_control, _with_prefix
+from sundog.cli.parts.completion import TIMEOUT_S, create_control, with_prefix
 from sundog.errors import SundogError
 
 
@@ -10,7 +10,7 @@ def complete_group_zones(context: click.Context, parameter: click.Parameter, pre
     """Offer the zones of the group that the command names, or those of all groups if it names none yet."""
     # While an option lacks its value, click leaves the operands unparsed.
     group = context.params.get("name") or next(iter(context.args), "")
-    return _with_prefix(sorted(_fetch_zones(context, group)), prefix)
+    return with_prefix(sorted(_fetch_zones(context, group)), prefix)
 
 
 def complete_unprotected_zones(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
@@ -23,12 +23,12 @@ def complete_unprotected_zones(context: click.Context, parameter: click.Paramete
     except SundogError:
         return []
     running = {name for name, zone in zones.items() if zone.state == "running"}
-    return _with_prefix(sorted(running - _fetch_zones(context, "")), prefix)
+    return with_prefix(sorted(running - _fetch_zones(context, "")), prefix)
 
 
 def _fetch_zones(context: click.Context, group: str) -> set[str]:
     try:
-        rows = _create_control(context).ask(op="resources", group=group)["resources"]
+        rows = create_control(context).ask(op="resources", group=group)["resources"]
     except SundogError:
         return set()
     return {row["settings"]["zone"] for row in rows if "zone" in row["settings"]}

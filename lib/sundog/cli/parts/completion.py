@@ -19,38 +19,38 @@ TIMEOUT_S = 1.0
 
 
 def complete_groups(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
-    return _with_prefix(_fetch_groups(context), prefix)
+    return with_prefix(_fetch_groups(context), prefix)
 
 
 def complete_replicated_groups(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
     groups = _fetch_groups(context)
-    return _with_prefix([name for name, group in groups.items() if "replica" in group], prefix)
+    return with_prefix([name for name, group in groups.items() if "replica" in group], prefix)
 
 
 def complete_kept_datasets(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
     group = _fetch_groups(context).get(context.params.get("group", ""))
     copies = group["replica"]["copies"].values() if group and "replica" in group else ()
-    return _with_prefix(sorted({kept["name"] for copy in copies for kept in copy["kept"]}), prefix)
+    return with_prefix(sorted({kept["name"] for copy in copies for kept in copy["kept"]}), prefix)
 
 
 def complete_nodes(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
-    return _with_prefix(fetch_nodes(context), prefix)
+    return with_prefix(fetch_nodes(context), prefix)
 
 
 def complete_sites(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
     nodes = fetch_nodes(context).values()
-    return _with_prefix(sorted({node["site"] for node in nodes if node.get("site")}), prefix)
+    return with_prefix(sorted({node["site"] for node in nodes if node.get("site")}), prefix)
 
 
 def complete_resources(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
-    return _with_prefix(_qualified_names(_fetch_groups(context), "resources"), prefix)
+    return with_prefix(_qualified_names(_fetch_groups(context), "resources"), prefix)
 
 
 def complete_monitors(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
     status = _fetch_status(context)
     if status is None:
         return []
-    return _with_prefix([*_qualified_names(status["groups"], "monitors"), *status.get("monitors", ())], prefix)
+    return with_prefix([*_qualified_names(status["groups"], "monitors"), *status.get("monitors", ())], prefix)
 
 
 def complete_files(context: click.Context, parameter: click.Parameter, prefix: str) -> list[Any]:
@@ -76,16 +76,16 @@ def fetch_nodes(context: click.Context) -> dict[str, NodeStatus]:
     return status["nodes"] if status else {}
 
 
-def _create_control(context: click.Context) -> Control:
+def create_control(context: click.Context) -> Control:
     return Control(str(context.find_root().params.get("control") or CONTROL), TIMEOUT_S, message_ids=True)
 
 
 def _fetch_status(context: click.Context) -> Optional[ClusterStatus]:
     try:
-        return _create_control(context).status()
+        return create_control(context).status()
     except SundogError:
         return None
 
 
-def _with_prefix(known: Iterable[str], prefix: str) -> list[str]:
+def with_prefix(known: Iterable[str], prefix: str) -> list[str]:
     return [name for name in known if name.startswith(prefix)]

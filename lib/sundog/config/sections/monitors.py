@@ -3,6 +3,7 @@
 from dataclasses import replace
 from typing import Mapping, Optional, Sequence
 
+from sundog._old_keywords import accepts_old_keywords
 from sundog.config.fields import Duration, Name, ZoneName, quoted
 from sundog.config.model import Monitor, Resource, Steps, Watch
 from sundog.config.schema_shapes import Key, ParsedSection, ProblemCollector, Scalar, closest_match
@@ -148,11 +149,12 @@ def _check_host_monitors(top: ParsedSection, report: ProblemCollector) -> None:
             )
 
 
+@accepts_old_keywords("_files")
 def build(
-    section: ParsedSection, resources: Sequence[Resource] = (), _files: Mapping[str, str] = {}
+    section: ParsedSection, resources: Sequence[Resource] = (), files: Mapping[str, str] = {}
 ) -> tuple[Monitor, ...]:
     """Build the monitors of a group with these resources. Without resources, build the host monitors."""
-    search = MonitorTargets(resources, _files)
+    search = MonitorTargets(resources, files)
     targets = _monitor_targets.find_targets(section, resources, search)
     ambiguous = {name for name, target in targets.items() if search.has_neighbours(target.candidates)}
     built = {name: _build_monitor(name, spec, targets.get(name), name in ambiguous) for name, spec in section.records()}

@@ -94,7 +94,7 @@ class AddedEndpoint(RemoteEndpoint):
         self._networks = networks
 
     async def connect(self) -> Streams:
-        return await _connect(self.name, self._trust, self._networks)
+        return await _connect(self.name, self.trust, self._networks)
 
 
 def _parse(record: Any) -> AddedConsole:

@@ -162,6 +162,9 @@ class GroupAgent:
             unchanged.get(name) or self._build_report(name, other) for name, other in sorted(self.local.items())
         )
 
+    def is_partly_started(self, group: str) -> bool:
+        return group in self._partly_started
+
     def _build_report(self, group: str, record: LocalGroup) -> GroupReport:
         report = self._devices.attach(record.to_report(group))
         if group in self._partly_started:
@@ -377,7 +380,7 @@ class GroupAgent:
         self._set_record(event.group, replace(record, identities={**record.identities, **event.identities}))
         for key, zone_id in event.identities.items() if event.group in self._cluster.groups else ():
             if key.startswith(BOOT_PREFIX) and record.identities.get(key, zone_id) != zone_id:
-                self._recovery._record_zone_boot(self._cluster.groups[event.group], key.removeprefix(BOOT_PREFIX))
+                self._recovery.record_zone_boot(self._cluster.groups[event.group], key.removeprefix(BOOT_PREFIX))
         return [
             JournalMessage(
                 "POOL-REGUID",
@@ -521,7 +524,7 @@ class GroupAgent:
         copied = {resource.name for resource in configured.resources if entry.find_copy(resource.name)}
         moved = self._recovery.find_failure(configured, copied, parts)
         self._track_external_fault(now, group, bool(host_faults or certain or moved), bool(suspect))
-        self._recovery._record_suspension(now, group, is_suspended, parts)
+        self._recovery.record_suspension(now, group, is_suspended, parts)
         may_restart = (
             may_start
             and entry.state == ONLINE

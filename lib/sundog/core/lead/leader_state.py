@@ -87,7 +87,7 @@ class Leadership:
         self._in_use_backoff = GroupBackoff()
         self._retries: defaultdict[str, Rounds] = defaultdict(Rounds)
         self._operator_placed: dict[str, tuple[int, float]] = {}
-        self._admitted_at: dict[str, float] = {}
+        self.admitted_at: dict[str, float] = {}
         self._evidence = Stopwatch()
         self._repaired = Stopwatch()
         self._takeover_requests: set[str] = set()
@@ -134,7 +134,7 @@ class Leadership:
             repaired=self._repaired,
             takeover_requests=self._takeover_requests,
             site_wait=self.site_wait,
-            _admitted_at=self._admitted_at,
+            admitted_at=self.admitted_at,
         )
 
     def record_fence_result(self, now: float, event: FenceDone, timeout_s: float) -> None:

@@ -284,7 +284,7 @@ def node_availability(view: LeaderView, ledger: Ledger) -> group_placement.NodeC
         for name, entry in ledger.groups.items()
         if entry.replica is not None and entry.state == OFFLINE
     }
-    last_admitted_at = max(view._admitted_at.values(), default=0.0)
+    last_admitted_at = max(view.admitted_at.values(), default=0.0)
     return group_placement.NodeConditions(
         {**down, **emptied},
         unfit,
@@ -307,7 +307,7 @@ def node_availability(view: LeaderView, ledger: Ledger) -> group_placement.NodeC
             <= view.now - view.peers.heard_since(node, ledger.members[node].boot_id)
             < _REPORT_TIMEOUTS * timeout_s
         ),
-        _last_arrivals=tuple(node for node, at in view._admitted_at.items() if at >= last_admitted_at - timeout_s),
+        last_arrivals=tuple(node for node, at in view.admitted_at.items() if at >= last_admitted_at - timeout_s),
     )
 
 
@@ -377,7 +377,7 @@ def _admit_nodes(view: LeaderView, draft: PlanDraft) -> None:
                 draft.ledger = forgotten_copies.without_copies_of(node, draft.ledger)
                 draft.ledger = voter_changes.with_distrusted(draft.ledger, {node: draft.ledger.voters.get(node, "")})
             draft.ledger = draft.ledger.with_member(node, Member(beat.boot_id, beat.incarnation, beat.hostid))
-            view._admitted_at[node] = view.now
+            view.admitted_at[node] = view.now
             owned = {
                 group: entry
                 for group, entry in draft.ledger.groups.items()
@@ -582,7 +582,7 @@ def _move_groups(view: LeaderView, draft: PlanDraft, nodes: group_placement.Node
         is_kept = any(name in draft.stop_aborted or view.in_use_backoff.is_waiting(view.now, name) for name in tied)
         if not is_kept and not view.in_use_backoff.is_waiting(view.now, group.name):
             _vacate_group(draft, group, nodes)
-            if view.peers._relayed_node is None:  # otherwise the preferred node may be the one without a network
+            if view.peers.relayed_node is None:  # otherwise the preferred node may be the one without a network
                 failback.fail_back(view, draft, group, nodes)
         draft.ledger = dependent_stops.propagate_stops(groups, before, draft.ledger)
     before = draft.ledger

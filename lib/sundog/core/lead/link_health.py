@@ -83,7 +83,7 @@ class LinkMonitor:
         for peer, links in self.links_by_peer.items():
             heard = peers.last_heard_by_link(peer)
             alive = self._track_presence(now, peer, max((heard.get(link, NEVER) for link in links), default=NEVER))
-            alive |= peer == peers._relayed_node and peers.last_heard(peer) > now - self.patience_s / 2
+            alive |= peer == peers.relayed_node and peers.last_heard(peer) > now - self.patience_s / 2
             for link in links:
                 entries += self._check_link(now, (peer, link), heard.get(link, NEVER), alive)
         return entries

@@ -4,6 +4,7 @@ from collections import defaultdict
 from dataclasses import field
 from typing import Mapping, Optional
 
+from sundog._old_keywords import accepts_old_keywords
 from sundog.config.model import Cluster
 from sundog.core.lead import split_brain
 from sundog.core.lead.backoff import GroupBackoff
@@ -34,6 +35,7 @@ class Departure:
     blocked_at: Optional[float] = None  # since when the removal has been blocked
 
 
+@accepts_old_keywords("_admitted_at")
 @dataclass(frozen=True)
 class LeaderView:
     """The leader's knowledge beyond the ledger.
@@ -72,7 +74,7 @@ class LeaderView:
     long_leased_at: float = float("inf")  # like `led_at`, for long leases only
     site_wait: SiteWait = field(default_factory=SiteWait)
     abandoned: tuple[Abandonment, ...] = ()  # the abandoned generations that this node has heard of
-    _admitted_at: dict[str, float] = field(default_factory=dict)  # of the nodes that have joined under this leader
+    admitted_at: dict[str, float] = field(default_factory=dict)  # of the nodes that have joined under this leader
 
     def formats_by_node(self) -> dict[str, int]:
         """Return the newest ledger format that each node has announced in its heartbeats."""

@@ -181,7 +181,7 @@ def _find_lone_owners(view: LeaderView, ledger: Ledger, answering: Container[str
     joined = {node for node, member in ledger.members.items() if member.joined}
     leaving = {node for node in joined if view.peers.has_announced_shutdown(node, ledger.members[node])}
     away = {node for node in view.peers.peers if node not in joined and node not in answering}
-    is_split = view.peers._relayed_node in joined
+    is_split = view.peers.relayed_node in joined
     if not supports(ledger.format, Feature.LONG_LEASES) or not (away or leaving or is_split):
         return {}
     sets = voters.active_sets(ledger, {})

@@ -57,10 +57,12 @@ class LastHeartbeat(NamedTuple):
             and self.saw_succession == other.saw_succession
             and self.strays == other.strays
             and self.lost_networks == other.lost_networks
-            and (not (self.replicas or other.replicas) or self._replica_summaries() == other._replica_summaries())
+            and (
+                not (self.replicas or other.replicas) or self.list_replica_summaries() == other.list_replica_summaries()
+            )
         )
 
-    def _replica_summaries(self) -> list[object]:
+    def list_replica_summaries(self) -> list[object]:
         return [beat.summary for beat in self.replicas.values()]
 
 
@@ -94,7 +96,7 @@ class Membership:
         self._members: tuple[str, ...] = ()
         self._timeout_s = timeout_s
         self._version = 0  # of the newest ledger
-        self._relayed_node: Optional[str] = None  # the node that is heard only through a quorum device
+        self.relayed_node: Optional[str] = None  # the node that is heard only through a quorum device
         self._boots: dict[str, list[str]] = {}  # node -> the boots that the ledger has named, oldest first
 
     def set_nodes(self, names: Iterable[str]) -> None:

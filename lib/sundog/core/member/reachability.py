@@ -103,7 +103,7 @@ def judge_network(
     return None
 
 
-def _has_lost_routers_too(theirs: Contacts, down_s: float) -> bool:
+def has_lost_routers_too(theirs: Contacts, down_s: float) -> bool:
     """Return whether another node has missed its routers while this node's link was down, and not long had them back.
 
     One switch may have failed for both, although the other node's cable ends elsewhere. Routers that were silent long

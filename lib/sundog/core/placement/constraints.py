@@ -8,6 +8,7 @@ standby, or a request names it; ordering, affinity and anti-affinity allow it; t
 from dataclasses import field, replace
 from typing import Mapping, Optional, Sequence
 
+from sundog._old_keywords import accepts_old_keywords
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
@@ -27,6 +28,7 @@ from sundog.messages import join, msg
 from sundog.records import dataclass
 
 
+@accepts_old_keywords("_last_arrivals")
 @dataclass(frozen=True)
 class NodeConditions:
     """The state of the nodes, as placement sees it.
@@ -46,7 +48,7 @@ class NodeConditions:
     lost_networks: cut_off_nodes.LostNetworks = field(default_factory=dict)
     is_switchover: bool = False  # the group under consideration could as well stay where it is
     tries_unchecked: bool = True  # a forecast promises nothing of a node that could not be checked
-    _last_arrivals: tuple[str, ...] = ()  # the node that has joined last, and those that joined at about that time
+    last_arrivals: tuple[str, ...] = ()  # the node that has joined last, and those that joined at about that time
 
     def __post_init__(self) -> None:
         # A program for an earlier release passes the encoded entries.

@@ -45,7 +45,7 @@ def rank_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) -> Sequence[
     entry = ledger.groups.get(group.name, NEW_ENTRY)
     if entry.state == OFFLINE and entry.cause.code == codes.NODE_REBOOTED:
         # The group goes where a slower boot would have sent it, because the cause of the reboot may still be there.
-        order = sorted(order, key=lambda node: node in nodes._last_arrivals)
+        order = sorted(order, key=lambda node: node in nodes.last_arrivals)
     if not nodes.lost_networks:
         return order
     return sorted(order, key=lambda node: cut_off_nodes.find_loss(group, node, nodes.lost_networks) is not None)

@@ -7,6 +7,7 @@ network or a serial line to that leader. In a pair, a quorum device that both no
 from dataclasses import field
 from typing import AbstractSet, Iterable, Mapping, Optional
 
+from sundog._old_keywords import accepts_old_keywords
 from sundog.config.fields import quoted
 from sundog.config.model import Cluster, SerialLink
 from sundog.config.schema_shapes import closest_match
@@ -25,6 +26,7 @@ CUT_OFF = "cut-off"
 NO_QUORUM = "no-quorum"
 
 
+@accepts_old_keywords("_distrusted_nodes")
 @dataclass(frozen=True)
 class ClusterCondition:
     """The current leader, and the voters, paths and fence devices that have already failed."""
@@ -35,7 +37,7 @@ class ClusterCondition:
     unreached_voters: frozenset[tuple[str, str]] = frozenset()  # node, quorum device
     # target -> node -> the error, if none of the target's fence devices works from that node
     fence_errors: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
-    _distrusted_nodes: frozenset[str] = frozenset()  # they never become candidates
+    distrusted_nodes: frozenset[str] = frozenset()  # they never become candidates
 
 
 @dataclass(frozen=True)
@@ -91,7 +93,7 @@ def forecast_outage(
         for node in alive
     }
     needed = voters.majority(electorate)
-    barred = (_candidates.find_barred_nodes(cluster, ledger) | present._distrusted_nodes) - {present.leader}
+    barred = (_candidates.find_barred_nodes(cluster, ledger) | present.distrusted_nodes) - {present.leader}
     passed_over = [node for node in alive if votes[node] >= needed and node in barred]
     votes = {node: count for node, count in votes.items() if node not in passed_over}
     able = [node for node, count in votes.items() if count >= needed]

@@ -38,7 +38,7 @@ class GroupRetries(Rounds):
         return self._failover_pauses[host_fault]
 
     def record_unhealthy(self, entry: GroupEntry, members: Mapping[str, Member]) -> None:
-        self.record_failure(self._failed_at, entry, entry.cause.resource, has_served=False)
+        self.record_failure(self.failed_at, entry, entry.cause.resource, has_served=False)
 
     def choose_move(
         self, now: float, entry: GroupEntry, able: Sequence[str], spared_s: Optional[float], has_served: bool

@@ -66,7 +66,7 @@ class Rounds:
         self._first_epoch = 0  # of the current round
         self._tried: set[str] = set()
         self._left: set[str] = set()  # the nodes that the group has left for its own failures, even if those expired
-        self._failed_at = NEVER  # the latest report of a failure
+        self.failed_at = NEVER  # the latest report of a failure
         self._unhelped: dict[str, float] = {}  # the resources that a move has not helped, with their latest failure
         self._waiting_since = (0, NEVER)  # the latest epoch in which the group needed another node, and since when
         self._served_epoch = 0
@@ -91,14 +91,14 @@ class Rounds:
     def record_online(self, now: float, entry: GroupEntry) -> None:
         """Record a report without a failure."""
         self.disruptive.record_online(now, entry.epoch)
-        if self.disruptive.is_stable(now) and now >= self._failed_at + STABLE_S:
+        if self.disruptive.is_stable(now) and now >= self.failed_at + STABLE_S:
             self.begin_outage(entry.epoch)
-        if now >= self._failed_at + _RECOVERED_S:
+        if now >= self.failed_at + _RECOVERED_S:
             self._left.clear()
 
     def record_failure(self, now: float, entry: GroupEntry, resource: str, has_served: bool) -> None:
         """Record a failure on the owner. A new outage begins if the resource has worked in this epoch."""
-        self._failed_at = now
+        self.failed_at = now
         for failure in entry.failures:
             if failure.cause in failure_causes.EXPLAINED:
                 self._left.discard(failure.node)

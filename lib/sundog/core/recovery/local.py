@@ -184,7 +184,7 @@ class LocalRecovery:
             failures[event.resource] = replace(failures[event.resource], restart_error=event.reason)
         return True
 
-    def _record_suspension(self, now: float, group: str, is_whole: bool, parts: AbstractSet[str]) -> None:
+    def record_suspension(self, now: float, group: str, is_whole: bool, parts: AbstractSet[str]) -> None:
         for name in self._failures.get(group, {}):
             if is_whole or name in parts:
                 self._retries_of(group, name).record_suspension(now)
@@ -243,7 +243,7 @@ class LocalRecovery:
                 until = now if history.is_stopped else now + failure_records.recheck_period_s(group, resource)
                 failures[resource.name] = replace(failures[resource.name], grace_until=until)
 
-    def _record_zone_boot(self, group: Group, zone: str) -> None:
+    def record_zone_boot(self, group: Group, zone: str) -> None:
         """Reset the restart limits of the resources in a zone, because each of its reboots costs them a restart.
 
         A monitor that restarts its whole group has booted the zone itself. Restarts in vain still reach the limit.

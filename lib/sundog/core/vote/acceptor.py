@@ -26,7 +26,7 @@ class Acceptor:
         self.store_id = life
         self._timing = leader_time_limits.promise_timing(blocks.values(), timing)
         self._leader: Optional[NodeBoot] = None  # the leader acknowledged last, since this voter started
-        self._acknowledged_at = now  # time of that acknowledgement; before the first, the voter's start
+        self.acknowledged_at = now  # time of that acknowledgement; before the first, the voter's start
         # Acknowledged ballots never decrease, so the highest one belongs to the last leader before this start.
         self._ballot_before_start = max((block.bal for block in blocks.values()), default=NO_BALLOT)
 
@@ -49,7 +49,7 @@ class Acceptor:
         """
         if timeout_s not in self._extra_lease_s:
             self._extra_lease_s[timeout_s] = leader_time_limits.extra_lease_s(self.blocks.values(), timeout_s)
-        return self._acknowledged_at + self._extra_lease_s[timeout_s]
+        return self.acknowledged_at + self._extra_lease_s[timeout_s]
 
     def free_at(self, writer: NodeBoot, timeout_s: float = float("inf")) -> float:
         """Return when this voter can next accept a new ballot from `writer`, whose timeout is `timeout_s`."""
@@ -105,7 +105,7 @@ class Acceptor:
     def _acknowledge(self, now: float, writer: NodeBoot, request: int, block: Block) -> Blocks:
         if block.mbal == block.bal:
             self._leader = writer
-            self._acknowledged_at = now
+            self.acknowledged_at = now
             if block.timeout_s not in (0.0, self._timing.timeout_s):
                 self._timing = Timing(block.timeout_s)
             return Blocks(request, True, (), store_id=self.store_id)

@@ -35,7 +35,7 @@ class DeviceViews:
         self.by_name = {name: DeviceView() for name in names}
         self._pending: dict[str, tuple[float, int, Optional[tuple[Ballot, Ballot, int]]]] = {}  # awaiting a reply
         self._me = me
-        self._sightings: Mapping[str, Sighting] = {}  # by device; until its first read, from an earlier run
+        self.sightings: Mapping[str, Sighting] = {}  # by device; until its first read, from an earlier run
         self.retime(timing)
 
     def retime(self, configured: Timing) -> None:
@@ -96,13 +96,13 @@ class DeviceViews:
         leader = self._leader_block(name)
         if leader is None:
             return
-        known = self._sightings.get(name)
+        known = self.sightings.get(name)
         if known and (known.store_id, known.writer, known.led) == (disk.store_id, leader.writer, leader.led):
             if disk.read_at is None:
                 disk.led_at[leader.writer] = known.at
         else:
             sighting = Sighting(disk.store_id, leader.writer, leader.led, disk.led_at[leader.writer])
-            self._sightings = {**self._sightings, name: sighting}
+            self.sightings = {**self.sightings, name: sighting}
 
     def highest_ballot(self, name: str) -> Ballot:
         """Return the highest ballot that another writer has begun on this device."""

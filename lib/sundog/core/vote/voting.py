@@ -79,7 +79,7 @@ class Voting:
         self.long_leased_at = inf  # the last one on which a long lease can rest
         self.leads = self.elected = False
         self.sends_disk_heartbeat = False  # true while we hold a lease, or run groups that need one
-        self._has_note = False  # the other node of a pair needs our note, so we write to every device
+        self.has_note = False  # the other node of a pair needs our note, so we write to every device
         self.chosen: Optional[Ledger] = None
 
     def is_leading(self, now: float) -> bool:
@@ -104,19 +104,19 @@ class Voting:
             self._turn.ready_at = now  # a node without a vote also waits from its own start
             self.roll.log_distrust()
 
-    def _inherit_contacts(self, contacts: Optional[LeaderContacts]) -> None:
+    def inherit_contacts(self, contacts: Optional[LeaderContacts]) -> None:
         """Continue the waits of the previous run, instead of beginning them again. Call this before the first step."""
         if contacts is not None and contacts.is_from_previous_run(self._boot, self.store_id):
             self._promised_at = contacts.acknowledged_at
-            self.disks._sightings = contacts.sightings
+            self.disks.sightings = contacts.sightings
 
-    def _list_contacts(self) -> Optional[LeaderContacts]:
+    def list_contacts(self) -> Optional[LeaderContacts]:
         """Return the record for the next run, or None before the first step."""
         if self._acceptor is None:
             return None
         boot = self._boot
-        acknowledged_at = self._acceptor._acknowledged_at
-        return LeaderContacts(boot.boot_id, boot.incarnation, self.store_id, acknowledged_at, self.disks._sightings)
+        acknowledged_at = self._acceptor.acknowledged_at
+        return LeaderContacts(boot.boot_id, boot.incarnation, self.store_id, acknowledged_at, self.disks.sightings)
 
     def configure(self, configured: Cluster, paced: Cluster) -> None:
         """Switch to a configuration. `paced` is the same configuration with the timing that is currently active."""
@@ -304,7 +304,7 @@ class Voting:
         """
         mode = self.roll.idle.get(name, device_polling.PULSE)
         beat_s = self._timing.beat_s
-        if mode == device_polling.PULSE or self._has_note:
+        if mode == device_polling.PULSE or self.has_note:
             self._write_idle_block(now, name)
         elif device_polling.should_read(mode, now, self.disks.by_name[name].read_at, self.leader_seen_at, beat_s):
             self._send_to_device(now, WriteDisk(name, 0, None))
@@ -433,7 +433,7 @@ class Voting:
         self._overtaken = self._overtaken or above > writer.ballot
         lost = not voters.can_reach_quorum(self.electorate(), self._refused)
         # A candidate only reads a device that has a leader, so that leader would get no notes from it.
-        is_partner_back = self._has_note and for_s > 0 and voter in self.disks.by_name
+        is_partner_back = self.has_note and for_s > 0 and voter in self.disks.by_name
         # In phase 2 the other voters may still choose the ledger. If two candidates yielded to each other, neither
         # would be elected.
         if lost and above > writer.ballot and for_s <= 0 and writer.phase == WRITING:

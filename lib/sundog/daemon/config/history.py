@@ -44,9 +44,9 @@ class VersionSummary(NamedTuple):
 
         An original wins. Without one, all nodes choose the summary of the node that had the configuration first.
         """
-        return self._rank() < other._rank()
+        return self.rank() < other.rank()
 
-    def _rank(self) -> tuple[bool, int, str, bool]:
+    def rank(self) -> tuple[bool, int, str, bool]:
         # A node of an earlier release stores the original without `adopted`.
         return not self.original, self.time, self.change, not self.adopted
 

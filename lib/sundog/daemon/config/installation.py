@@ -4,6 +4,7 @@ import os
 import threading
 from typing import Sequence
 
+from sundog._old_keywords import accepts_old_keywords
 from sundog.config.diff import ConfigDiff
 from sundog.config.install import PREVIOUS_SUBDIR, install
 from sundog.config.model import Cluster
@@ -45,10 +46,11 @@ class ConfigInstaller:
             self._bundles.install(bundle)
         return True
 
-    async def get_bundle(self, active: Cluster, order: FetchConfig, _added: Sequence[tuple[str, int]] = ()) -> Bundle:
+    @accepts_old_keywords("_added")
+    async def get_bundle(self, active: Cluster, order: FetchConfig, added: Sequence[tuple[str, int]] = ()) -> Bundle:
         """Return the bundle that `order` names. Raises FetchFailed.
 
-        `_added` has the addresses of the nodes that `active` lacks, because they were added while this node was down.
+        `added` has the addresses of the nodes that `active` lacks, because they were added while this node was down.
         """
         stored = self._bundles.get(order.digest)
         if stored is not None:
@@ -56,8 +58,8 @@ class ConfigInstaller:
         sources = [order.source] + [name for name in active.nodes if name not in (order.source, self._name)]
         last_error = FetchFailed(msg("no node has configuration {digest}", digest=order.digest[:12]))
         attempts = [self._peer_addresses(active, node) for node in sources]
-        if _added:
-            attempts.insert(len(attempts) if order.source in active.nodes else 0, list(_added))
+        if added:
+            attempts.insert(len(attempts) if order.source in active.nodes else 0, list(added))
         for addresses in attempts:
             try:
                 return await fetch_bundle(addresses, self._key, order.digest)

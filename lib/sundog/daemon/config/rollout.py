@@ -134,7 +134,7 @@ class ConfigRollout:
         self._cache = ParseCache(loop, types, cluster, name)
         self._proposer = ConfigProposer(shelf, lambda: self.ledger(), ask, self.wait_until_active)
         self._installer = ConfigInstaller(name, key, shelf, self.history)
-        self._list_added_endpoints: Callable[[], list[tuple[str, int]]] = list
+        self.list_added_endpoints: Callable[[], list[tuple[str, int]]] = list
         self._retrier = RolloutRetrier(loop, _RETRY_S, lambda: self.ledger(), tell, lambda: self.on_failures_changed())
         self._units = UnitSetup(
             loop,
@@ -490,4 +490,4 @@ class ConfigRollout:
         for config in (self.cluster, self._cache.last_parsed):
             if config.digest == order.digest:
                 return Bundle(config.source, config.files)
-        return await self._installer.get_bundle(self.cluster, order, self._list_added_endpoints())
+        return await self._installer.get_bundle(self.cluster, order, self.list_added_endpoints())

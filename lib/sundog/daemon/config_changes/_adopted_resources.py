@@ -27,7 +27,7 @@ _ADOPTION_CHECK_S = 20.0
 
 class AdoptionContext(Coordinator, Protocol):
     peers: PeerClient
-    _releases: Releases
+    releases: Releases
     rollout: ConfigRollout
     strays: StrayScanner
 
@@ -54,10 +54,10 @@ async def find_adopted(daemon: AdoptionContext, plan: ChangePlan) -> list[str]:
 
 async def list_running(daemon: AdoptionContext, new: Cluster) -> list[str]:
     """Return the resources that `new` would adopt on this node, and have their new groups start here."""
-    await daemon._releases.wait_until_idle()  # `new` may add what this node is still handing back
+    await daemon.releases.wait_until_idle()  # `new` may add what this node is still handing back
     added = _list_adoptable(daemon.rollout.cluster, new.at_node(daemon.name))
     paths = [path for path in added if daemon.name in new.groups[path.partition(".")[0]].nodes]
-    check = in_thread(daemon.loop, partial(daemon._releases.host.check_activity, [(added[path], {}) for path in paths]))
+    check = in_thread(daemon.loop, partial(daemon.releases.host.check_activity, [(added[path], {}) for path in paths]))
     try:
         results = await limit_check_time(daemon.name, check, limit_s=_ADOPTION_CHECK_S)
     except SundogError:

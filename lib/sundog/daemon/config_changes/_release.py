@@ -166,7 +166,7 @@ class Releases:
             old = await daemon.rollout.fetch(
                 FetchConfig(release.config_version - 1, release.base_digest, release.sender)
             )
-            hand_back = partial(self.host._hand_back, old, daemon.rollout.cluster)
+            hand_back = partial(self.host.hand_back, old, daemon.rollout.cluster)
             for name, part in parts.items():
                 group = old.group_at_node(name, daemon.name)
                 job = partial(hand_back, group, part.resources, part.node == daemon.name, not release.is_rollback)
@@ -220,7 +220,7 @@ class Releases:
             if node not in finished
         }
         return {
-            "kept_running": [path for path in plan._resources.kept if path.partition(".")[0] not in failed],
+            "kept_running": [path for path in plan.resources.kept if path.partition(".")[0] not in failed],
             "notes": {node: texts for node in nodes if (texts := finished.get(node, [_UNFINISHED]))},
             "failed": failed,
         }

@@ -37,7 +37,7 @@ _RELEASE_TIMEOUTS = 3  # multiples of timing.timeout
 
 class ChangeContext(AdoptionContext, GroupRestartContext, ResourceStartContext, VerificationContext, Protocol):
     layouts: LayoutReports
-    _releases: Releases
+    releases: Releases
 
 
 def _refuse_if_blocked(groups: Collection[str], ledger: Ledger) -> None:
@@ -67,17 +67,17 @@ class ConfigChange:
     ) -> None:
         self.daemon = daemon
         self.plan = plan
-        stop = stop or bool(plan._resources.kept) and not plan._resources.stopped
+        stop = stop or bool(plan.resources.kept) and not plan.resources.stopped
         self._may_stop = stop
         #: The added resources that were running before the change, as GROUP.RESOURCE.
-        self._adopted: list[str] = []
+        self.adopted: list[str] = []
         ledger = plan.ledger
         self.verification: Verification = Verification(daemon, undone.verification.ignored if undone else {})
         if plan.conflict is not None:
             raise plan.conflict
         self._failures = {name: config_change_probation.failure_keys(ledger.groups[name]) for name in plan.live_groups}
         refusal = None if stop else operator_requests.refuse_if_active(plan.resources_to_stop, ledger)
-        if refusal is None and not stop and plan._resources.kept:  # the leader would stop these after the change
+        if refusal is None and not stop and plan.resources.kept:  # the leader would stop these after the change
             refusal = operator_requests.refuse_if_active(plan.groups_to_stop, ledger)
         if refusal is not None:
             raise ConfigProblem(refusal.text, refusal.remedy)
@@ -137,7 +137,7 @@ class ConfigChange:
         try:
             await self._check_owners_are_current()
             await self._check_no_blockers()
-            self._adopted = await find_adopted(daemon, self.plan)
+            self.adopted = await find_adopted(daemon, self.plan)
             await self.verification.begin(self.plan.base or 0)
             await restart.stop(later=self._released)
             reply = await submit(
@@ -161,7 +161,7 @@ class ConfigChange:
             )
             raise
         if self.plan.new.digest != previous_digest and not reply.get("leaving"):
-            origin = origin._replace(adopted=" ".join(self._adopted))
+            origin = origin._replace(adopted=" ".join(self.adopted))
             await version_list_sync.record_version(daemon, reply["version"], self.plan.new.digest, str(shown), origin)
         return reply
 
@@ -187,8 +187,8 @@ class ConfigChange:
 
     async def report_release(self, reply: Answer) -> None:
         """Add to the reply what the nodes have done with the kept resources. Call this after `finish`."""
-        if self.plan._resources.kept and not self.unhealthy:
-            result = await self.daemon._releases.collect_results(self.plan)
+        if self.plan.resources.kept and not self.unhealthy:
+            result = await self.daemon.releases.collect_results(self.plan)
             reply.update(result, failed={**result["failed"], **reply["failed"]})
 
     async def abandon(self) -> None:
@@ -228,7 +228,7 @@ class ConfigChange:
         whole group.
         """
         groups = (*self.plan.resources_to_stop, *self._released)
-        stopping = {name: self.plan._resources.list_stopped(name) for name in groups}
+        stopping = {name: self.plan.resources.list_stopped(name) for name in groups}
         for name in () if self._is_removal_step else stopping:
             resources = stopping[name]
             if not resources:

@@ -66,7 +66,7 @@ async def _apply_previous(change: ConfigChange, version: int, origin: ChangeOrig
         raise SundogError(msg("the change adds or removes nodes"))
     previous = await daemon.rollout.parse_config(failed_plan.old.source, failed_plan.old.files)
     own_groups = {*change.restart.original_nodes, *change.verification.ignored}
-    adopters = {path.partition(".")[0] for path in change._adopted}
+    adopters = {path.partition(".")[0] for path in change.adopted}
     while True:
         await polling.wait_until_async(  # a stop that has begun cannot become a release
             lambda: all(daemon.node.ledger.groups.get(name, NEW_ENTRY).state != STOPPING for name in adopters),
@@ -80,9 +80,9 @@ async def _apply_previous(change: ConfigChange, version: int, origin: ChangeOrig
                     config_version=daemon.node.ledger.config_version,
                 )
             )
-        plan = make_plan(daemon.rollout, failed_plan.new, previous, version, own_groups, change._adopted)
-        if plan._resources.obstacles:
-            reason = plan._resources.describe_obstacles()
+        plan = make_plan(daemon.rollout, failed_plan.new, previous, version, own_groups, change.adopted)
+        if plan.resources.obstacles:
+            reason = plan.resources.describe_obstacles()
             raise SundogError(msg("it would stop resources that ran before the change: {reason}", reason=reason))
         rollback = ConfigChange(daemon, plan, stop=True, undone=change, is_rollback=True)
         try:
@@ -94,7 +94,7 @@ async def _apply_previous(change: ConfigChange, version: int, origin: ChangeOrig
                 raise
     reply.update(await rollback.finish(reply["version"]))
     await rollback.report_release(reply)
-    reply["stopped"] = list(plan._resources.stopped)
+    reply["stopped"] = list(plan.resources.stopped)
     if rollback.unhealthy:
         await rollback.abandon()
     return reply

@@ -13,6 +13,7 @@ each node compares the new configuration with the one that it has, which may be 
 from dataclasses import replace
 from typing import Any, Collection, Mapping, Optional, Sequence
 
+from sundog._old_keywords import accepts_old_keywords
 from sundog.config.diff import ConfigDiff, resources_to_stop
 from sundog.config.model import Cluster
 from sundog.core.lead import _releases, ledger_size, operator_requests
@@ -34,6 +35,7 @@ from sundog.records import dataclass
 LinkStatesByNode = Mapping[str, Mapping[str, str]]
 
 
+@accepts_old_keywords("_keep", "_resources")
 @dataclass(frozen=True)
 class ChangePlan:
     """The steps needed to get from the active configuration `old` to `new`."""
@@ -66,9 +68,9 @@ class ChangePlan:
     blocked: Optional[SundogError]
 
     #: The resources, as GROUP.RESOURCE, that are meant to keep running if the change removes them.
-    _keep: Sequence[str] = ()
+    keep: Sequence[str] = ()
     #: Of the resources whose units stop, those that keep running and those that do not.
-    _resources: KeptResources = KeptResources()
+    resources: KeptResources = KeptResources()
 
     @property
     def refusal(self) -> Optional[SundogError]:
@@ -83,19 +85,19 @@ class ChangePlan:
             and _link_states(rollout, self.old, self.diff) == self.link_states
         ):
             return self
-        return _evaluate(rollout, self.old, self.new, self.base, self.diff, self.own_groups, self._keep)
+        return _evaluate(rollout, self.old, self.new, self.base, self.diff, self.own_groups, self.keep)
 
     def impacts(
         self, times: Mapping[str, GroupDurations], not_ready: Mapping[str, Mapping[str, str]] = {}
     ) -> list[impact.ImpactForecast]:
         """Forecast the effect on each group. This is slow in a large cluster, so call it in a thread."""
         found = impact.forecast_impacts(self.old, self.new, self.diff, self.ledger, self.live_groups, times, not_ready)
-        return [correct_impact(one, self._resources) for one in found]
+        return [correct_impact(one, self.resources) for one in found]
 
     def list_releases(self) -> dict[str, GroupRelease]:
         """Return the running groups that release resources, and those whose stop would also stop one of them."""
         running = (*self.groups_to_stop, *self.resources_to_stop)
-        kept = {name: names for name in running if (names := names_in_group(self._resources.kept, name))}
+        kept = {name: names for name in running if (names := names_in_group(self.resources.kept, name))}
         beneath = [
             name
             for name in self.groups_to_stop
@@ -111,16 +113,17 @@ class ChangePlan:
         return {node: reason for node, reason in reasons.items() if reason}
 
 
+@accepts_old_keywords("_keep")
 def make_plan(
     rollout: ConfigRollout,
     old: Cluster,
     new: Cluster,
     base: Optional[int],
     own_groups: Collection[str] = (),
-    _keep: Sequence[str] = (),
+    keep: Sequence[str] = (),
 ) -> ChangePlan:
     """Plan a change. Refusals are recorded in the plan and not raised, so that a preview can show them."""
-    return _evaluate(rollout, old, new, base, rollout.difference(old, new), frozenset(own_groups), _keep)
+    return _evaluate(rollout, old, new, base, rollout.difference(old, new), frozenset(own_groups), keep)
 
 
 async def submit(
@@ -191,8 +194,8 @@ def _evaluate(
         conflict=_releases.refuse_if_pending(ledger) or _find_conflict(rollout, ledger, own_groups),
         invalid=_validate(rollout, new, base, diff),
         blocked=_find_blocker(ledger, diff, stopping_groups, {name: each for name, each in stopping.items() if each}),
-        _keep=keep,
-        _resources=outcome,
+        keep=keep,
+        resources=outcome,
     )
     return replace(plan, invalid=plan.invalid or _validate_release(plan))
 

@@ -48,7 +48,7 @@ class ForcedStopper(DirectStopper):
         if not isinstance(order, ForcedStop):
             return await super().stop_resources(group, order)
         resource = next(one for one in group.resources if one.name in order.resources)
-        async with self._locks.setdefault(group.name, asyncio.Lock()):
+        async with self.locks.setdefault(group.name, asyncio.Lock()):
             try:
                 await self._force(group, resource, order)
             except SundogError as error:
@@ -74,7 +74,7 @@ class ForcedStopper(DirectStopper):
         self._write_entry(group, text)
         own_stop = None
         if trait(resource.type, "IN_CONTRACT"):  # a zone, an agent or a service cannot stop while it starts
-            own_stop = self._loop.create_task(super().stop_resources(group, order))
+            own_stop = self.loop.create_task(super().stop_resources(group, order))
             await asyncio.wait([own_stop], timeout=_OWN_STOP_S)
         with contextlib.suppress(SundogError):
             await self._call(self._host.kill_unit, group, resource)
@@ -145,7 +145,7 @@ class ForcedStopper(DirectStopper):
         """Run a step in a thread. Like a direct stop, it is retried while the host cannot create a process."""
         async for _ in polling.attempts_async(RETRY_PERIOD_S, RETRY_INTERVAL_S):
             try:
-                return await in_thread(self._loop, partial(step, group, resource))
+                return await in_thread(self.loop, partial(step, group, resource))
             except CommandMissing:
                 raise
             except CommandNotRun as error:

@@ -33,10 +33,6 @@ class PartialGroup(GroupUnits):
         self.is_disable_reported = False  # the core knows that an operator has disabled the group's unit
         self.commanded: set[Unit] = set()  # these stop and start because an operator has told the service manager
 
-    @property
-    def all_units(self) -> tuple[Unit, ...]:
-        return self._units
-
     def list_units(self, names: Collection[str]) -> tuple[Unit, ...]:
         return tuple(unit for unit, name in self.names.items() if name in names)
 
@@ -51,7 +47,7 @@ class PartialGroup(GroupUnits):
         self.outcomes.reset_errors({**{unit: code for unit, code in others.items() if unit not in scope}, **left})
         self.reported_failures.difference_update(scope)
         self.is_disable_reported = False
-        self._reset_timers(scope)
+        self.reset_timers(scope)
 
     def record_command(self, unit: Unit) -> None:
         """Record that the service manager restarts or stops this unit and its dependents for an operator."""
@@ -114,7 +110,7 @@ class PartialGroup(GroupUnits):
         """Return the units that a restart of other resources does not start."""
         return {unit for unit, name in self.names.items() if name in self.starts.withheld} | self._not_added
 
-    def _list_held_down(self) -> set[Unit]:
+    def list_held_down(self) -> set[Unit]:
         """Return the units that an operation has yet to start again."""
         return set()
 
@@ -131,7 +127,7 @@ class PartialGroup(GroupUnits):
                 if self.has_resource(name)
             )
         )
-        return {unit for unit in self._units if self.names.get(unit) in names or names and unit not in self.names}
+        return {unit for unit in self.all_units if self.names.get(unit) in names or names and unit not in self.names}
 
     def release(self, restarted: Collection[str], retried: Collection[str]) -> None:
         """Let resources start that were kept stopped.
@@ -158,7 +154,7 @@ class PartialGroup(GroupUnits):
     def poll_adding(self) -> list[GroupAction]:
         findings = self.finish_additions()
         for unit in self.adding:
-            if unit in self._not_added or unit in self._list_held_down():
+            if unit in self._not_added or unit in self.list_held_down():
                 continue
             if self.states[unit] == UnitStatus(FAILED):
                 self._not_added.add(unit)

@@ -63,7 +63,7 @@ class StartStep:
         self.direct_stop = None
         self.has_requested = True
         self._is_request_seen = group_unit not in scope
-        left_out = units.kept_stopped() | units._list_held_down() | ({group_unit, *units.failed_units()} - scope)
+        left_out = units.kept_stopped() | units.list_held_down() | ({group_unit, *units.failed_units()} - scope)
         return [units.enable(tuple(unit for unit in units.all_units if unit not in left_out))]
 
     def list_failed(self) -> list[Unit]:

@@ -182,7 +182,7 @@ class StopLadder:
         units = self._units
         limit_s = host_speed.scale(LONGEST_AWAITED_START_S) * units.timeout_multiplier
         for unit, resource in self._resources.items():
-            is_due = min(units._measure_start_s(now, unit), now - self._start_killed_at.get(unit, -limit_s)) >= limit_s
+            is_due = min(units.measure_start_s(now, unit), now - self._start_killed_at.get(unit, -limit_s)) >= limit_s
             if is_due and unit in disabled and self._may_kill_start(resource):
                 self._start_killed_at[unit] = now
                 return StartKill(units.group.name, self._epoch, (resource.name,), is_urgent=units.is_node_leaving)

@@ -31,16 +31,16 @@ class DirectStopper:
     """`sweep` takes the names of a group and a resource, stops that resource, and blocks."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, sweep: Callable[[str, str], None]) -> None:
-        self._loop = loop
+        self.loop = loop
         self.sweep = sweep
-        self._locks: dict[str, asyncio.Lock] = {}  # a stop that supersedes another waits for that one's direct stops
+        self.locks: dict[str, asyncio.Lock] = {}  # a stop that supersedes another waits for that one's direct stops
 
     async def stop_resources(self, group: Group, order: DirectStop) -> DirectStopResult:
         detail = ""
         culprit = ""
         final = False
         failed: set[str] = set()
-        async with self._locks.setdefault(order.group, asyncio.Lock()):
+        async with self.locks.setdefault(order.group, asyncio.Lock()):
             for resource in order.resources:
                 if failed & with_dependents(group, resource):
                     continue  # a dependent has not stopped
@@ -63,7 +63,7 @@ class DirectStopper:
         """
         async for _ in polling.attempts_async(RETRY_PERIOD_S, RETRY_INTERVAL_S):
             try:
-                await in_thread(self._loop, partial(self.sweep, group, resource))
+                await in_thread(self.loop, partial(self.sweep, group, resource))
                 return
             except CommandMissing:
                 raise

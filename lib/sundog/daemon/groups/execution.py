@@ -395,7 +395,7 @@ class GroupRunner:
             self.poller.follow_outcome()
         elif self._is_group_unit_changing(track, unit, method):
             self.poller.begin_fast_polls()
-        return track._may_retry_stop(unit) if method == "stop" else not track.has_disabled(unit)
+        return track.may_retry_stop(unit) if method == "stop" else not track.has_disabled(unit)
 
     def _is_group_unit_changing(self, track: GroupStateMachine, unit: Unit, method: str) -> bool:
         """Return whether the group's unit may change its state after this method, without an outcome that says so."""
@@ -621,7 +621,7 @@ class GroupRunner:
 
     def _follow_host_stop(self, track: GroupStateMachine) -> None:
         """Show the group as stopping, so that its checks end. The host does not wait for a leader's order."""
-        track._is_stopped_by_host = True
+        track.is_stopped_by_host = True
         self.snapshots.publish(track.group.name)
 
     async def pass_on_commands(self, group: str) -> None:
@@ -654,4 +654,4 @@ class GroupRunner:
         reason, resource, final, detail = await self.direct_stopper.stop_resources(track.group, order)
         result = StopResult(not reason, reason, final)
         self._update_facts(track)
-        self.carry_out(track, track._finish_direct_stop(order, result, resource, detail))
+        self.carry_out(track, track.finish_stop_order(order, result, resource, detail))

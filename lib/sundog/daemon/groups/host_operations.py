@@ -62,7 +62,7 @@ class HostOperations(GroupHost):
         """Return the next hops of this host's routes."""
         return []
 
-    def _list_links_down(self, resources: Mapping[tuple[str, str], Resource]) -> dict[tuple[str, str], list[str]]:
+    def list_links_down(self, resources: Mapping[tuple[str, str], Resource]) -> dict[tuple[str, str], list[str]]:
         """Return the datalinks that are down, for each of these resources by its group and name."""
         return {}
 
@@ -82,7 +82,7 @@ class HostOperations(GroupHost):
         """Return the activity of these resources on this host, by position. A check that fails has no entry."""
         return dict.fromkeys(range(len(questions)))
 
-    def _hand_back(
+    def hand_back(
         self, old: Cluster, new: Cluster, group: Group, names: Sequence[str], is_owner: bool, boots: bool
     ) -> list[str]:
         """Undo Sundog's settings for resources that have left the cluster. Return notes for the operator."""
@@ -94,7 +94,7 @@ class HostOperations(GroupHost):
         """
         return None
 
-    def _get_update_host(self) -> Host:
+    def get_update_host(self) -> Host:
         """Return the host on which the commands of a patch run are run."""
         raise NotImplementedError
 
@@ -102,7 +102,7 @@ class HostOperations(GroupHost):
         """Begin the orderly shutdown of this host, and return at once."""
         raise NotImplementedError
 
-    def _is_powering_off(self) -> bool:
+    def is_powering_off(self) -> bool:
         """Return whether a shutdown is under way after which this host must not boot."""
         raise NotImplementedError
 
@@ -142,7 +142,7 @@ class LocalHostOperations(LocalStopForces, HostOperations):
     def list_next_hops(self) -> list[NextHop]:
         return self.platform.addresses.list_next_hops(self.host.run)
 
-    def _list_links_down(self, resources: Mapping[tuple[str, str], Resource]) -> dict[tuple[str, str], list[str]]:
+    def list_links_down(self, resources: Mapping[tuple[str, str], Resource]) -> dict[tuple[str, str], list[str]]:
         host = Host(cache_commands(self.host.run))
         return {key: find_links_down(host, one) for key, one in resources.items()}
 
@@ -235,7 +235,7 @@ class LocalHostOperations(LocalStopForces, HostOperations):
             Host(cache_commands(self._shared_checks, self._cancelled.is_set)), questions
         )
 
-    def _hand_back(
+    def hand_back(
         self, old: Cluster, new: Cluster, group: Group, names: Sequence[str], is_owner: bool, boots: bool
     ) -> list[str]:
         from sundog.resource.parts._hand_back import HandBack  # imported late: few clusters ever need it
@@ -247,14 +247,14 @@ class LocalHostOperations(LocalStopForces, HostOperations):
     def run_probe(self, one: Resource) -> Optional[bool]:
         return activity_checks.run_probe(self._check_host.run, one, self._probe_variables(one))
 
-    def _get_update_host(self) -> Host:
+    def get_update_host(self) -> Host:
         return self.host
 
     def shut_down(self, is_reboot: bool) -> None:
         self.platform.host_control.shut_down(self.host.run, is_reboot)
 
-    def _is_powering_off(self) -> bool:
-        return self.platform.host_control._is_powering_off(self.host.run)
+    def is_powering_off(self) -> bool:
+        return self.platform.host_control.is_powering_off(self.host.run)
 
     def cancel_checks(self) -> None:
         self._cancelled.set()

@@ -15,6 +15,7 @@ serving until then.
 
 from typing import NamedTuple, Optional, Union
 
+from sundog._old_keywords import accepts_old_keywords
 from sundog.daemon.groups._stop_ladder import StopLadder
 from sundog.daemon.groups._stop_ladder import StopResult as StopResult
 from sundog.daemon.groups.external_stops import active_dependents
@@ -48,15 +49,16 @@ class Leftovers(NamedTuple):
 class LayeredStop:
     """The state of one stop order. `scope` lists the units to stop, including all their dependents."""
 
+    @accepts_old_keywords("_ladder")
     def __init__(
         self,
         units: GroupUnits,
         outcomes: MethodOutcomes,
         scope: tuple[Unit, ...],
-        _ladder: Optional[StopLadder] = None,
+        ladder: Optional[StopLadder] = None,
     ) -> None:
         self._units = units
-        self._ladder = _ladder or StopLadder(units, 0, (), must_finish=False)
+        self._ladder = ladder or StopLadder(units, 0, (), must_finish=False)
         self._outcomes = outcomes
         self._scope = scope
         group = units.group

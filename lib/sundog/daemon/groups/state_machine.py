@@ -60,7 +60,7 @@ class GroupStateMachine(PartialGroup):
         self._enabled_again_at = float("-inf")  # by an operator who had disabled the group's unit
         self.is_wanted = False  # the ledger wants the group online
         self.may_start_at_boot = False  # an operator has started the group's unit, perhaps permanently
-        self._is_stopped_by_host = False  # the host's shutdown stops the units, with or without an order
+        self.is_stopped_by_host = False  # the host's shutdown stops the units, with or without an order
         self._rest(IDLE)
 
     # ---- the current operation
@@ -119,7 +119,7 @@ class GroupStateMachine(PartialGroup):
         steps = (one.step for one in self._list_operations() if unit in one.scope)
         return next((step for step in steps if isinstance(step, StopStep)), None)
 
-    def _list_held_down(self) -> set[Unit]:
+    def list_held_down(self) -> set[Unit]:
         return {unit for one in self._list_operations() if one.is_holding_down for unit in one.scope}
 
     @property
@@ -198,7 +198,7 @@ class GroupStateMachine(PartialGroup):
             group=self.group,
             checked_group=self.checked_group,
             names=self.names,
-            phase=DEACTIVATING if self._is_stopped_by_host and self.phase == ACTIVE else self.phase,
+            phase=DEACTIVATING if self.is_stopped_by_host and self.phase == ACTIVE else self.phase,
             states=dict(self.states),
             restarting=self.restarting_resources,
             late_starts={
@@ -254,7 +254,7 @@ class GroupStateMachine(PartialGroup):
 
     def adopt(self, states: UnitStates, assigned: Optional[str] = None) -> Optional[str]:
         """Adopt the states found at daemon start, and return the group's state (daemon/groups/adoption.py)."""
-        self.states = self._own_states(states)
+        self.states = self.own_states(states)
         if assigned == "stop-failed":
             self.outcomes.leftover_codes = {
                 unit: METHOD_FAILED for unit in self.names if self.states[unit].state != RUNNING
@@ -273,7 +273,7 @@ class GroupStateMachine(PartialGroup):
         phase = self.phase
         # The unit that an operator has started is left alone, so that a later command to stop it is not undone.
         self.may_start_at_boot = self._commands.is_standing
-        start = Start(self, epoch, tuple(self.names) if self._commands.is_standing else self._units, dispensable)
+        start = Start(self, epoch, tuple(self.names) if self._commands.is_standing else self.all_units, dispensable)
         self._commands = GroupCommands(self)
         self._replace_operation(start)
         return start.begin(phase)
@@ -329,14 +329,14 @@ class GroupStateMachine(PartialGroup):
         Resources may have been removed or changed only if the group is PAUSED.
         """
         before = self.names
-        old_units = self._units
-        self._set_group(group)
+        old_units = self.all_units
+        self.set_group(group)
         self.never_started = {unit for unit in self.names if unit not in before or unit in self.never_started}
         if self._operation is not None and self.phase == PAUSED:
             untouched = set(old_units).difference(self._operation.scope)
-            self._operation.scope = tuple(unit for unit in self._units if unit not in untouched)
+            self._operation.scope = tuple(unit for unit in self.all_units if unit not in untouched)
             self.reported_failures.clear()  # the core begins the group's recovery afresh
-            self.states = self._own_states(self.states)
+            self.states = self.own_states(self.states)
             self.set_adding(tuple(unit for unit in self.adding if unit in self.names))
             return self.resume()
         if self._change is not None:
@@ -387,7 +387,7 @@ class GroupStateMachine(PartialGroup):
         for earlier in self._detached:
             if earlier.is_holding_down and not set(earlier.scope).isdisjoint(operation.scope):
                 # The earlier one ends, and nothing else would start the rest of its units again.
-                operation.scope = tuple(unit for unit in self._units if unit in (*operation.scope, *earlier.scope))
+                operation.scope = tuple(unit for unit in self.all_units if unit in (*operation.scope, *earlier.scope))
         return operation
 
     def _pass_on(self, progress: Progress) -> list[GroupAction]:
@@ -441,7 +441,7 @@ class GroupStateMachine(PartialGroup):
             return self._pass_on(StartResult(True))
         return []
 
-    def _may_retry_stop(self, unit: Unit) -> bool:
+    def may_retry_stop(self, unit: Unit) -> bool:
         """Return whether the service manager should repeat a stop method that has failed."""
         step = self._find_stop(unit)
         return step is None or not (self.is_stopping_gracefully or step.ladder.takes_over_retries(unit))
@@ -450,9 +450,9 @@ class GroupStateMachine(PartialGroup):
         self, ok: bool, reason: str, final: bool = False, resource: str = "", detail: str = ""
     ) -> list[GroupAction]:
         """Handle the end of a `DirectStop`. `final` means that the leftovers prevent any further start here."""
-        return self._finish_direct_stop(self.direct_stop, StopResult(ok, reason, final), resource, detail)
+        return self.finish_stop_order(self.direct_stop, StopResult(ok, reason, final), resource, detail)
 
-    def _finish_direct_stop(
+    def finish_stop_order(
         self, order: Optional[DirectStop], result: StopResult, resource: str, detail: str
     ) -> list[GroupAction]:
         """Pass the result to the operation that gave the order, unless another has replaced it."""
@@ -471,7 +471,7 @@ class GroupStateMachine(PartialGroup):
 
     def handle_poll(self, now: float, states: UnitStates) -> list[GroupAction]:
         """Take the current states of all units, and return the resulting actions."""
-        self._update_states(now, states)
+        self.update_states(now, states)
         self._polled_at = now
         self.unaccepted &= self.enabling
         self.never_started = {unit for unit in self.never_started if self.states[unit].state != RUNNING}
@@ -519,7 +519,7 @@ class GroupStateMachine(PartialGroup):
         """Return an event for each failed unit of the online group that is neither reported nor being restarted."""
         if self.phase != ACTIVE and not isinstance(self._operation, Restart):
             return []
-        restarted = self._list_held_down().union(self._operation.scope if self._operation else ())
+        restarted = self.list_held_down().union(self._operation.scope if self._operation else ())
         return self._report_failures([unit for unit in self.blocking_failures() if unit not in restarted])
 
     def _report_failures(self, units: list[Unit]) -> list[events.GroupFailed]:
@@ -536,9 +536,11 @@ class GroupStateMachine(PartialGroup):
     def _poll_active(self) -> list[GroupAction]:
         actions: list[GroupAction] = list(self.report_failed_unit())
         if self.unaccepted and self._polled_at >= self._request_failed_at + _REQUEST_RETRY_S:
-            units = self.unaccepted - self.kept_stopped() - self._list_held_down()
+            units = self.unaccepted - self.kept_stopped() - self.list_held_down()
             self.unaccepted = set()
-            return [*actions, self.enable(tuple(unit for unit in self._units if unit in units))] if units else actions
+            return (
+                [*actions, self.enable(tuple(unit for unit in self.all_units if unit in units))] if units else actions
+            )
         if self.states[self.group.unit] == UnitStatus(STOPPED) and self.group.unit not in self.unaccepted:
             actions += self.report_disable()
         return actions

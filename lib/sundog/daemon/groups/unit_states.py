@@ -30,15 +30,15 @@ class GroupUnits:
         self.is_reading_services = False
         #: For each unit in transition, its status and since when the polls show it.
         self._transitions: dict[Unit, tuple[UnitStatus, float]] = {}
-        self._set_group(group)
-        self._reset_timers(())
+        self.set_group(group)
+        self.reset_timers(())
 
-    def _set_group(self, group: Group) -> None:
+    def set_group(self, group: Group) -> None:
         self.group = group
         self.names = {resource.unit(group.name): resource.name for resource in group.resources}
-        self._units = (*self.names, group.unit)
+        self.all_units = (*self.names, group.unit)
 
-    def _reset_timers(self, scope: Collection[Unit]) -> None:
+    def reset_timers(self, scope: Collection[Unit]) -> None:
         """Restart the timer of inactivity, and those of the stops in `scope`, because a new order was given."""
         self._effective_multiplier = self.timeout_multiplier  # a method keeps the timeout that it began with
         self.unchanged_since: Optional[float] = None
@@ -46,8 +46,8 @@ class GroupUnits:
             unit: seen for unit, seen in self._transitions.items() if unit not in scope or seen[0].state == WAITING
         }
 
-    def _update_states(self, now: float, states: UnitStates) -> None:
-        self.states = self._own_states(states)
+    def update_states(self, now: float, states: UnitStates) -> None:
+        self.states = self.own_states(states)
         self.enabling = {unit for unit in self.enabling if unit in self.states and not self.states[unit].is_requested}
         self._effective_multiplier = max(self._effective_multiplier, self.timeout_multiplier)
         self._transitions = {
@@ -64,12 +64,12 @@ class GroupUnits:
         seen, since = self._transitions.get(unit, (status, default))
         return since if seen == status else default
 
-    def _measure_start_s(self, now: float, unit: Unit) -> float:
+    def measure_start_s(self, now: float, unit: Unit) -> float:
         """Return how long the unit's start method has run, or 0 if it does not run."""
         return now - self._find_transition_start(unit, UnitStatus(WAITING, in_transition=True), now)
 
-    def _own_states(self, states: UnitStates) -> dict[Unit, UnitStatus]:
-        return {unit: states.get(unit, UnitStatus(STOPPED)) for unit in self._units}
+    def own_states(self, states: UnitStates) -> dict[Unit, UnitStatus]:
+        return {unit: states.get(unit, UnitStatus(STOPPED)) for unit in self.all_units}
 
     @property
     def is_node_leaving(self) -> bool:

@@ -23,7 +23,6 @@ from sundog.daemon.health_reports.local_report import LocalReportBuilder
 from sundog.daemon.status.quorum import QuorumContext, explain_no_leader, list_missing_votes
 from sundog.daemon.timestamps.service_times import ServiceTimes
 from sundog.health import assessment, core_evidence, evidence_codec, redundancy, service_state, unfenced_vms
-from sundog.health._relayed_node import find_relayed_node
 from sundog.health._takeover_state import find_takeover_state
 from sundog.health.assessment import Assessment
 from sundog.health.evidence import ClusterView, Evidence, NodeReport
@@ -125,7 +124,7 @@ class HealthAggregator:
             elif received and name in self._proofs and not (verdict and verdict.cause.code == NODE_REBOOTED):
                 self._proofs[name] = *self._proofs[name][:3], False
 
-    def _describe_proof(self, group: str, entry: GroupEntry, heard_s: float) -> dict[str, Any]:
+    def describe_proof(self, group: str, entry: GroupEntry, heard_s: float) -> dict[str, Any]:
         """Return the history's field `served` for a group whose owner is lost."""
         epoch, serial, at, holds = self._proofs.get(group, (None, 0, 0.0, False))
         if epoch != entry.epoch or group not in self._daemon.cluster.groups:
@@ -140,11 +139,11 @@ class HealthAggregator:
         nodes = self._daemon.cluster.nodes
         return {name: item.report.system_uuid for name, item in self._reports.items() if name in nodes}
 
-    def _list_quorum_remedies(self) -> list[str]:
+    def list_quorum_remedies(self) -> list[str]:
         """Return the next steps for a node without quorum. Any other node is spared the assessment."""
         if core_evidence.has_quorum(self._daemon.node, self._clock()):
             return []
-        return self.assess()._list_remedies(lambda one: one.code == "no-quorum")
+        return self.assess().list_remedies(lambda one: one.code == "no-quorum")
 
     def assess(self) -> Assessment:
         """Assess the cluster's health from this node's current state and the reports of the other nodes."""
@@ -154,7 +153,7 @@ class HealthAggregator:
         self._reports[self._name] = self._own_report(now)
         has_quorum = core_evidence.has_quorum(node, now)
         rebooted = frozenset(self._find_rebooted_members() if has_quorum else ())
-        relayed_node = find_relayed_node(node, now)
+        relayed_node = node.find_relayed_node(now)
         if relayed_node is not None and self._latest is not None and self._latest.evidence.relayed_node is None:
             # The ledger goes on changing, and the last report would soon contradict it.
             self._unheard.add(relayed_node)

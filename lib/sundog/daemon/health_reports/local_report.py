@@ -69,7 +69,7 @@ class LocalReportContext(HostFindingsContext, Protocol):
 
     def replica_statuses(self) -> Mapping[str, ReplicaInfo]: ...
 
-    def _list_lossy_addresses(self) -> frozenset[str]: ...
+    def list_lossy_addresses(self) -> frozenset[str]: ...
 
 
 class LocalReportBuilder:
@@ -108,8 +108,8 @@ class LocalReportBuilder:
             *self._daemon_problems(),
             *self._alert_problems(),
             *find_ping_target_problems(self._name, daemon.pinger.state()),
-            *find_lossy_link_problems(daemon.cluster, self._name, daemon._list_lossy_addresses()),
-            *find_network_problems(self._name, daemon.network_watch._list_impaired(), daemon.node.ledger.format),
+            *find_lossy_link_problems(daemon.cluster, self._name, daemon.list_lossy_addresses()),
+            *find_network_problems(self._name, daemon.network_watch.list_impaired(), daemon.node.ledger.format),
             *daemon.data_errors.problems(),
             *daemon.drills.problems(),
             *replica_problems.find_node_problems(self._name, replicas, daemon.node.ledger),

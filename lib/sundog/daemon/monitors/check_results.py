@@ -32,7 +32,7 @@ class CheckResults:
         self._last_pass: dict[Key, tuple[int, float]] = {}  # the epoch and time of the last good result
         self._warned: dict[Key, str] = {}
         #: Returns for how long nothing has answered in a resource's network, which its own check does not notice.
-        self._find_silence_s: Callable[[Key], float] = lambda key: 0.0
+        self.find_silence_s: Callable[[Key], float] = lambda key: 0.0
 
     def store(self, online: OnlineRun, name: str, result: CheckResult) -> Optional[CheckResult]:
         """Store a result, and return the previous one of this run."""
@@ -119,7 +119,7 @@ class CheckResults:
         members = next((one.members for one in online.group.monitors if one.name == name), ())
         failing = [one for one in members or (name,) if _is_failing(self.find(online, one)[0])]
         now = self._clock()
-        silent_s = min(self._find_silence_s((online.group.name, name)), now - online.since)
+        silent_s = min(self.find_silence_s((online.group.name, name)), now - online.since)
         return min((max(now - self.last_good_at(online, one, now), silent_s) for one in failing), default=0.0)
 
 

@@ -71,7 +71,7 @@ class VerifiedMonitors:
             self._add({key})
             self._sync_soon()
 
-    def _record_doubt(self, key: str) -> None:
+    def record_doubt(self, key: str) -> None:
         """Record that a new monitor has failed on this node."""
         if key not in self.keys:
             self.record_good(DOUBTED + key)

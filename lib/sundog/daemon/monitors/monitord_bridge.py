@@ -416,7 +416,7 @@ class HealthTracker:
         if result.state == GOOD and self.verified is not None:
             self.verified.record_good(result.definition_key)
         elif result.unverified and self.verified is not None:
-            self.verified._record_doubt(result.definition_key)
+            self.verified.record_doubt(result.definition_key)
         if group == HOST and self._host_monitors is not None:
             self._host_monitors.record_result(resource, result)
         online = self._online.get(group)
@@ -450,9 +450,9 @@ class HealthTracker:
         self._results.revision += 1
         self.on_result(group)
 
-    def _follow_silence(self, find_silence_s: Callable[[tuple[str, str]], float]) -> None:
+    def follow_silence(self, find_silence_s: Callable[[tuple[str, str]], float]) -> None:
         """Date failures by this function, which says for how long a resource's network has been silent."""
-        self._results._find_silence_s = find_silence_s
+        self._results.find_silence_s = find_silence_s
 
     def set_network_faults(self, faults: Mapping[tuple[str, str], NetworkFault]) -> None:
         """Replace the faults that daemon/reachability has found, by group and resource."""
@@ -632,14 +632,14 @@ class HealthTracker:
             return 0.0
         return self._results.failing_for_s(online, failure.by)
 
-    def _find_failing_s(self, group: str) -> float:
+    def find_failing_s(self, group: str) -> float:
         """Return the seconds since the oldest confirmed failure of the group's checks began, or 0."""
         failed = (one.name for one in self.list_evidence(group) if one.failure and not one.is_ignored)
         return max((self._results.failing_for_s(self._online[group], name) for name in failed), default=0.0)
 
     def date_failure(self, group: str, failure: Cause) -> tuple[float, bool]:
         """Return how many seconds ago a check's failure began, and whether it may have begun unseen before that."""
-        return self._find_failing_s(group), self.has_failed_unwatched(group, failure.resource)
+        return self.find_failing_s(group), self.has_failed_unwatched(group, failure.resource)
 
     def _is_deferred(self, online: OnlineRun, resource: str, check: str) -> bool:
         """Return whether SMF is stopping or starting the resource or one of its dependencies, as after `svcadm

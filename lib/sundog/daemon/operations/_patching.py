@@ -67,7 +67,7 @@ async def patch_cluster(
     starts = not dry_run and bool(order or forecast["restarts"] or has_failed)
     if starts:
         call.log_request(by, msg("patch the operating system"))
-        await daemon._patching.record(run)
+        await daemon.patching.record(run)
     up_to_date = [node for node in hosts if node not in due]
     return {"ok": True, "nodes": list(order), "up_to_date": up_to_date, **forecast, "started": starts}
 
@@ -151,7 +151,7 @@ async def check_host(call: ClientCall, node: str, pkg_args: list[str]) -> Answer
     if node != call.daemon.name:
         request = {"op": "patch-check", "node": node, "pkg_args": pkg_args}
         return await call.daemon.peers.ask(node, request, 2 * _system_update.PLAN_TIMEOUT_S)
-    run = call.daemon._patching.get_host().run
+    run = call.daemon.patching.get_host().run
 
     def check() -> Answer:
         require_own_file_system(run)
@@ -166,7 +166,7 @@ async def refresh_catalogs(call: ClientCall, node: str) -> Answer:
     daemon = call.daemon
     if node != daemon.name:
         return await daemon.peers.ask(node, {"op": "patch-refresh", "node": node}, 2 * _system_update.REFRESH_TIMEOUT_S)
-    await in_thread(daemon.loop, lambda: _system_update.refresh_catalogs(daemon._patching.get_host().run))
+    await in_thread(daemon.loop, lambda: _system_update.refresh_catalogs(daemon.patching.get_host().run))
     return {"ok": True}
 
 
@@ -178,7 +178,7 @@ async def cancel_run(call: ClientCall, by: str) -> Answer:
     while (run := daemon.node.ledger.patch) and run.state != _patch_run.DONE and not run.is_cancelled:
         problem = notice if run.state == _patch_run.RUNNING else run.problem
         try:
-            await daemon._patching.record(replace(run, state=_patch_run.FAILED, problem=problem, is_cancelled=True))
+            await daemon.patching.record(replace(run, state=_patch_run.FAILED, problem=problem, is_cancelled=True))
             return {"ok": True, "changed": True}
         except NotPermitted:
             if runtime.current().monotonic() >= deadline:

@@ -4,6 +4,7 @@ import os
 from typing import Mapping, Sequence
 
 from sundog import runtime
+from sundog._old_keywords import accepts_old_keywords
 from sundog.daemon.operations import Answer, ClientCall, SharedCall
 from sundog.daemon.operations.history import check_range
 from sundog.daemon.status import forecast_inputs
@@ -21,16 +22,17 @@ async def report_availability(call: ClientCall, days: int = PERIOD_DAYS, removed
     return await read_figures(call, groups, standbys, days, removed)
 
 
+@accepts_old_keywords("_removed")
 async def read_figures(
     call: SharedCall,
     groups: list[str],
     standbys: Mapping[str, object],
     days: int = PERIOD_DAYS,
-    _removed: Sequence[str] = (),
+    removed: Sequence[str] = (),
 ) -> Answer:
     check_range("days", days, 1, KEPT_DAYS)
     daemon = call.daemon
-    removed = sorted(set(_removed).difference(groups))
+    removed = sorted(set(removed).difference(groups))
     asked_at = runtime.current().time()
     past = await daemon.child_runner.call(
         "sundog.incident.availability:read_availability",

@@ -5,6 +5,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Mapping, Optional, Sequence
 
+from sundog._old_keywords import accepts_old_keywords
 from sundog.config.model import Cluster
 from sundog.control._change_effects import describe_effects
 from sundog.core.lead._releases import refuse_mixed_versions
@@ -23,7 +24,7 @@ from sundog.daemon.operations.method_logs import collect_output
 from sundog.daemon.status.forecast_inputs import query_conditions
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
-from sundog.health._relayed_node import describe_relay
+from sundog.health.redundancy import describe_relay
 from sundog.messages import join, msg
 
 _REMOVAL_POLL_S = 0.2
@@ -72,7 +73,7 @@ async def diff_config(
     new = await rollout.parse_config(source, files)
     if rollout.version is None and daemon.node.ledger.config_digest and new.digest != rollout.cluster.digest:
         await rollout.wait_until_active(daemon.node.ledger.config_digest)
-    plan = make_plan(rollout, rollout.cluster, new, base_version, _keep=keep_running or adopted)
+    plan = make_plan(rollout, rollout.cluster, new, base_version, keep=keep_running or adopted)
     old = plan.old
     ledger = plan.ledger
     change = plan.diff
@@ -100,11 +101,12 @@ async def diff_config(
             "refusal": refusal or node_checks.format_errors(hosts) or None,
             "hosts": hosts,
             "next_boot": [] if version else await in_thread(daemon.loop, partial(list_deferrable_zones, plan)),
-            "kept_running": list(plan._resources.kept),
+            "kept_running": list(plan.resources.kept),
         },
     }
 
 
+@accepts_old_keywords("_adopted")
 async def apply_config(
     call: ClientCall,
     source: str,
@@ -118,18 +120,16 @@ async def apply_config(
     what: str = msg("apply a configuration"),
     keep_running: Sequence[str] = (),
     next_boot: bool = False,
-    _adopted: Optional[Sequence[str]] = None,
+    adopted: Optional[Sequence[str]] = None,
 ) -> Answer:
-    """`_adopted` marks a rollback, and has the resources that the undone changes have adopted."""
+    """`adopted` marks a rollback, and has the resources that the undone changes have adopted."""
     origin = call.origin(by, comment)
     if source != call.control.unfinished_source:
         call.log_request(by, what)
     call.control.unfinished_source = ""
-    if _adopted is None:
+    if adopted is None:
         files = await prepare_files(call.daemon.rollout, source, files, next_boot)
-    reply = await _apply(
-        call.daemon, source, files, base_version, stop, check, origin, rollback, keep_running, _adopted
-    )
+    reply = await _apply(call.daemon, source, files, base_version, stop, check, origin, rollback, keep_running, adopted)
     call.control.unfinished_source = source if reply.get("leaving") else ""
     return reply
 
@@ -154,7 +154,7 @@ async def roll_back_config(
         comment,
         False,
         msg("roll back to configuration {version}", version=stored["version"]),
-        _adopted=await _list_adopted_since(call.daemon, stored["version"]),
+        adopted=await _list_adopted_since(call.daemon, stored["version"]),
     )
     return {**reply, "restored": stored["version"]}
 
@@ -166,7 +166,7 @@ async def _list_adopted_since(daemon: Daemon, version: int) -> list[str]:
 
 def _refuse_stops(plan: ChangePlan) -> Optional[ConfigProblem]:
     """Return an error if a change that is meant to leave everything running would stop a resource."""
-    resources = plan._resources
+    resources = plan.resources
     for name in {path.partition(".")[0] for path in resources.kept} - plan.list_releases().keys():
         return ConfigProblem(msg("group {group} is not online, so it cannot keep running", group=name))
     if not resources.obstacles and not resources.stopped:
@@ -180,7 +180,7 @@ def _refuse_stops(plan: ChangePlan) -> Optional[ConfigProblem]:
 
 async def _refuse_in_split(daemon: Daemon, new: Cluster) -> Optional[ConfigProblem]:
     """Return an error if a member could not fetch a new configuration, which does not fit on a quorum device."""
-    node = daemon._find_relayed_node()
+    node = daemon.find_relayed_node()
     if node is None or new.digest == daemon.node.ledger.config_digest:
         return None
     if (await daemon.peers.ask_all({"op": "versions", "here": True}, [node]))[node].get("ok"):
@@ -214,7 +214,7 @@ async def _apply(
     if refusal:
         raise ConfigProblem(msg("nothing was applied: {reason}", reason=refusal))
     keep = keep_running or adopted or ()
-    plan = make_plan(rollout, rollout.cluster, new, base, _keep=keep)
+    plan = make_plan(rollout, rollout.cluster, new, base, keep=keep)
     if keep_running and (problem := plan.refusal or _refuse_stops(plan)) is not None:
         raise problem
     deadline = RemovalDeadline(daemon, plan.diff.going)
@@ -224,7 +224,7 @@ async def _apply(
             return reply
         # With a leader of an earlier version, an intermediate configuration is now active and drains the nodes.
         await asyncio.sleep(_REMOVAL_POLL_S)
-        plan = make_plan(rollout, rollout.cluster, new, reply["version"], _keep=keep)
+        plan = make_plan(rollout, rollout.cluster, new, reply["version"], keep=keep)
 
 
 async def _execute_plan(
@@ -257,7 +257,7 @@ async def _execute_plan(
     reply.update(await change.finish(reply["version"]), rolled_back=None)
     await change.report_release(reply)
     if is_rollback:
-        reply["stopped"] = list(plan._resources.stopped)
+        reply["stopped"] = list(plan.resources.stopped)
     reply["text"] = join("; ", [reply["text"], *describe_effects(reply)])
     # The rollback starts the resources again, after which their logs show no failure.
     output = await collect_output(daemon, reply.get("failed", {}))
@@ -283,11 +283,11 @@ async def _receive_release_order(
 
 
 async def _finish_release(call: ClientCall, owners: dict[str, str], boots: bool) -> Answer:
-    return {"ok": True, "notes": await call.daemon._releases.wait_for_notes(owners)}
+    return {"ok": True, "notes": await call.daemon.releases.wait_for_notes(owners)}
 
 
 async def _is_released(call: ClientCall, group: str, resource: str) -> Answer:
-    return {"ok": True, "released": call.daemon._releases.is_released(group, resource)}
+    return {"ok": True, "released": call.daemon.releases.is_released(group, resource)}
 
 
 HANDLERS = {

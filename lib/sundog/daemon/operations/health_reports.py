@@ -13,7 +13,7 @@ async def exchange_health(call: ClientCall, node: str, message: str) -> Answer:
 
 
 async def list_network_contacts(call: ClientCall) -> Answer:
-    await call.daemon.network_watch._renew_contacts()
+    await call.daemon.network_watch.renew_contacts()
     contacts = {
         subnet: {
             address: {**contact._asdict(), "changes_s": list(contact.changes_s)}

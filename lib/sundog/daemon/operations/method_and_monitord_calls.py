@@ -112,7 +112,7 @@ async def receive_check_evidence(
 
 async def handle_network_change(call: ClientCall) -> Answer:
     """Handle monitord's report that an address has gone or that a datalink has changed."""
-    call.daemon.network_watch._read_links_soon()
+    call.daemon.network_watch.read_links_soon()
     call.daemon.network_changed()
     return {"ok": True}
 

@@ -132,7 +132,7 @@ async def _query_current_faults(call: ClientCall) -> survivor_forecast.ClusterCo
 
 def _list_split_pair(call: ClientCall) -> set[str]:
     """Return the nodes that reach each other only through a quorum device. Each would vote if the other failed."""
-    other = call.daemon._find_relayed_node()
+    other = call.daemon.find_relayed_node()
     return set() if other is None else {call.daemon.name, other}
 
 

@@ -31,7 +31,7 @@ from sundog.daemon.standby_readiness import summarize_findings
 from sundog.daemon.status.forecast_inputs import query_conditions
 from sundog.daemon.timestamps.service_times import format_utc
 from sundog.errors import NotPermitted, SundogError
-from sundog.health._relayed_node import describe_relay
+from sundog.health.redundancy import describe_relay
 from sundog.messages import join, msg
 from sundog.replication.duties import CopyReport, decode_message, encode_message
 
@@ -205,7 +205,7 @@ async def _plan_takeover(daemon: Daemon, site: str) -> SitePlan:
             code="site-down",
         )
     has_quorum = daemon.node.leader is not None
-    if not lost_sites and (node := daemon._find_relayed_node()):
+    if not lost_sites and (node := daemon.find_relayed_node()):
         raise NotPermitted(
             msg("no site is lost, but {cause}", cause=describe_relay(daemon.name, node)),
             msg("repair a heartbeat link, or shut one of the nodes down first"),
@@ -242,7 +242,7 @@ async def _find_answering_nodes(daemon: Daemon) -> set[str]:
     replies = await daemon.peers.ask_all({"op": "quorum-survivor"}, asked)
     silent = {node for node, reply in replies.items() if reply.get("unreachable") and not reply.get("older")}
     await polling.wait_until_async(
-        lambda: daemon.node.leader is None or silent.intersection(daemon.members()) <= {daemon._find_relayed_node()},
+        lambda: daemon.node.leader is None or silent.intersection(daemon.members()) <= {daemon.find_relayed_node()},
         3 * daemon.node.ledger.wait_s(daemon.cluster.timing),
         _POLL_S,
     )

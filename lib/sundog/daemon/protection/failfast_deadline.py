@@ -7,7 +7,7 @@ from typing import Callable, Optional
 from sundog import platforms, runtime
 from sundog.failfast import sockets
 from sundog.failfast.host_reset import reset_host
-from sundog.failfast.server import _RECORDED, REQUESTED, MappedDeadline
+from sundog.failfast.server import RECORDED, REQUESTED, MappedDeadline
 from sundog.messages import msg, strerror
 from sundog.system import host_speed
 from sundog.system.async_wait import wait_for
@@ -150,7 +150,7 @@ class DeadlineKeeper:
         is_armed = self.at not in (None, float("inf"))
         # The record never disarms failfast for good, because a later coordinator may not know it.
         self._requested.set(self.at if is_armed else self.loop.time() + SILENT_AFTER_S)
-        message = f"arm {_RECORDED}{self._id} {self.at:.6f}" if is_armed else f"disarm {_RECORDED}{self._id}"
+        message = f"arm {RECORDED}{self._id} {self.at:.6f}" if is_armed else f"disarm {RECORDED}{self._id}"
         try:
             self._sock.sendto(message.encode(), self.peer)
         except OSError as error:
@@ -192,7 +192,7 @@ class DeadlineKeeper:
                 fields = self._sock.recv(256).split()
             except BlockingIOError:
                 return
-            if fields == [b"ok", f"{_RECORDED}{self._id}".encode()]:
+            if fields == [b"ok", f"{RECORDED}{self._id}".encode()]:
                 self._handle_acknowledgement()
             elif fields[1:2] == [b"final"]:
                 self._is_final = fields[0] == b"ok"

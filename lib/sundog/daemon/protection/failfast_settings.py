@@ -54,15 +54,15 @@ class FailfastSettings:
 
     def configure(self, protection: Protection) -> None:
         """Send the settings from the configuration that have changed."""
-        if self._expiry != "halt":
+        if self.expiry_action != "halt":
             self._set("expiry", protection.expiry)
         self._set("watchdog", encode_watchdog(protection.watchdog, self.node))
 
     @property
-    def _expiry(self) -> str:
+    def expiry_action(self) -> str:
         return self._wanted["expiry"]
 
-    def _halt_at_expiry(self) -> None:
+    def halt_at_expiry(self) -> None:
         self._set("expiry", "halt")
 
     def set_shutdown_deadline(self, at: Optional[float]) -> None:

@@ -83,7 +83,7 @@ class PeerComparison:
         heard_at = daemon.node.last_heard_by_link(node)
         since = daemon.loop.time() - daemon.cluster.timing.timeout_s / 2
         for link, (address, port) in lan_endpoints(daemon.cluster, node).items():
-            if heard_at.get(link, NEVER) > since and address not in self._peers._paths.lossy:
+            if heard_at.get(link, NEVER) > since and address not in self._peers.paths.lossy:
                 return port
         return 0
 

@@ -94,13 +94,13 @@ class ContactTracker:
             for key in self._unanswered:
                 self._replies[key].record_miss(self._round_at)
 
-    async def _ping_again(self) -> None:
+    async def ping_again(self) -> None:
         """Give the neighbours that have not answered in this round another chance, and wait for their replies."""
         for key, neighbour in self._unanswered.items():
             self._ping(key, neighbour)
         await asyncio.sleep(REPLY_WAIT_S)
 
-    def _find_heard_node(self, subnet: str, network: ClientNetwork) -> Optional[Neighbour]:
+    def find_heard_node(self, subnet: str, network: ClientNetwork) -> Optional[Neighbour]:
         """Return a node whose heartbeats arrive, although it has stopped answering pings when all neighbours did."""
         neighbours = {_key(subnet, one): one for one in network.neighbours}
         pinged = [key for key in neighbours if key in self._replies and key in self._responders]
@@ -111,7 +111,7 @@ class ContactTracker:
         latest = (key for key in heard if self._replies[key].last_at > latest_at - _FILTER_AFTER_S)
         return next((neighbours[key] for key in latest), None)
 
-    def _forget_responders(self, subnet: str, network: ClientNetwork) -> None:
+    def forget_responders(self, subnet: str, network: ClientNetwork) -> None:
         self._responders -= {_key(subnet, one) for one in network.neighbours}
 
     def _ping(self, key: str, neighbour: Neighbour) -> bool:

@@ -10,6 +10,7 @@ import contextlib
 import os
 from typing import Callable, Mapping, NamedTuple, Optional, Protocol
 
+from sundog._old_keywords import accepts_old_keywords
 from sundog.config.model import Cluster
 from sundog.core.group.readiness import Finding
 from sundog.core.member.membership import NEVER
@@ -17,8 +18,8 @@ from sundog.core.member.reachability import (
     LINK_PATIENCE_S,
     Contacts,
     NetworkLoss,
-    _has_lost_routers_too,
     find_missed_neighbours,
+    has_lost_routers_too,
     judge_network,
 )
 from sundog.core.messages.check_result import failed_check
@@ -65,19 +66,20 @@ class _Finding(NamedTuple):
 
 
 class NetworkWatch:
-    """`list_next_hops` and `_list_links_down` block. `directory` survives a reboot."""
+    """`list_next_hops` and `list_links_down` block. `directory` survives a reboot."""
 
+    @accepts_old_keywords("_list_links_down")
     def __init__(
         self,
         daemon: NetworkWatchContext,
         list_next_hops: Callable[[], list[NextHop]],
         directory: str,
-        _list_links_down: ListLinksDown = lambda resources: {},
+        list_links_down: ListLinksDown = lambda resources: {},
     ) -> None:
         self._daemon = daemon
         self._list_next_hops = list_next_hops
         self._tracker = ContactTracker(daemon, os.path.join(directory, RESPONDERS_FILE))
-        self._links = LinkTracker(daemon, _list_links_down)
+        self._links = LinkTracker(daemon, list_links_down)
         self._link_alarm = Alarm(daemon.loop)
         self._links_read_at = NEVER
         self._judge_alarm = Alarm(daemon.loop)
@@ -91,7 +93,7 @@ class NetworkWatch:
 
     def start(self) -> None:
         if not self._daemon.cluster.single:
-            self._daemon.health_tracker._follow_silence(self._find_silence_s)
+            self._daemon.health_tracker.follow_silence(self._find_silence_s)
             # These are separate tasks, so that neither a slow command nor a silent node delays the pings.
             for work in (self._follow_routes, self._follow_links, self._keep_in_touch, self._judge_periodically):
                 self._daemon.start_task(work())
@@ -116,7 +118,7 @@ class NetworkWatch:
                     return min(one.last_s for one in contacts)
         return 0.0
 
-    def _list_impaired(self) -> dict[str, str]:
+    def list_impaired(self) -> dict[str, str]:
         """Return the networks whose routers or link are in trouble without a finding, each with that link or ""."""
         impaired = {}
         for key, own in self.list_contacts().items():  # links come last, and explain a silent router
@@ -127,7 +129,7 @@ class NetworkWatch:
             impaired.pop(loss.subnet, None)
         return impaired
 
-    def _list_warnings(self) -> list[Finding]:
+    def list_warnings(self) -> list[Finding]:
         """Return the closed ports and missing routes."""
         found = [*self._comparison.list_closed_ports()]
         for subnet, network in self._networks.items():
@@ -165,12 +167,12 @@ class NetworkWatch:
     async def _detect_filter(self, subnet: str, network: ClientNetwork) -> None:
         """Stop expecting replies to pings if they fail while a request passes. The next reply undoes that."""
         tracker = self._tracker
-        peer = tracker._find_heard_node(subnet, network)
-        if peer is None or not await self._daemon.peers._answers_on(peer.node, peer.link, ROUND_INTERVAL_S):
+        peer = tracker.find_heard_node(subnet, network)
+        if peer is None or not await self._daemon.peers.answers_on(peer.node, peer.link, ROUND_INTERVAL_S):
             return
-        await tracker._ping_again()  # the network may just have returned
-        if tracker._find_heard_node(subnet, network) is not None:
-            tracker._forget_responders(subnet, network)
+        await tracker.ping_again()  # the network may just have returned
+        if tracker.find_heard_node(subnet, network) is not None:
+            tracker.forget_responders(subnet, network)
             self._log_error_once(subnet, msg("a firewall drops the pings in {network}", network=subnet))
 
     async def _follow_links(self) -> None:
@@ -178,10 +180,10 @@ class NetworkWatch:
             await self._link_alarm.wait()
             await self._read_links()
 
-    def _read_links_soon(self) -> None:
+    def read_links_soon(self) -> None:
         self._link_alarm.set(self._daemon.loop.time())
 
-    async def _renew_contacts(self) -> None:
+    async def renew_contacts(self) -> None:
         """Read the links for another node. A slow command must not withhold the other contacts from that node."""
         with contextlib.suppress(asyncio.TimeoutError):
             await wait_for(self._read_links(), host_speed.scale(ROUND_INTERVAL_S))
@@ -207,7 +209,7 @@ class NetworkWatch:
                 if is_needed or self._findings:
                     self._judge_alarm.set(self._daemon.loop.time() + _STEP_S)
                 if is_needed or self._daemon.loop.time() >= self._links_read_at + self._links.interval_s:
-                    self._read_links_soon()
+                    self.read_links_soon()
                 if self._tracker.socket_error is not None:
                     self._log_error_once("socket", strerror(self._tracker.socket_error))
                 await sleep_aligned(ROUND_INTERVAL_S)
@@ -219,14 +221,14 @@ class NetworkWatch:
         daemon = self._daemon
         contacts = self.list_contacts()
         is_missing = any(map(find_missed_neighbours, contacts.values()))
-        is_needed = is_missing or daemon.node.disk_relay._needs_contacts(daemon.loop.time())
+        is_needed = is_missing or daemon.node.disk_relay.needs_contacts(daemon.loop.time())
         if is_needed:
             daemon.submit(ContactsListed(contacts))
         return is_needed
 
     def _log_impaired(self) -> None:
         daemon = self._daemon
-        impaired = self._list_impaired()
+        impaired = self.list_impaired()
         for problem in find_network_problems(daemon.name, impaired, daemon.node.ledger.format):
             if problem.name not in self._impaired:
                 daemon.log("NETWORK-IMPAIRED", "warning", problem.message, node=daemon.name)
@@ -274,7 +276,7 @@ class NetworkWatch:
         links = {key for key in keys if key.startswith(LINK_PREFIX)}
         if links and await self._read_links():
             return links
-        await self._tracker._ping_again()
+        await self._tracker.ping_again()
         return keys - links
 
     def _find_losses(self) -> dict[str, NetworkLoss]:
@@ -298,7 +300,7 @@ class NetworkWatch:
             node
             for subnet in self._networks
             for node, theirs in self._peer_contacts.list_by_node(subnet).items()
-            if _has_lost_routers_too(theirs, down_s)
+            if has_lost_routers_too(theirs, down_s)
         }
 
     def _list_users(self, key: str) -> list[Key]:

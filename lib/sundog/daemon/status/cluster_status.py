@@ -387,7 +387,7 @@ async def explain_group(daemon: StatusContext, group: str, reports: Mapping[str,
         **daemon.group_timestamps.status_fields(daemon.loop.time(), group),
         **describe_progress(daemon.execution, group, _starter_report(entry, reports)),
         "waits": explain_no_leader(daemon),
-        "todo": health._list_remedies(
+        "todo": health.list_remedies(
             lambda one: one.code == "no-quorum" or (one.group == group and one.code in _EXPLAINED_CODES)
         ),
         "waits_for_groups": list(entry.waits_for),

@@ -16,7 +16,7 @@ from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.quorum.pinger import Pinger
 from sundog.daemon.quorum.worker_manager import QuorumDevices
 from sundog.errors import NotPermitted
-from sundog.health._relayed_node import describe_relay
+from sundog.health.redundancy import describe_relay
 from sundog.messages import join, msg
 
 _OUTDATED_STORE = msg("cannot vote: its stored data is older than the data that it acknowledged")
@@ -316,7 +316,7 @@ def _voter_state(
     if ledger_store_id == voters.NO_STORE or heard is None:
         return False, msg("has not answered yet")
     is_responding = heard[0] <= daemon.cluster.timing.timeout_s
-    relayed_node = daemon._find_relayed_node()
+    relayed_node = daemon.find_relayed_node()
     if relayed_node is not None and name != leader and name in (relayed_node, daemon.name):
         return False, describe_relay(leader, name)
     state = msg("answers") if is_responding else msg("silent")

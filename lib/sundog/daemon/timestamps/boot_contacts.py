@@ -19,7 +19,7 @@ class BootContacts:
         self._first_heard: dict[str, float] = {}  # by node
         self._booted_at: dict[str, float] = {}  # by node: when its latest boot was first heard
         self._leader = ""
-        self._leader_since = _NEVER
+        self.leader_since = _NEVER
         self._vouched_at = _NEVER  # the last frame of a lost leader that would have noticed any silent node
         self._tick_at = float("inf")
         self._resumed_at = _NEVER  # the end of this coordinator's last stall
@@ -51,7 +51,7 @@ class BootContacts:
         """Return when this node itself last got a frame from that boot."""
         return self._heard.get(node, {}).get(boot_id, _NEVER)
 
-    def _find_replaced_s(self, node: str, boot_id: str, now: float) -> float:
+    def find_replaced_s(self, node: str, boot_id: str, now: float) -> float:
         """Return for how long this node has heard a later boot. Only a boot that it has heard too is earlier."""
         booted_at = self._booted_at.get(node, now)
         return now - booted_at if _NEVER < self.heard_at(node, boot_id) < booted_at else 0.0
@@ -60,10 +60,10 @@ class BootContacts:
         if leader == self._leader:
             return
         heard_at = max(self._heard.get(self._leader, {}).values(), default=_NEVER)
-        if heard_at > self._leader_since + wait_s:
+        if heard_at > self.leader_since + wait_s:
             self._vouched_at = heard_at
         self._leader = leader
-        self._leader_since = now
+        self.leader_since = now
 
     def last_known_at(self, node: str, boot_id: str, wait_s: float) -> Optional[float]:
         """Return when a member was last known to run, or None if that was before this coordinator began.

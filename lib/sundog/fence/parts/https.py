@@ -76,7 +76,7 @@ class HttpsServer(NamedTuple):
             if reply.missing_bytes:
                 raise http.client.IncompleteRead(reply.body, reply.missing_bytes)
         except ssl.SSLCertVerificationError as error:
-            raise self._certificate_error(error) from None
+            raise self.describe_certificate_error(error) from None
         except (OSError, RuntimeError, ValueError, http.client.HTTPException) as error:  # RuntimeError: no thread
             raise NoAnswer(
                 msg("{name}: {authority} does not answer", name=self.name, authority=self.authority),
@@ -95,7 +95,7 @@ class HttpsServer(NamedTuple):
             )
         return Response(reply.status, reply.reason, reply.headers, reply.body)
 
-    def _certificate_error(self, error: ssl.SSLCertVerificationError) -> FenceFailed:
+    def describe_certificate_error(self, error: ssl.SSLCertVerificationError) -> FenceFailed:
         return FenceFailed(
             msg(
                 "{name}: {authority} presents a certificate that does not match {certificate}",
@@ -108,13 +108,13 @@ class HttpsServer(NamedTuple):
         )
 
     def _wait_for_connection(self, deadline: float) -> http.client.HTTPConnection:
-        attempt = self._start_connecting(deadline)
+        attempt = self.start_connecting(deadline)
         if not futures.wait([attempt], deadline - time.monotonic()).done:
             attempt.add_done_callback(_discard_connection)
             raise TimeoutError(msg("timed out"))
         return attempt.result()
 
-    def _start_connecting(self, deadline: float) -> "futures.Future[http.client.HTTPConnection]":
+    def start_connecting(self, deadline: float) -> "futures.Future[http.client.HTTPConnection]":
         """Connect in a thread, because no timeout applies to the lookup of a host name."""
         attempt: futures.Future[http.client.HTTPConnection] = futures.Future()
 
@@ -147,7 +147,7 @@ def check_certificates(servers: Sequence[HttpsServer], deadline: float) -> None:
     """Raise FenceFailed if a server presents a wrong certificate. One that does not answer is skipped."""
     for server, error in _try_handshakes(servers, deadline):
         if isinstance(error, ssl.SSLCertVerificationError):
-            raise server._certificate_error(error)
+            raise server.describe_certificate_error(error)
 
 
 def _try_handshakes(
@@ -157,7 +157,7 @@ def _try_handshakes(
     attempts = {}
     with contextlib.suppress(futures.TimeoutError, RuntimeError):
         for server in servers:
-            attempt = server._start_connecting(deadline)
+            attempt = server.start_connecting(deadline)
             attempt.add_done_callback(_discard_connection)
             attempts[attempt] = server
         for attempt in futures.as_completed(attempts, deadline - time.monotonic()):

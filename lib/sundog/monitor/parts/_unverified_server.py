@@ -57,8 +57,8 @@ def check_as_configured(check: Check, params: Any, call: CheckContext, limits_at
             return check(params, call)
         return _check_without_login(check, params, call)
     finally:
-        if remembers and rejection.certificate in (None, call._certificate):
-            _rejections[key] = rejection._replace(certificate=call._certificate)
+        if remembers and rejection.certificate in (None, call.certificate):
+            _rejections[key] = rejection._replace(certificate=call.certificate)
 
 
 def _check_without_login(check: Check, params: Any, call: CheckContext) -> str:
@@ -69,7 +69,7 @@ def _check_without_login(check: Check, params: Any, call: CheckContext) -> str:
     try:
         return check(anonymous, call)
     except CheckFailed:
-        if not call._may_need_login:
+        if not call.may_need_login:
             raise
     except CheckInconclusive as error:
         if not error.tells or error.unavailable is not None:

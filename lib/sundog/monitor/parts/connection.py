@@ -51,8 +51,8 @@ class CheckContext:
         self.within_s = within_s
         self.zone = zone
         self.trusts = False  # the verification has failed, and the check is repeated without it
-        self._certificate = b""  # the last one that a server has shown
-        self._may_need_login = False  # the server has sent a reply that could be another one after a login
+        self.certificate = b""  # the last one that a server has shown
+        self.may_need_login = False  # the server has sent a reply that could be another one after a login
         self._clock = clock
         self._deadline = clock() + within_s
         self._warnings: list[str] = []
@@ -550,13 +550,13 @@ class ServerConnection:
         self._line = sock
         self.heard = True
         self._buffer = b""
-        self.call._certificate = sock.getpeercert(True) or b""
+        self.call.certificate = sock.getpeercert(True) or b""
         try:
             from sundog.monitor.parts.certificate_expiry import read_expiry
         except MissingFacet as error:
             self.call.warn(str(error))
             return
-        expires_at = read_expiry(self.call._certificate)
+        expires_at = read_expiry(self.call.certificate)
         if expires_at is not None and expires_at - time.time() < EXPIRY_WARNING_S:
             date = time.strftime("%Y-%m-%d", time.gmtime(expires_at))
             expired = msg("the certificate of {where} expired on {date}", where=self.where, date=date)

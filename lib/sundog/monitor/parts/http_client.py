@@ -186,7 +186,7 @@ def _get(call: CheckContext, params: Any, address: str, name: str, reads: bool, 
             body = _read_body(response, reads)
         except HTTPException as error:
             raise _translate_http_error(conn, error) from None
-    call._may_need_login = response.status < 500
+    call.may_need_login = response.status < 500
     offers = response.headers.get_all("WWW-Authenticate") or []
     challenge = next((offer[len("digest ") :] for offer in offers if offer.lower().startswith("digest ")), "")
     page = HttpPage(

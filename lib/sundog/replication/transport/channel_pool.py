@@ -6,6 +6,7 @@ import threading
 import time
 from typing import Callable, Iterable, Iterator, Optional
 
+from sundog._old_keywords import accepts_old_keywords
 from sundog.errors import SundogError
 from sundog.messages import join, msg
 from sundog.net.tcp import _path_health
@@ -22,17 +23,18 @@ def _is_timeout(error: ChannelBroken) -> bool:
 
 
 class PeerChannelPool:
-    """Lends channels to the threads of the service. `_list_peers` returns the peers' addresses that are in use."""
+    """Lends channels to the threads of the service. `list_peers` returns the peers' addresses that are in use."""
 
+    @accepts_old_keywords("_list_peers")
     def __init__(
-        self, load_key: Callable[[], bytes], idle_timeout_s: float, _list_peers: Callable[[], Iterable[str]] = tuple
+        self, load_key: Callable[[], bytes], idle_timeout_s: float, list_peers: Callable[[], Iterable[str]] = tuple
     ) -> None:
-        self._list_peers = _list_peers
+        self._list_peers = list_peers
         self._load_key = load_key
         self._idle_timeout_s = idle_timeout_s
         self._lock = threading.Lock()
         self._idle: list[tuple[ReplicaPeer, PeerChannel, str]] = []
-        self._paths = _path_health.PathHealth()
+        self.paths = _path_health.PathHealth()
 
     @contextlib.contextmanager
     def borrow(self, peer: ReplicaPeer) -> Iterator[PeerChannel]:
@@ -75,7 +77,7 @@ class PeerChannelPool:
 
     def _connect(self, peer: ReplicaPeer) -> tuple[PeerChannel, str]:
         errors = []
-        for address in self._paths.sort(peer.addresses):
+        for address in self.paths.sort(peer.addresses):
             try:
                 return self._open(address, peer.port), address
             except ChannelBroken as error:
@@ -87,21 +89,21 @@ class PeerChannelPool:
 
     def _note_failure(self, peer: ReplicaPeer, address: str, error: ChannelBroken) -> str:
         """Try the address last from now on, and after a timeout test the peer's addresses. Return a description."""
-        self._paths.note_failure(address)
-        for each in self._paths.begin_tests(peer.addresses if _is_timeout(error) else ()):
+        self.paths.note_failure(address)
+        for each in self.paths.begin_tests(peer.addresses if _is_timeout(error) else ()):
             try:
                 threading.Thread(target=self._test_while_lossy, args=(each, peer.port), daemon=True).start()
             except RuntimeError:
-                self._paths.end_tests(each)
-        reason = self._paths.explain_timeout(address) if _is_timeout(error) else error
+                self.paths.end_tests(each)
+        reason = self.paths.explain_timeout(address) if _is_timeout(error) else error
         return msg("{address} port {port}: {error}", address=address, port=peer.port, error=reason)
 
     def _test_while_lossy(self, address: str, port: int) -> None:
         try:
-            while address in self._list_peers() and self._paths.record_test(address, self._is_lossy(address, port)):
+            while address in self._list_peers() and self.paths.record_test(address, self._is_lossy(address, port)):
                 time.sleep(_path_health.RETEST_INTERVAL_S)
         finally:
-            self._paths.end_tests(address)
+            self.paths.end_tests(address)
 
     def _is_lossy(self, address: str, port: int) -> Optional[bool]:
         try:

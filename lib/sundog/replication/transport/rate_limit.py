@@ -31,8 +31,11 @@ class StreamRateLimiter:
         limit = self.limit
         if not limit:
             return 0.0
-        bucket = self.shares_with or self
-        with bucket._lock:
+        return (self.shares_with or self).reserve_time(size / limit)
+
+    def reserve_time(self, duration_s: float) -> float:
+        """Account for a transfer of this duration in this limiter's own bucket, and return how long to wait."""
+        with self._lock:
             now = self._clock()
-            bucket._paid_until = max(bucket._paid_until, now - BURST_S) + size / limit
-            return max(bucket._paid_until - now, 0.0)
+            self._paid_until = max(self._paid_until, now - BURST_S) + duration_s
+            return max(self._paid_until - now, 0.0)

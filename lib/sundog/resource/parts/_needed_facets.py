@@ -28,7 +28,7 @@ def _list_needed(cluster: Cluster, node: str) -> Iterator[str]:
         for params in (monitor.params, *monitor.site_params.values()):
             if _uses_tls(params):
                 yield _facets.find_missing("sundog.monitor.parts.certificate_expiry")
-            if list_for_keys := MONITORS.hook(monitor.type, "_list_facets"):
+            if list_for_keys := MONITORS.hook(monitor.type, "list_facets"):
                 yield from list_for_keys(params)
     for alert in cluster.alerts.values():
         yield from _list_for_type(ALERTS, alert.type)

@@ -5,6 +5,7 @@ import re
 from typing import Iterator, Mapping, Optional, Sequence
 
 from sundog._cautions import after_drain
+from sundog._old_keywords import accepts_old_keywords
 from sundog.kinds import Problem, accept
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
@@ -175,15 +176,16 @@ def parent_problem(host: Host, name: str, known: Mapping[str, str], text: str) -
     )
 
 
+@accepts_old_keywords("_known")
 def missing_link_problems(
-    host: Host, name: str, wanted: Sequence[str], _known: Mapping[str, str] = {}
+    host: Host, name: str, wanted: Sequence[str], known: Mapping[str, str] = {}
 ) -> Iterator[Problem]:
     """Yield a problem for each of these datalinks that is missing. Raises CommandFailed.
 
     Interfaces count too, because an IPMP group has no datalink.
     """
     existing = {*dladm.list_datalinks(host.run), *ipadm.list_interfaces(host.run)} if wanted else set()
-    records = _link_comparison.parse_records(_known.get(identity_key(name), ""))
+    records = _link_comparison.parse_records(known.get(identity_key(name), ""))
     for link_name in wanted:
         if link_name not in existing:
             record = records.get(link_name)

@@ -7,6 +7,7 @@ zones cannot reach the zone on its new owner.
 
 from typing import Iterator, Sequence
 
+from sundog._old_keywords import accepts_old_keywords
 from sundog.errors import SundogError
 from sundog.kinds import Problem
 from sundog.messages import msg
@@ -41,12 +42,13 @@ def delete_vnics(host: Host, zone: str, texts: Sequence[str]) -> None:
             log(f"sundog: cannot delete VNIC {name} of zone {zone}: {error}")
 
 
-def leftover_problems(host: Host, zone: str, texts: Sequence[str], _freed: Sequence[str] = ()) -> Iterator[Problem]:
+@accepts_old_keywords("_freed")
+def leftover_problems(host: Host, zone: str, texts: Sequence[str], freed: Sequence[str] = ()) -> Iterator[Problem]:
     """Yield a problem for each VNIC that is left of a zone that is not up here. Raises CommandFailed.
 
-    `_freed` has the VNICs that will be gone before the zone starts.
+    `freed` has the VNICs that will be gone before the zone starts.
     """
-    for name in (one for one in find_vnics(host, zone, texts) if one not in _freed):
+    for name in (one for one in find_vnics(host, zone, texts) if one not in freed):
         yield CodedProblem(
             "network-unusable",
             msg(

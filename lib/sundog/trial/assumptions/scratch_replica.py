@@ -56,13 +56,12 @@ class PipedRound(IncomingRound):
             return super().apply()
         finally:
             # After an error, a round waits only for receives that have a channel. None may outlast the pool.
-            with self._changed:
-                self._changed.wait_for(lambda: not self._workers)
+            self.wait_for_workers()
 
     def fetch_stream(
         self, dataset: str, wanted: WantedStream, receive: Callable[[int], None], is_stopped: Callable[[], bool]
     ) -> None:
-        stream = resolve_stream(self._manifest, self._source_dataset, wanted.guid, wanted.base)
+        stream = resolve_stream(self.manifest, self._source_dataset, wanted.guid, wanted.base)
         request = SendRequest(stream.snapshot, stream.base, stream.is_encrypted, wanted.resume_token)
         reading, writing = os.pipe()
 

@@ -43,7 +43,7 @@ class ZoneConsole:
         """Accept a client. If the console is in use, send the new client the ID of the current one and
         disconnect it.
         """
-        caller, _ = self.socket._accept()  # type: ignore[attr-defined]
+        caller, _ = self.socket._accept()  # type: ignore[attr-defined]  # noqa: SLF001 (`socket` loads slowly)
         who = os.read(caller, 256).decode().split()
         if self.client >= 0 or len(who) < 2:
             os.write(caller, f"{self.client_id}\n".encode())

@@ -163,7 +163,7 @@ def add_vnic(name: str, over: int, mac: bytes) -> None:
     link_info = netlink.pack_attribute(netlink.KIND, b"macvlan") + netlink.pack_attribute(
         netlink.KIND_DATA, netlink.pack_attribute(netlink.MACVLAN_MODE, pack("I", netlink.MACVLAN_BRIDGE))
     )
-    netlink._request(
+    netlink.send_request(
         netlink.NEWLINK,
         netlink.ACK | netlink.CREATE | netlink.EXCL,
         pack("BBHiII", 0, 0, 0, 0, 0, 0)
@@ -176,7 +176,7 @@ def add_vnic(name: str, over: int, mac: bytes) -> None:
 
 def move_link(link: netlink.Link, name: str, namespace: int) -> None:
     """Move a link into another network namespace, and give it `name` there. Raises NetlinkError."""
-    netlink._request(
+    netlink.send_request(
         netlink.NEWLINK,
         netlink.ACK,
         pack("BBHiII", 0, 0, 0, link.index, 0, 0)

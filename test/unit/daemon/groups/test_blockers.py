@@ -118,5 +118,5 @@ def test_pool_that_cannot_be_checked_does_not_hide_a_lost_one(monkeypatch: pytes
 )
 def test_lingering_processes_have_a_deadline_only_while_their_resource_stops(resource, state, is_killed):
     units = GroupUnits(GROUP, wording=None)
-    units._update_states(0.0, dict.fromkeys(units.names, UnitStatus(state, in_transition=True)))
+    units.update_states(0.0, dict.fromkeys(units.names, UnitStatus(state, in_transition=True)))
     assert (units.killed_at(resource) is not None) == is_killed

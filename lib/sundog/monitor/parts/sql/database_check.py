@@ -40,19 +40,19 @@ class DatabaseError(SundogError):
     def __init__(self, cause: SqlErrorKind, code: object, message: str) -> None:
         suffix = f" ({code})" if code else ""
         super().__init__(f"'{quote_safely(message, MAX_ERROR_LENGTH)}'{suffix}")
-        self._reported = f"'{clean(message, MAX_ERROR_LENGTH)}'{suffix}"  # to classify: a password may be a word of it
+        self.reported = f"'{clean(message, MAX_ERROR_LENGTH)}'{suffix}"  # to classify: a password may be a word of it
         self.cause = cause
 
     def to_check_error(self) -> SundogError:
         """Return the error that determines the check result."""
-        unavailable = classify_client_error(self._reported)
+        unavailable = classify_client_error(self.reported)
         if self.cause is SqlErrorKind.FAILURE and unavailable != "no-space":
             return CheckFailed(msg("database failure: {output}", output=self.what))
         is_transient = self.cause in (SqlErrorKind.FULL, SqlErrorKind.PASSING)
         if is_transient or unavailable is not None:
             text = msg("the database reports {output}", output=self.what)
             return CheckInconclusive(text, tells=not is_transient, unavailable=unavailable)
-        if self.cause in (SqlErrorKind.NO_TABLE, SqlErrorKind.NO_DATABASE) and _HIDDEN_TABLE not in self._reported:
+        if self.cause in (SqlErrorKind.NO_TABLE, SqlErrorKind.NO_DATABASE) and _HIDDEN_TABLE not in self.reported:
             return TargetMissing(
                 msg("the database refuses: {output}", output=self.what), msg("correct the monitor, or restore the data")
             )
@@ -159,7 +159,7 @@ def _login(database: Database, call: CheckContext, password: str) -> Optional[Da
 
 def _query_reserved(database: Database, call: CheckContext, full: DatabaseError) -> str:
     text = msg("the database has no free connection: {output}", output=full.what)
-    if classify_client_error(full._reported) is None:
+    if classify_client_error(full.reported) is None:
         call.warn(text)
     else:
         call.report_unavailable("no-connection", text)

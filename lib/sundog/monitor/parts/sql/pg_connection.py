@@ -57,6 +57,7 @@ class _Socket(DriverFile):
 
     def __init__(self, transport: ServerConnection) -> None:
         super().__init__(transport)
+        self._transport = transport
         self._is_checked = False
 
     def makefile(self, mode: str) -> "_Socket":
@@ -65,7 +66,7 @@ class _Socket(DriverFile):
     def read(self, count: int) -> bytes:
         if not self._is_checked:
             self._is_checked = True
-            _check_first_answer(self._conn)
+            _check_first_answer(self._transport)
         return super().read(count)
 
 

@@ -74,7 +74,7 @@ class WebServerParams(NamedTuple):
     timeout: StartTimeoutKey = ApplicationTimeout("1m")
     stop_timeout: StopTimeoutKey = ApplicationTimeout("1m")
 
-    def _review_as(self, type_name: str) -> list[Any]:
+    def review_as(self, type_name: str) -> list[Any]:
         from sundog.resource.parts.application._identity import review_resource
 
         return review_resource(type_name, self)
@@ -126,7 +126,7 @@ class WebServer(Application):
         master = [process for process in running if process.pid == setup.settings.get("master")]
         return master or self.named_in_pid_file(running, setup.settings["pid_file"])
 
-    def _test_configuration(self, setup: ServerSetup) -> None:
+    def run_configuration_test(self, setup: ServerSetup) -> None:
         self.read_settings(setup)
 
     def create_volatile_parents(self, setup: ServerSetup, configuration: str) -> None:

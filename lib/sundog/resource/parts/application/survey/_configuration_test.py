@@ -17,7 +17,7 @@ _passed: dict[tuple[str, str], str] = {}
 
 def describe_refusal(server: Application, setup: ServerSetup, paths: Sequence[ServerPath]) -> str:
     """Return a warning if a start would fail, or else "". A test without a result is repeated in the next survey."""
-    test = getattr(server, "_test_configuration", None)
+    test = getattr(server, "run_configuration_test", None)
     files = sorted({one.path for one in paths if one.role is not PathRole.DATA})
     if test is None or not files:
         return ""
