@@ -5,4 +5,7 @@ The package delivers this file at each path in `FORWARDED` of pkg/generate. All 
 
 from sundog import aliases
 
+# Such a daemon may have read the table of its own release, which lacks the later moves.
+if __name__ not in aliases.read_table():
+    aliases.read_table().clear()
 aliases.forward(__name__, outdated=("sundog.resource.parts.zonefile",))

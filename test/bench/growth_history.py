@@ -13,7 +13,7 @@ import idle
 import memory
 
 from sundog.control.client import CONTROL
-from sundog.daemon.history_store import HistoryStore
+from sundog.daemon._history.history_store import HistoryStore
 from sundog.incident.availability import read_availability
 from sundog.incident.history_merge import MAX_RECORDS
 from sundog.incident.timestamps import format_timestamp, parse_timestamp

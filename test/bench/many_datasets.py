@@ -23,7 +23,8 @@ from lab.replication.zfs_host import open_zfs_host  # noqa: E402
 from sundog.config.replica_fields import ReplicatedDataset  # noqa: E402
 from sundog.replication.duties import encode_message  # noqa: E402
 from sundog.resource import zfs_replica  # noqa: E402
-from sundog.resource.parts import pool_mounting, replica_pool  # noqa: E402
+from sundog.resource.parts import replica_pool  # noqa: E402
+from sundog.resource.parts._pool import pool_mounting  # noqa: E402
 from sundog.solaris.host import Host  # noqa: E402
 from sundog.solaris.storage import zfs  # noqa: E402
 from sundog.system.run import run  # noqa: E402

@@ -29,7 +29,7 @@ sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
 from lab.chaos_site import pids  # noqa: E402
 from simulation.world import World  # noqa: E402
 from sundog.core.ledger.ledger import Ledger  # noqa: E402
-from sundog.daemon.vote_store import VoteStore  # noqa: E402
+from sundog.daemon._vote_file.vote_store import VoteStore  # noqa: E402
 from sunlab.demo.shop import wait_for, write_key  # noqa: E402
 from sunlab.lab import Lab, LabError  # noqa: E402
 from sunlab.measure.process_usage import cpu_s, resident_mb  # noqa: E402

@@ -43,7 +43,7 @@ UNWANTED = {
     ),
     "sundog.daemon.main": (
         "click difflib email http.client sundog.resource.zone sundog.monitor.http sundog.fence.redfish "
-        "sundog.resource.parts.zone_file"
+        "sundog.resource.parts._zone.zone_file"
     ),
     "sundog.cli.main sundog.cli.status sundog.cli.group": "yaml ssl asyncio sundog.config.model",
 }

@@ -18,7 +18,8 @@ from sundog.errors import SundogError
 from sundog.linux import mounts
 from sundog.messages import msg, strerror
 from sundog.net.key_files import load_key
-from sundog.resource.parts import first_import_after_restore, pool_keys, zone_requirements
+from sundog.resource.parts._pool import first_import_after_restore, pool_keys
+from sundog.resource.parts._zone import zone_requirements
 from sundog.secret.store import SecretStore
 from sundog.solaris.host import Host
 from sundog.version import VERSION

@@ -12,8 +12,8 @@ from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Block
+from sundog.daemon._vote_file.vote_store import VoteStore
 from sundog.daemon.config.bundle_store_and_transfer import BundleStore
-from sundog.daemon.vote_store import VoteStore
 from sundog.directories import RUN
 from sundog.errors import SundogError
 from sundog.resource import parameters

@@ -27,7 +27,7 @@ from sundog.messages import msg, strerror
 from sundog.peer_requests import PeerClient
 from sundog.records import dataclass
 from sundog.resource import parameters
-from sundog.resource.parts import first_import_after_restore
+from sundog.resource.parts._pool import first_import_after_restore
 from sundog.secret.store import SecretStore
 from sundog.system.run import Run
 

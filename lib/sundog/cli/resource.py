@@ -96,7 +96,7 @@ def restart(session: Session, resource: str, wait: bool, timeout: float, update:
 def _restart_with_update(session: Session, group: str, name: str, timeout: float, wait: bool) -> str:
     from sundog.cli.local import config_file
     from sundog.resource import hook
-    from sundog.resource.parts._zone_update import UPDATE_TIMEOUT_S
+    from sundog.resource.parts._zone.zone_update import UPDATE_TIMEOUT_S
     from sundog.solaris.host import Host
 
     label = f"{group}.{name}"

@@ -34,7 +34,7 @@ class _Resource(NamedTuple):
 
 
 def normalize(text: str) -> str:
-    """See `normalize` in resource/parts/zone_file.py."""
+    """See `normalize` in resource/parts/_zone/zone_file.py."""
     text = text.replace("\ufeff", "").rstrip("\x1a").replace("\r\n", "\n").replace("\r", "\n")
     text = _UNQUOTED_BOOTARGS.sub(r'set bootargs="\1"', text)
     return text if text.endswith("\n") or not text else text + "\n"

@@ -190,7 +190,7 @@ class ConsoleState:
         return self.issued_tokens.is_valid(session.token_id) if session.token_id else self.sessions.is_valid(session)
 
     def identify(self, session: Session, cluster: str) -> dict[str, Any]:
-        """Return the fields that tell a coordinator for whom the console asks (daemon/caller_rights.py)."""
+        """Return the fields that tell a coordinator for whom the console asks (daemon/_clients/caller_rights.py)."""
         if not session.memberships:
             return {"as_user": session.user}
         rights = self.granted_rights(session, cluster)

@@ -1,8 +1,8 @@
 """Access control: which operations a user may request, and how much of each reply the user sees. Does no I/O.
 
 Rights come from RBAC authorisations, which on Linux are Unix groups. The administrator of single groups is denied
-everything that neither this module nor `by_group` in the table of operations allows. daemon/_authorisation.py applies
-these rules to each request.
+everything that neither this module nor `by_group` in the table of operations allows. Each request is checked against
+these rules in daemon/_clients/authorisation.py.
 """
 
 from typing import TYPE_CHECKING, Any, Callable, Iterable, Mapping, NamedTuple, Optional, Sequence, cast
@@ -39,7 +39,8 @@ ZONE_ADMINISTRATION = "solaris.zone.manage"
 #: The console's account. Besides root, only this account may send requests on behalf of another user.
 CONSOLE_USER = "sundogui"
 MAX_NAME_LENGTH = 200
-#: The administrator of a zone may request these for the zone's group. daemon/_authorisation.py checks the resource.
+#: The administrator of a zone may request these for the zone's group.
+#: daemon/_clients/authorisation.py checks the resource.
 _ZONE_OPERATIONS = ("resource-restart", "resource-switch", "freeze", "explain", "instances")
 #: The replies in which that user sees the group. Logs and incidents are missing, because they quote other zones.
 _ZONE_REPLIES = ("status", "watch", "node-statuses", "standbys", "availability", "monitors", "replicas", "resources")

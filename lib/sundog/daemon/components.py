@@ -19,8 +19,13 @@ from sundog.core.group.service_verdict import Verdict
 from sundog.core.messages import events
 from sundog.core.messages.effects import SetReplicaOrders
 from sundog.core.node import Node
+from sundog.daemon._history.cluster_history import HistoryRecorder
+from sundog.daemon._history_feeds.history_feed import HistoryFeed
+from sundog.daemon._history_feeds.history_sync import HistorySync
+from sundog.daemon._history_feeds.quorum_loss_reports import QuorumLossReporter
 from sundog.daemon._patching.scheduler import PatchScheduler
-from sundog.daemon.cluster_history import HistoryRecorder
+from sundog.daemon._readiness.standby_readiness import Readiness
+from sundog.daemon._vote_file.vote_store import VoteStore
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.config.unit_setup_failures import LayoutReports
@@ -43,8 +48,6 @@ from sundog.daemon.health_reports.exception_guard import InternalErrors
 from sundog.daemon.health_reports.exchange import HealthExchange
 from sundog.daemon.health_reports.full_status import build_full_status
 from sundog.daemon.health_reports.pool_data_errors import DataErrorMonitor
-from sundog.daemon.history_feed import HistoryFeed
-from sundog.daemon.history_sync import HistorySync
 from sundog.daemon.local_node import LocalNode
 from sundog.daemon.maintenance_expiry import MaintenanceExpiry
 from sundog.daemon.methods import method_requests
@@ -62,13 +65,11 @@ from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.protection.log_transfer_before_reset import FinalLog
 from sundog.daemon.quorum.pinger import Pinger
 from sundog.daemon.quorum.worker_manager import QuorumDevices
-from sundog.daemon.quorum_loss_reports import QuorumLossReporter
 from sundog.daemon.reachability.network_watch import NetworkWatch
 from sundog.daemon.remote_events.service import RemoteEventService
 from sundog.daemon.replication.component import ReplicationComponent
 from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.daemon.service_verdicts import ServiceVerdicts
-from sundog.daemon.standby_readiness import Readiness
 from sundog.daemon.status.cluster_status import explain_group
 from sundog.daemon.status.disk_heartbeats import DiskHeartbeatWatch
 from sundog.daemon.status.link_matrix import build_link_matrix
@@ -79,7 +80,6 @@ from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.strays.stop_confirmation import StopConfirmer
 from sundog.daemon.timestamps.group_state_times import GroupTimestamps
 from sundog.daemon.timestamps.node_state_times import NodeTimestamps
-from sundog.daemon.vote_store import VoteStore
 from sundog.errors import SundogError
 from sundog.health.assessment import Assessment
 from sundog.incident import cluster_clock

@@ -1,7 +1,7 @@
 """The server of the control socket, which SMF methods, the command and the console use (docs/reference/control.md).
 
 A request is one JSON object on one line. The reply is one or more JSON lines, and a line with "ok" ends it. Every user
-may connect: the kernel identifies the user, and _authorisation.py decides what the user may do. Users other than root
+may connect: the kernel identifies the user, and _clients/ decides what the user may do. Users other than root
 have tighter limits.
 """
 
@@ -20,14 +20,14 @@ from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.control.operation_table import MANAGE, OPERATIONS, READ, BadRequest, parse_request, required_right
 from sundog.control.rights import CONSOLE_USER, Denied, restrict_request
 from sundog.core.ledger.maintenance import record_key
-from sundog.daemon._authorisation import ClusterFacts, check_request
-from sundog.daemon.caller_rights import CallerDirectory, is_root
+from sundog.daemon._clients.authorisation import ClusterFacts, check_request
+from sundog.daemon._clients.caller_rights import CallerDirectory, is_root
+from sundog.daemon._clients.control_backend import ControlBackend
+from sundog.daemon._clients.user_request_rate_limits import RateLimited, RateLimiter
 from sundog.daemon.components import Daemon
-from sundog.daemon.control_backend import ControlBackend
 from sundog.daemon.health_reports.exception_guard import InternalError
 from sundog.daemon.operations import Answer, ClientCall, Handler, SharedCall, load_handlers, one_line
 from sundog.daemon.tasks import TaskSet
-from sundog.daemon.user_request_rate_limits import RateLimited, RateLimiter
 from sundog.errors import SundogError
 from sundog.journal.writer import JournalWriter
 from sundog.json_lines import encode_line

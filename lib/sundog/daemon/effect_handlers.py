@@ -5,6 +5,7 @@ from typing import Any, Callable, Optional, Protocol
 from sundog.core.messages import effects, events
 from sundog.core.messages.effects import SetReplicaOrders
 from sundog.core.messages.frames import Body
+from sundog.daemon._vote_file.vote_store import VoteStore
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execution import GroupRunner
@@ -12,7 +13,6 @@ from sundog.daemon.methods.permits import Permits
 from sundog.daemon.quorum.worker_manager import QuorumDevices
 from sundog.daemon.reset_announcement import ResetContext, announce_reset
 from sundog.daemon.rpc.leader_requests import LeaderClient
-from sundog.daemon.vote_store import VoteStore
 from sundog.errors import NotPermitted, SundogError
 from sundog.messages import msg
 from sundog.net.fragments import FrameTooLarge

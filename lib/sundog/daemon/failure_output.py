@@ -7,7 +7,7 @@ from functools import partial
 from sundog.config.model import Group
 from sundog.control.replies.groups import MethodLog
 from sundog.core.ledger._features import Feature, supports
-from sundog.daemon.cluster_history import HistoryRecorder
+from sundog.daemon._history.cluster_history import HistoryRecorder
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.health_reports.exception_guard import HISTORY, InternalErrors
 from sundog.daemon.operations.method_logs import read_logs

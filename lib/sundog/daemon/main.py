@@ -27,9 +27,13 @@ from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STOPPING
 from sundog.core.member.join import is_member
 from sundog.core.messages.events import Boot
 from sundog.core.node import Node
+from sundog.daemon._history.abandoned_records import set_aside_abandoned_records
+from sundog.daemon._history.history_store import HistoryStore
+from sundog.daemon._history_feeds.history_sync import HistorySync
 from sundog.daemon._patching.scheduler import PatchScheduler
-from sundog.daemon.abandoned_records import set_aside_abandoned_records
-from sundog.daemon.boot_identity import load_boot_id, load_stored_state, set_aside_cloned_vote_file
+from sundog.daemon._readiness.standby_readiness import Readiness
+from sundog.daemon._vote_file.boot_identity import load_boot_id, load_stored_state, set_aside_cloned_vote_file
+from sundog.daemon._vote_file.vote_store import VoteStore
 from sundog.daemon.components import Daemon
 from sundog.daemon.config import _earlier_timing, key_history, manual_edits
 from sundog.daemon.config.bundle_store_and_transfer import Bundle, BundleStore, ConfigStoreError
@@ -58,8 +62,6 @@ from sundog.daemon.health_reports.disk_space import DiskSpaceMonitor
 from sundog.daemon.health_reports.exchange import HealthExchange
 from sundog.daemon.health_reports.local_report import LocalReportBuilder
 from sundog.daemon.health_reports.pool_data_errors import DataErrorMonitor
-from sundog.daemon.history_store import HistoryStore
-from sundog.daemon.history_sync import HistorySync
 from sundog.daemon.methods.timeout_multipliers import TimeoutMultipliers
 from sundog.daemon.monitors import monitord_connection
 from sundog.daemon.offload.child_process import ChildRunner
@@ -82,13 +84,11 @@ from sundog.daemon.reset_announcement import announce_and_reset
 from sundog.daemon.rpc.peer_relay import PeerRelay
 from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.daemon.shutdown import Shutdown
-from sundog.daemon.standby_readiness import Readiness
 from sundog.daemon.strays.cluster_scan import StraySurvey
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.strays.probe_commands import StandbyProbes
 from sundog.daemon.strays.stop_confirmation import StopConfirmer
 from sundog.daemon.tasks import is_abandoned_error
-from sundog.daemon.vote_store import VoteStore
 from sundog.directories import PRIVATE, make_directory, make_files_private, make_run_directory
 from sundog.errors import ConfigProblem, SundogError
 from sundog.failfast.server import read_lease_deadline

@@ -1,9 +1,9 @@
-"""The recorder of 0.4.0, for programs that use it. The coordinator uses daemon/_service_meter.py itself."""
+"""The recorder of 0.4.0, for programs that use it. The coordinator uses daemon/_downtime/service_meter.py itself."""
 
 from typing import Any
 
-from sundog.daemon._outage_findings import OwnerContext
-from sundog.daemon._service_meter import ServiceMeter
+from sundog.daemon._downtime.outage_findings import OwnerContext
+from sundog.daemon._downtime.service_meter import ServiceMeter
 
 
 class VerdictRecorder(ServiceMeter):

@@ -1,6 +1,6 @@
 """Evaluates core/group/service_verdict.py for the groups of this node, whenever their evidence may have changed.
 
-The core and the history (daemon/_service_meter.py) are told of each change, and the health report asks for the
+The core and the history (daemon/_downtime/service_meter.py) are told of each change, and the health report asks for the
 verdict. Times are on the loop's clock.
 """
 
@@ -15,9 +15,9 @@ from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, GroupEntry
 from sundog.core.messages.events import ServiceAssessed
 from sundog.core.messages.service_assessment import ServiceAssessment
-from sundog.daemon._outage_findings import OwnerContext
-from sundog.daemon._service_meter import ServiceMeter
-from sundog.daemon.cluster_history import HistoryRecorder
+from sundog.daemon._downtime.outage_findings import OwnerContext
+from sundog.daemon._downtime.service_meter import ServiceMeter
+from sundog.daemon._history.cluster_history import HistoryRecorder
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups import stoppages
 from sundog.daemon.groups._phases import ACTIVE, DEACTIVATING

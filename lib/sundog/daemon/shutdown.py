@@ -9,12 +9,12 @@ from concurrent.futures import Executor
 from typing import Callable, Optional, Protocol
 
 from sundog.config import start_stop_timeouts
-from sundog.daemon.cluster_history import HistoryRecorder
+from sundog.daemon._history.cluster_history import HistoryRecorder
+from sundog.daemon._history_feeds.history_sync import HistorySync
+from sundog.daemon._readiness.standby_readiness import Readiness
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.groups.host_operations import HostOperations
 from sundog.daemon.handover.move_groups_at_shutdown import HandoverContext, await_current_ledger, run_unless_reenabled
-from sundog.daemon.history_sync import HistorySync
-from sundog.daemon.standby_readiness import Readiness
 from sundog.daemon.tasks import in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.messages import msg

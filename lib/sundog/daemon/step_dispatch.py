@@ -6,13 +6,13 @@ from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages import events
 from sundog.core.messages.effects import Effect
+from sundog.daemon._history_feeds.history_feed import HistoryFeed
+from sundog.daemon._history_feeds.history_sync import HistorySync
 from sundog.daemon.coordinator_interface import ControlSocket, Coordinator
 from sundog.daemon.drills.controller import DrillController
 from sundog.daemon.effect_handlers import EffectRunner
 from sundog.daemon.groups.requested_restarts import RequestedRestarts
 from sundog.daemon.groups.unknown_groups import UnknownGroups
-from sundog.daemon.history_feed import HistoryFeed
-from sundog.daemon.history_sync import HistorySync
 from sundog.daemon.methods.method_server_control import MethodServerControl
 from sundog.daemon.methods.permits import Permits
 from sundog.daemon.monitors.monitord_bridge import HealthTracker

@@ -22,7 +22,8 @@ from sundog.replication.drill_site import DrillSite
 from sundog.replication.planning.names import is_within
 from sundog.resource import exec as exec_type
 from sundog.resource import zone as zone_type
-from sundog.resource.parts import exec_shell, zone_file
+from sundog.resource.parts import exec_shell
+from sundog.resource.parts._zone import zone_file
 from sundog.resource.parts.application.health import check_server
 from sundog.resource.parts.application.server import Application
 from sundog.resource.parts.application.shell import ServerShell

@@ -14,8 +14,8 @@ from sundog.messages import msg
 from sundog.replication.drill_site import DrillSite
 from sundog.replication.planning.names import is_within
 from sundog.resource import zone as zone_type
-from sundog.resource.parts import zone_file
-from sundog.resource.parts.zone_attach import attach_zone
+from sundog.resource.parts._zone import zone_file
+from sundog.resource.parts._zone.zone_attach import attach_zone
 from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.solaris.zone import service_control, services, zones

@@ -7,7 +7,7 @@ from typing import Any
 from sundog.errors import SundogError
 from sundog.joining.node_paths import NodePaths
 from sundog.messages import msg, strerror
-from sundog.resource.parts import first_import_after_restore
+from sundog.resource.parts._pool import first_import_after_restore
 from sundog.secret.store import SecretStore, parse_updates
 
 

@@ -10,7 +10,7 @@ from typing import Any, Callable, Iterable, Mapping, Optional, cast
 from sundog.alertd.status_report import LatestReport
 from sundog.config.model import Cluster
 from sundog.control.replies.status import ClusterHealth, ClusterStatus, HealthProblem
-from sundog.daemon.history_store import HistoryStore
+from sundog.daemon._history.history_store import HistoryStore
 from sundog.daemon.offload.child_process import ChildRunner
 from sundog.daemon.tasks import in_thread
 from sundog.errors import NotPermitted, SundogError

@@ -5,7 +5,7 @@ import time
 from typing import Any, Awaitable, Callable, Collection, Mapping, NamedTuple, Optional
 
 from sundog.control.operation_table import OPERATIONS
-from sundog.daemon._authorisation import MAX_PERIOD_S, ClusterFacts
+from sundog.daemon._clients.authorisation import MAX_PERIOD_S, ClusterFacts
 from sundog.daemon.control_server import BaseControlServer
 from sundog.daemon.operations import (
     Answer,

@@ -12,14 +12,8 @@ from sundog.errors import ConfigProblem
 from sundog.kinds import Activity, Condition, Permit, Problem, State
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
-from sundog.resource.parts import (
-    _blocked_mounts,
-    host_dependencies,
-    mount_operations,
-    pool_mount_check,
-    pool_mounting,
-    stop_blockers,
-)
+from sundog.resource.parts import host_dependencies, mount_operations, stop_blockers
+from sundog.resource.parts._pool import blocked_mounts, pool_mount_check, pool_mounting
 from sundog.resource.parts.mount_operations import Mountpoint
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab, zfs, zpool
@@ -105,7 +99,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
             pool_mounting.clear_mountpoint(file_systems[0].mountpoint)
         zfs.mount(host.run, params.dataset)
         file_systems = zfs.list_file_systems(host.run, params.dataset)
-    file_systems = _blocked_mounts.set_aside(host.run, file_systems)
+    file_systems = blocked_mounts.set_aside(host.run, file_systems)
     for file_system in zfs.find_mountable(host.run, file_systems):
         if file_system.name != params.dataset:
             zfs.mount(host.run, file_system.name)

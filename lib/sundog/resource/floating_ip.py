@@ -122,7 +122,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
 
 def bring_up(host: Host, params: Params) -> None:
     if params.zone is not None:
-        from sundog.resource.parts import zone_address
+        from sundog.resource.parts._zone import zone_address
 
         if zone_address.is_exclusive_ip(host, params.zone, start=True):
             zone_address.wait_for_address(host, params.zone, params.address.address)
@@ -280,7 +280,7 @@ def probe(host: Host, params: Params) -> State:
     addresses = ipadm.list_addresses(host.run)
     existing = find_address_object(params, addresses)
     if existing is None and params.zone is not None:
-        from sundog.resource.parts import zone_address
+        from sundog.resource.parts._zone import zone_address
 
         return zone_address.check_address(host, params.zone, params.address.address)
     if existing is None:
@@ -396,7 +396,7 @@ def link_problems(host: Host, params: Params, known: Mapping[str, str]) -> list[
     """Check that the interface exists, or that the start can create it on a datalink or on a VNIC of the group."""
     if params.interface is None:
         return []
-    from sundog.resource.parts import zone_requirements
+    from sundog.resource.parts._zone import zone_requirements
     from sundog.solaris.net import dladm
 
     if (
@@ -481,7 +481,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
             ),
         ]
     if params.zone is not None:
-        from sundog.resource.parts import zone_address
+        from sundog.resource.parts._zone import zone_address
 
         if zone_address.will_be_exclusive_ip(host, params.zone, known):
             return problems

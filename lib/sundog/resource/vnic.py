@@ -134,7 +134,8 @@ def create_vnic(host: Host, params: Params, is_persistent: bool) -> CommandResul
 
 def is_borrowed(host: Host, params: Params) -> bool:
     """Return whether an exclusive-IP zone of the cluster takes the VNIC. Raises CommandFailed."""
-    from sundog.resource.parts import stop_blockers, zone_file
+    from sundog.resource.parts import stop_blockers
+    from sundog.resource.parts._zone import zone_file
     from sundog.solaris import smf
 
     paths = smf.read_property_of_instances(host.run, "sundog/config", stop_blockers.ZONE_INSTANCES).values()
@@ -232,7 +233,7 @@ def holders(host: Host, params: Params, everybody: bool = False) -> list[str]:
 
 def brings(host: Host, params: Params) -> dict[str, str]:
     """Return the datalink that the start creates, which a zone of the group may use."""
-    from sundog.resource.parts import zone_requirements
+    from sundog.resource.parts._zone import zone_requirements
 
     return {zone_requirements.link_key(params.vnic): params.over}
 

@@ -16,16 +16,8 @@ from sundog.messages import join, msg
 from sundog.platforms.problems import CodedProblem
 from sundog.replication.receive_guard import ReceiveGuard
 from sundog.resource import zpool as zpool_type
-from sundog.resource.parts import (
-    _blocked_mounts,
-    host_dependencies,
-    mount_operations,
-    pool_mount_check,
-    pool_mounting,
-    replica_inheritance,
-    replica_pool,
-    stop_blockers,
-)
+from sundog.resource.parts import host_dependencies, mount_operations, replica_inheritance, replica_pool, stop_blockers
+from sundog.resource.parts._pool import blocked_mounts, pool_mount_check, pool_mounting
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab, zfs, zpool
 from sundog.system.run import CommandFailed, run
@@ -106,7 +98,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         from sundog.replication.zfs.selection import open_zfs
 
         open_zfs().load_keys(dataset)
-    _blocked_mounts.keep_present_mounts(host.run, dataset)
+    blocked_mounts.keep_present_mounts(host.run, dataset)
     replica_pool.mount_top(host, dataset)
     pool_mounting.mount_and_share(host.run, dataset)
 
@@ -218,7 +210,7 @@ def force_unmount(host: Host, params: Params) -> Iterator[str]:
 
 def known(host: Host, params: Params) -> dict[str, str]:
     """Return the key files and inherited properties that every node needs. The copies have no common GUID."""
-    from sundog.resource.parts import pool_keys
+    from sundog.resource.parts._pool import pool_keys
 
     return {
         **pool_keys.key_file_identities(host, params.dataset),
@@ -228,15 +220,15 @@ def known(host: Host, params: Params) -> dict[str, str]:
 
 def has_changed(host: Host, params: Params) -> bool:
     """Return whether there may be a new or changed key file, which the standbys need too."""
-    from sundog.resource.parts import _key_digests, pool_keys
+    from sundog.resource.parts._pool import key_digests, pool_keys
 
-    return pool_keys.has_new_mounts(host, params.dataset) or _key_digests.has_changed(params.dataset)
+    return pool_keys.has_new_mounts(host, params.dataset) or key_digests.has_changed(params.dataset)
 
 
 def next_start(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
-    from sundog.resource.parts import _pool_next_start
+    from sundog.resource.parts._pool import pool_next_start
 
-    return _pool_next_start.find_problems(host.run, params.dataset)
+    return pool_next_start.find_problems(host.run, params.dataset)
 
 
 def is_other(host: Host, params: Params, known: Mapping[str, str]) -> bool:
@@ -290,7 +282,7 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check the pool, key files, inherited properties and mount points. The leader judges the copy's age."""
-    from sundog.resource.parts import pool_keys
+    from sundog.resource.parts._pool import pool_keys
 
     problems = [*pool_keys.key_file_problems(params.dataset, known), *replica_pool.pool_problems(host, params.dataset)]
     if not problems:

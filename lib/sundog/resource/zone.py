@@ -15,9 +15,10 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import BOOT_PREFIX, CARRIED, STOPPING_PREFIX, Activity, Condition, Permit, Problem, State
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
-from sundog.resource.parts import _zone_update, host_dependencies, manual_zonecfg_edits, zone_file, zone_vnic_cleanup
-from sundog.resource.parts._guest_files import list_guest_files
-from sundog.resource.parts.zone_attach import (
+from sundog.resource.parts import host_dependencies
+from sundog.resource.parts._zone import manual_zonecfg_edits, zone_file, zone_update, zone_vnic_cleanup
+from sundog.resource.parts._zone.guest_files import list_guest_files
+from sundog.resource.parts._zone.zone_attach import (
     ATTACH_TIMEOUT_S,
     MARK_TIMEOUT_S,
     attach_zone,
@@ -25,7 +26,7 @@ from sundog.resource.parts.zone_attach import (
     not_installed_error,
     release_zone,
 )
-from sundog.resource.parts.zone_file import ZoneFile
+from sundog.resource.parts._zone.zone_file import ZoneFile
 from sundog.solaris.host import Host
 from sundog.solaris.os_release import is_solaris
 from sundog.solaris.zone import halt_detection, root_datasets, zones
@@ -47,7 +48,11 @@ RECOVERY_ROLE = "container"
 STARTING = msg("is booting")
 STOPPING = msg("is shutting down")
 USES_METHOD_SERVER = True
-LATE_IMPORTS = ("sundog.resource.parts.zone_address", "sundog.resource.parts.zone_shutdown_retry", "sundog.solaris.smf")
+LATE_IMPORTS = (
+    "sundog.resource.parts._zone.zone_address",
+    "sundog.resource.parts._zone.zone_shutdown_retry",
+    "sundog.solaris.smf",
+)
 
 CONFIG_COPIES_DIR = "/var/sundog/zones"  # copies of the files from which this host's zones were configured
 LOCK_DIR = "/var/run/sundog"
@@ -147,9 +152,9 @@ def bring_up(host: Host, params: Params, permit: Permit) -> None:
 
 def _attach_and_update(host: Host, params: Params, permit: Permit, existing: Optional[zones.Zone]) -> None:
     zone = existing or zones.list_zones(host.run)[params.zone]
-    _zone_update.undo_unfinished(host.run, zone.path)
+    zone_update.undo_unfinished(host.run, zone.path)
     attach_zone(host, params.zone, permit, zone)
-    _zone_update.apply_download(host.run, params.zone, zone.path)
+    zone_update.apply_download(host.run, params.zone, zone.path)
 
 
 def prepare_update(host: Host, params: Params) -> bool:
@@ -158,13 +163,11 @@ def prepare_update(host: Host, params: Params) -> bool:
         raise SundogError(
             msg("zone {zone} is not running", zone=params.zone), msg("run the command on the node that runs the zone")
         )
-    return _zone_update.is_updated_by_host(existing.brand) and _zone_update.download(
-        host.run, params.zone, existing.path
-    )
+    return zone_update.is_updated_by_host(existing.brand) and zone_update.download(host.run, params.zone, existing.path)
 
 
 def finish_update(host: Host, params: Params) -> None:
-    _zone_update.finish(params.zone)
+    zone_update.finish(params.zone)
 
 
 def _adopt_config(host: Host, params: Params) -> None:
@@ -367,7 +370,7 @@ def shut_down(host: Host, zone: str, rules: Brand) -> bool:
 
     After that time the caller may halt it, because the group must be able to move.
     """
-    from sundog.resource.parts.zone_shutdown_retry import repeating_lost_requests
+    from sundog.resource.parts._zone.zone_shutdown_retry import repeating_lost_requests
 
     service_timeout_s = zones_stop_timeout_s(host)
     timeout_s = min(rules.stop_timeout_s + max(service_timeout_s - DEFAULT_ZONES_STOP_TIMEOUT_S, 0), MAX_SHUTDOWN_S)
@@ -476,7 +479,7 @@ def prepare_standby(host: Host, params: Params, known: Mapping[str, str]) -> Non
 
     This waits until the zone has run in the cluster, because an operator may configure it by hand to install it.
     """
-    from sundog.resource.parts import zone_requirements
+    from sundog.resource.parts._zone import zone_requirements
 
     copy = os.path.join(CONFIG_COPIES_DIR, params.zone)
     if zone_requirements.identity_key(params.zone) not in known or zones.read_config_xml(params.zone):
@@ -644,7 +647,7 @@ def force_unmount(host: Host, params: Params) -> Iterator[str]:
 
 def known(host: Host, params: Params) -> dict[str, str]:
     """Return the zone's requirements of a host and its ID, if the zone runs here."""
-    from sundog.resource.parts import zone_requirements
+    from sundog.resource.parts._zone import zone_requirements
 
     existing = zones.list_zones(host.run).get(params.zone)
     if existing is None or existing.state != "running":
@@ -674,7 +677,7 @@ def has_changed(host: Host, params: Params) -> bool:
 
 def brings(host: Host, params: Params) -> dict[str, str]:
     """Return the ip-type that the zone would have here, which decides what its address needs of the host."""
-    from sundog.resource.parts import zone_address
+    from sundog.resource.parts._zone import zone_address
 
     existing = zones.list_zones(host.run).get(params.zone)
     text = read_config(params) or ""
@@ -716,7 +719,7 @@ def lacks(params: Params, files: Mapping[str, str]) -> list[Problem]:
 def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
     """Check the zone's new file, the datalinks that it names, and any manually created zone of the same name."""
     from sundog.config._next_boot import has_comment
-    from sundog.resource.parts import zone_requirements
+    from sundog.resource.parts._zone import zone_requirements
 
     text = zone_file.normalize(files[params.config])
     existing = zones.list_zones(host.run).get(params.zone)
@@ -824,7 +827,7 @@ def _list_freed_vnics(host: Host, known: Mapping[str, str]) -> list[str]:
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that the zone could be configured and attached here, and that the host will not boot it by itself."""
-    from sundog.resource.parts import zone_requirements
+    from sundog.resource.parts._zone import zone_requirements
 
     text = zone_file.read_text(config_path(params))
     if text is None:
@@ -868,7 +871,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
 
 
 def next_start(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
-    from sundog.resource.parts import _zone_next_start
+    from sundog.resource.parts._zone import zone_next_start
 
     text = read_config(params) or ""
-    return _zone_next_start.find_problems(host, params.zone, text, known, manual_edit_warning(host, params))
+    return zone_next_start.find_problems(host, params.zone, text, known, manual_edit_warning(host, params))

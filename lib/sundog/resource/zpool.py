@@ -2,7 +2,7 @@
 
 The pool is imported only with a permit, and by force only if the permit allows that. From its first successful import
 on, it is identified by its GUID (`Permit.known`), so another pool of the same name is never mistaken for it. A mirrored
-pool is not imported from stale devices alone (resource/parts/pool_stale_check.py).
+pool is not imported from stale devices alone (resource/parts/_pool/pool_stale_check.py).
 
 A replicated dataset on the pool may be a stale copy. Only its own resource mounts it.
 """
@@ -18,10 +18,10 @@ from sundog.kinds import RESET, Activity, Condition, Permit, Problem, State, acc
 from sundog.messages import join, msg, msg_in
 from sundog.platforms.problems import CodedProblem
 from sundog.replication.store import is_in_copy
-from sundog.resource.parts import (
-    _blocked_mounts,
+from sundog.resource.parts import host_dependencies
+from sundog.resource.parts._pool import (
+    blocked_mounts,
     first_import_after_restore,
-    host_dependencies,
     mount_conflicts,
     pool_logs,
     pool_mount_check,
@@ -33,7 +33,7 @@ from sundog.system import host_speed
 from sundog.system.run import CommandFailed, CommandNotRun
 
 if TYPE_CHECKING:
-    from sundog.resource.parts.pool_stale_check import StaleDeviceCheck
+    from sundog.resource.parts._pool.pool_stale_check import StaleDeviceCheck
     from sundog.system.prefetch import Query
 
 TITLE = "ZFS pool"
@@ -46,7 +46,7 @@ STARTING = msg("is being imported")
 STOPPING = msg("is being exported")
 CARRIES = CLUSTER_WIDE = True
 USES_METHOD_SERVER = True
-LATE_IMPORTS = ("sundog.resource.parts.pool_stale_check", "sundog.replication.shared_pool")
+LATE_IMPORTS = ("sundog.resource.parts._pool.pool_stale_check", "sundog.replication.shared_pool")
 
 #: An import may wait for the activity check of multihost (25 s a pool and more) and mount a thousand file systems.
 IMPORT_TIMEOUT_S = 1700.0
@@ -82,7 +82,7 @@ def make_device_check(host: Host, params: Params, known: Mapping[str, str]) -> O
     if f"current {identity_key(params)}" not in known:
         return None
     # imported late, so that a pool without redundancy starts sooner
-    from sundog.resource.parts.pool_stale_check import StaleDeviceCheck
+    from sundog.resource.parts._pool.pool_stale_check import StaleDeviceCheck
 
     return StaleDeviceCheck(host.run, params.pool, known)
 
@@ -142,7 +142,7 @@ def ensure_imported(host: Host, params: Params, permit: Permit) -> None:
         )
         # The pool is still imported from its creation, or from an import that was interrupted or only partly mounted.
         zpool.uncache_pool(host.run, params.pool)
-        _blocked_mounts.keep_present_mounts(host.run, params.pool)
+        blocked_mounts.keep_present_mounts(host.run, params.pool)
 
 
 def verify_and_mount(host: Host, params: Params, permit: Permit) -> None:
@@ -159,7 +159,7 @@ def load_encryption_keys(host: Host, params: Params, replicas: Sequence[str] = (
     """Load the pool's keys, except those of `replicas`. Return True if this makes more datasets mountable."""
     if not zpool.has_encryption(host.run, params.pool):
         return False
-    from sundog.resource.parts import pool_keys  # imported late: most pools are not encrypted
+    from sundog.resource.parts._pool import pool_keys  # imported late: most pools are not encrypted
 
     # A replica loads its own keys. Its kept data may have a key that no longer exists.
     return pool_keys.load_keys(host, params.pool, lambda name: not is_in_copy(name, replicas))
@@ -445,7 +445,7 @@ def is_responsive(host: Host) -> bool:
 
 def known(host: Host, params: Params) -> dict[str, str]:
     """Return the pool's GUID if it is imported here, and record its disks and mount points for later starts."""
-    from sundog.resource.parts import pool_keys
+    from sundog.resource.parts._pool import pool_keys
 
     imported = zpool.list_imported(host.run).get(params.pool)
     if imported is None or not imported.guid or imported.health not in WORKING:
@@ -481,15 +481,15 @@ def _describe_mounts(params: Params, guid: str) -> dict[str, str]:
 
 def has_changed(host: Host, params: Params) -> bool:
     """Return whether there may be a new or changed key file, which the standbys need too."""
-    from sundog.resource.parts import _key_digests, pool_keys
+    from sundog.resource.parts._pool import key_digests, pool_keys
 
-    return pool_keys.has_new_mounts(host, params.pool) or _key_digests.has_changed(params.pool)
+    return pool_keys.has_new_mounts(host, params.pool) or key_digests.has_changed(params.pool)
 
 
 def next_start(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
-    from sundog.resource.parts import _pool_next_start
+    from sundog.resource.parts._pool import pool_next_start
 
-    return _pool_next_start.find_problems(host.run, params.pool)
+    return pool_next_start.find_problems(host.run, params.pool)
 
 
 def is_other(host: Host, params: Params, known: Mapping[str, str]) -> bool:
@@ -568,7 +568,7 @@ def _inspect_import(
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that this host sees the group's pool and has a hostid."""
-    from sundog.resource.parts import pool_keys
+    from sundog.resource.parts._pool import pool_keys
 
     problems = [*pool_keys.key_file_problems(params.pool, known)]
     if int(host.hostid(), 16) == 0:
@@ -611,7 +611,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     try:
         listed = zpool.list_importable(host.run)
     except CommandFailed as failed:
-        from sundog.resource.parts.pool_labels import can_replace_listing
+        from sundog.resource.parts._pool.pool_labels import can_replace_listing
 
         if failed.done.timed_out and can_replace_listing(host.run, params.pool, known.get(identity_key(params), "")):
             return [*problems, *_check_all_mountpoints(host, params, known)]

@@ -12,7 +12,7 @@ from typing import Sequence
 from sundog.control.replies.inventory import HostZone
 from sundog.errors import SundogError
 from sundog.monitor.ping import PING
-from sundog.resource.parts._zone_addresses import list_numeric
+from sundog.resource.parts._zone.zone_addresses import list_numeric
 from sundog.solaris.zone import services
 from sundog.solaris.zone.brands import get_brand
 from sundog.system.run import Run

@@ -15,7 +15,7 @@ from sundog.config.fields import PoolName
 from sundog.kinds import Permit
 from sundog.messages import join, msg
 from sundog.resource import zpool as resource
-from sundog.resource.parts import pool_mounting
+from sundog.resource.parts._pool import pool_mounting
 from sundog.solaris.host import Host
 from sundog.solaris.storage import pool_disk_cache, zpool
 from sundog.system.run import CommandFailed

@@ -16,10 +16,10 @@ from sundog.errors import SundogError
 from sundog.kinds import Condition, Permit
 from sundog.messages import msg
 from sundog.resource import zone as resource
-from sundog.resource.parts import manual_zonecfg_edits
+from sundog.resource.parts._zone import manual_zonecfg_edits
+from sundog.resource.parts._zone.zone_attach import release_zone
+from sundog.resource.parts._zone.zone_file import ZoneFile
 from sundog.resource.parts.preflight import run_hook
-from sundog.resource.parts.zone_attach import release_zone
-from sundog.resource.parts.zone_file import ZoneFile
 from sundog.solaris.host import Host
 from sundog.solaris.zone import zones
 from sundog.solaris.zone.brands import get_brand

@@ -13,7 +13,7 @@ from lab.site import COORDINATOR, RESTARTS_WITHIN_S, Site, layout
 from source_tree import extract_release
 from sundog.core.ledger import formats
 from sundog.core.messages.effects import VoteState
-from sundog.daemon.vote_store import _HEADER, SLOT_BYTES
+from sundog.daemon._vote_file.vote_store import _HEADER, SLOT_BYTES
 from sundog.net import codec
 from sundog.resource.parts.smf_instances import method_line
 from sundog.solaris.smf import unquote_value

@@ -107,7 +107,7 @@ class Mirror:
     # ---- methods
 
     def refusal(self, permit: Permit) -> Optional[str]:
-        """Return why the import is refused, as resource/parts/pool_stale_check.py decides, or None."""
+        """Return why the import is refused, as resource/parts/_pool/pool_stale_check.py decides, or None."""
         record = pool_devices.from_identities(permit.identities, self.thing)
         if not any(half.is_up for half in self.halves):
             return "no such pool available"

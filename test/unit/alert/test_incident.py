@@ -8,8 +8,8 @@ import pytest
 
 from sundog.cli.main import run
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
-from sundog.daemon import cluster_history
-from sundog.daemon.cluster_history import HistoryRecorder
+from sundog.daemon._history import cluster_history
+from sundog.daemon._history.cluster_history import HistoryRecorder
 from sundog.errors import ConfigProblem
 from sundog.incident import render
 from sundog.incident.correlate import Incident, build_incidents, format_timestamp, parse_timestamp

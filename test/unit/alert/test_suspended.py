@@ -8,7 +8,7 @@ import pytest
 
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.maintenance import CLUSTER, MaintenanceRecord, record_key
-from sundog.daemon.cluster_history import HistoryRecorder
+from sundog.daemon._history.cluster_history import HistoryRecorder
 from sundog.incident import render
 from sundog.incident.correlate import build_incidents
 from sundog.incident.history_files import read_history

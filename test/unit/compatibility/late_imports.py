@@ -59,6 +59,9 @@ def main(old_library, new_library, daemon):
     for name in (daemon, *(f"sundog.resource.{name}" for name in RESOURCE_TYPES)):
         importlib.import_module(name)
     running = loaded_modules()
+    if "sundog.aliases" in running:
+        running["sundog.aliases"].read_table()  # any import that fails makes a daemon keep the table of its release
+        running["sundog.aliases"]._TABLE = f"{new_library}/sundog/aliases.txt"
     for module in running.values():
         if hasattr(module, "__path__"):
             module.__path__[:] = [path.replace(old_library, new_library) for path in module.__path__]

@@ -10,7 +10,8 @@ import pytest
 
 from sundog.control import client
 from sundog.control.rights import Denied, Rights, check_permission
-from sundog.daemon import control_server, user_request_rate_limits
+from sundog.daemon import control_server
+from sundog.daemon._clients import user_request_rate_limits
 from unit.control.fake_daemon import UIDS, coordinator, install_users
 from virtual.three_nodes import run_on_three_nodes
 

@@ -8,12 +8,38 @@ from pathlib import Path
 
 import pytest
 
+from unit.compatibility.mixed_library import Library, RunningDaemon
 from unit.compatibility.releases import COMMITS
 
 pytestmark = pytest.mark.slow
 
 HERE = Path(__file__).parent
 TOP = HERE.parents[2]
+#: Each daemon, and the packages from which it loads modules by their names.
+PLUGINS = {
+    "sundog.daemon.main": [f"sundog.{name}" for name in ("resource", "monitor", "fence", "alert", "daemon.operations")],
+    "sundog.monitord.loop": ["sundog.resource", "sundog.monitor"],
+    "sundog.alertd.main": ["sundog.alert"],
+    "sundog.replicad.main": [],
+    "sundog.failfast.main": [],
+    "sundog.console.app": [],
+}
+#: Gaps in code that no daemon of the latest release can run in that mixture.
+NEVER_REACHED = {
+    # Only `sundog check` reviews a host.
+    "new sundog.config.host_review uses review_as, which the old classes lack",
+    # Only a replica's start method imports the planner.
+    "new sundog.replication.planning.removal uses sundog.replication.planning.record:has_foreign_store, "
+    "which the old module lacks",
+    # Only types call `list_blockers`, and a type that is loaded has loaded the old mount_operations.
+    "new sundog.resource.parts.mount_operations uses describe_holders, which the old classes lack",
+    "new sundog.resource.parts.mount_operations uses sundog.resource.parts.stop_blockers:describe_holders, "
+    "which the old module lacks",
+    # Only the stop of a service needs it, and a daemon with such a resource has loaded the old type.
+    "new sundog.resource.service uses StartContractTracker, which the old classes lack",
+    "new sundog.resource.service uses sundog.solaris.process_contracts:StartContractTracker, "
+    "which the old module lacks",
+}
 
 
 @pytest.fixture(scope="module")
@@ -49,6 +75,22 @@ def test_late_imports_succeed_after_the_upgrade(release, daemon, late_module, li
     )
     assert (done.returncode, done.stderr) == (0, "")
     assert late_module in done.stdout.split()
+
+
+@pytest.fixture(scope="module")
+def latest_daemons(library_of):
+    old = Library(library_of(max(COMMITS)))
+    new = Library(TOP / "lib")
+    return [RunningDaemon(old, new, program, plugins) for program, plugins in PLUGINS.items()]
+
+
+def test_every_mixture_of_old_and_new_modules_fits_together(latest_daemons):
+    assert set().union(*(daemon.find_gaps() for daemon in latest_daemons)) == NEVER_REACHED
+
+
+def test_moved_modules_that_are_imported_late_are_forwarded(latest_daemons, packaged_library):
+    late = set().union(*(daemon.list_late_modules() for daemon in latest_daemons))
+    assert sorted(late - Library(packaged_library).files.keys()) == [], "add these to FORWARDED in pkg/generate"
 
 
 def test_forwarding_modules_are_plain_aliases_for_new_processes(packaged_library):

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 from sundog.config.model import Rules
 from sundog.core.messages import request_codec
-from sundog.daemon import caller_rights
+from sundog.daemon._clients import caller_rights
 from sundog.daemon.control_server import ControlServer
 from sundog.errors import NotPermitted
 from sundog.journal.audit_journal import AuditedJournal

@@ -9,8 +9,8 @@ from types import SimpleNamespace
 from typing import Any, Callable
 
 from sundog.core.messages import request_codec
+from sundog.daemon._clients.log_follower_buffer import MAX_BUFFERED, LogBacklog
 from sundog.daemon.control_server import ControlServer
-from sundog.daemon.log_follower_buffer import MAX_BUFFERED, LogBacklog
 from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.errors import NotPermitted
 from sundog.failfast.server import FailfastState

@@ -8,7 +8,7 @@ import pytest
 from sundog import message_codec
 from sundog.config import size_limits
 from sundog.control import message_transport
-from sundog.daemon.history_store import HistoryStore
+from sundog.daemon._history.history_store import HistoryStore
 from sundog.daemon.offload.child_process import ChildRunner
 from sundog.incident.entry_messages import encode_entry, is_from_earlier_release
 from sundog.incident.entry_parser import parse_entry

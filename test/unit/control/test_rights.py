@@ -17,7 +17,7 @@ from sundog.control.operation_table import COMMAND, MANAGE, OPERATIONS, READ, RO
 from sundog.control.rights import Denied, Rights, check_permission, derive_rights, filter_reply
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.daemon import control_server
-from sundog.daemon._authorisation import check_request
+from sundog.daemon._clients.authorisation import check_request
 from sundog.daemon.operations import operator_actions
 from sundog.resource import parameters
 from sundog.solaris import rbac
@@ -347,7 +347,7 @@ def test_zone_administrator_sees_the_state_of_the_group_but_cannot_operate_it(sh
 
 
 def test_every_change_that_a_group_administrator_may_request_has_been_judged():
-    """A new operation that starts, stops or suspends anything needs an effect in daemon/_authorisation.py."""
+    """A new operation that starts, stops or suspends anything needs an effect in daemon/_clients/authorisation.py."""
     with_effect = "request maintain freeze resource-restart resource-switch"
     harmless = (
         "note monitor-test drill drill-kept drill-abort drill-clear "

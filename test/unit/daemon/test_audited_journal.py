@@ -7,7 +7,7 @@ import pytest
 
 from sundog.cli.main import run
 from sundog.control.rights import ALL_RIGHTS, Rights
-from sundog.daemon.user_request_rate_limits import RateLimited, RateLimiter
+from sundog.daemon._clients.user_request_rate_limits import RateLimited, RateLimiter
 from sundog.incident import journal_entries, journal_order
 from sundog.incident.journal_entries import EntryFilter
 from sundog.journal.audit_journal import AuditedJournal

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from sundog.daemon import boot_identity
+from sundog.daemon._vote_file import boot_identity
 from sundog.errors import ConfigProblem
 
 

@@ -6,7 +6,7 @@ import os
 
 import pytest
 
-from sundog.daemon import disk_space_reserve
+from sundog.daemon._vote_file import disk_space_reserve
 
 
 def contents(folder):

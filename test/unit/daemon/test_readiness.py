@@ -64,7 +64,7 @@ def test_a_check_that_times_out_does_not_pass_and_leaves_the_node_ready(tmp_path
 
 
 def test_a_standby_is_checked_again_as_soon_as_the_group_loses_its_owner(tmp_path, monkeypatch):
-    monkeypatch.setattr("sundog.daemon.standby_readiness.PREFLIGHT_INTERVAL_S", 3600.0)
+    monkeypatch.setattr("sundog.daemon._readiness.standby_readiness.PREFLIGHT_INTERVAL_S", 3600.0)
 
     async def scene(cluster):
         await settle(cluster)

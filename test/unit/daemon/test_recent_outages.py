@@ -6,7 +6,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from sundog.daemon import recent_outages
+from sundog.daemon._history import recent_outages
 from sundog.daemon.operations.history import sum_outages
 from sundog.incident.cluster_clock import ClusterClock
 from sundog.incident.outage_record import find_outages

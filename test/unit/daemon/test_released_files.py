@@ -14,10 +14,10 @@ from sundog.config.load import load
 from sundog.config.model import DiskHolder
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import ONLINE, STARTING
-from sundog.daemon.boot_identity import load_stored_state
+from sundog.daemon._vote_file.boot_identity import load_stored_state
+from sundog.daemon._vote_file.vote_store import VoteStore
 from sundog.daemon.config.bundle_store_and_transfer import BundleStore
 from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
-from sundog.daemon.vote_store import VoteStore
 from sundog.incident import queries
 from sundog.journal.writer import JournalWriter
 from sundog.net.key_files import load_key

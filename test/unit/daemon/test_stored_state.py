@@ -11,8 +11,8 @@ from sundog.core.ledger import incarnation
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.effects import VoteState
 from sundog.core.messages.frames import Block
-from sundog.daemon.boot_identity import load_boot_id, load_stored_state, set_aside_cloned_vote_file
-from sundog.daemon.vote_store import _HEADER, _MAGIC, SLOT_BYTES, StoreFailed, VoteStore, _digest
+from sundog.daemon._vote_file.boot_identity import load_boot_id, load_stored_state, set_aside_cloned_vote_file
+from sundog.daemon._vote_file.vote_store import _HEADER, _MAGIC, SLOT_BYTES, StoreFailed, VoteStore, _digest
 from sundog.errors import ConfigProblem, SundogError
 from sundog.journal.writer import JournalWriter
 from sundog.net.codec import pack
@@ -25,11 +25,11 @@ def test_write_failure_is_reported_with_a_remedy(tmp_path, monkeypatch):
         f"{tmp_path}/gone/ledger: No such file or directory; check 'df -h {tmp_path}/gone' and 'ls -ld {tmp_path}/gone'"
     )
     store = VoteStore(str(tmp_path / "ledger"))
-    monkeypatch.setattr("sundog.daemon.vote_store.os.pwrite", raise_disk_full)
+    monkeypatch.setattr("sundog.daemon._vote_file.vote_store.os.pwrite", raise_disk_full)
     with pytest.raises(StoreFailed, match=f"ledger: No space left on device; check 'df -h {tmp_path}'"):
         store.save(make_record(1))
     store.close()
-    monkeypatch.setattr("sundog.daemon.vote_store.SLOT_BYTES", 100)
+    monkeypatch.setattr("sundog.daemon._vote_file.vote_store.SLOT_BYTES", 100)
     with pytest.raises(StoreFailed, match="fewer groups in one cluster"):
         VoteStore(str(tmp_path / "ledger")).save(make_record(1))
 
@@ -290,8 +290,8 @@ def test_start_on_a_full_disk_releases_reserved_space_and_is_counted(tmp_path, m
     monkeypatch.setattr(
         os, "pwrite", lambda *what: raise_disk_full() if len(list(tmp_path.glob("reserve.*"))) > 2 else pwrite(*what)
     )
-    monkeypatch.setattr("sundog.daemon.boot_identity.write_atomically", raise_disk_full)
-    monkeypatch.setattr("sundog.daemon.disk_space_reserve._PAUSE_S", 0)
+    monkeypatch.setattr("sundog.daemon._vote_file.boot_identity.write_atomically", raise_disk_full)
+    monkeypatch.setattr("sundog.daemon._vote_file.disk_space_reserve._PAUSE_S", 0)
     store = VoteStore(str(tmp_path / "ledger"))
     after = load_stored_state(store, *counts)
     assert after.incarnation > before and not after.distrust and load_record(tmp_path / "ledger") == after

@@ -61,8 +61,8 @@ def test_lost_datalink_is_reported_before_the_next_preflight(tmp_path):
 
 
 def test_restored_datalink_is_reported_before_the_next_preflight(tmp_path, monkeypatch):
-    monkeypatch.setattr("sundog.daemon.standby_readiness.PREFLIGHT_INTERVAL_S", 3600.0)
-    monkeypatch.setattr("sundog.daemon.standby_readiness._FIRST_PREFLIGHT_DELAY_S", 3600.0)
+    monkeypatch.setattr("sundog.daemon._readiness.standby_readiness.PREFLIGHT_INTERVAL_S", 3600.0)
+    monkeypatch.setattr("sundog.daemon._readiness.standby_readiness._FIRST_PREFLIGHT_DELAY_S", 3600.0)
 
     async def scene(cluster: ThreeNodes) -> None:
         two = cluster["n2"]

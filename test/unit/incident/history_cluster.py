@@ -5,8 +5,8 @@ from dataclasses import replace
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
-from sundog.daemon.cluster_history import HistoryRecorder
-from sundog.daemon.history_store import HistoryStore
+from sundog.daemon._history.cluster_history import HistoryRecorder
+from sundog.daemon._history.history_store import HistoryStore
 from sundog.incident import queries
 from sundog.incident.cluster_clock import ClusterClock
 from sundog.incident.entry_fields import check_result_fields

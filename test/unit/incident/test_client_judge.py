@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from sundog.daemon._outage_findings import OutageFindings
-from sundog.daemon._service_meter import ServiceMeter
+from sundog.daemon._downtime.outage_findings import OutageFindings
+from sundog.daemon._downtime.service_meter import ServiceMeter
 from sundog.health import service_state
 from sundog.incident import availability
 from sundog.incident._metered_outages import MeteredOutages

@@ -2,7 +2,7 @@
 
 import pytest
 
-from sundog.daemon.history_store import HistoryStore
+from sundog.daemon._history.history_store import HistoryStore
 from sundog.incident import history_merge, queries
 from unit.incident.long_history import LongHistory
 

@@ -5,9 +5,9 @@ import threading
 from types import SimpleNamespace
 
 from sundog.core.ledger.ledger import Ledger
+from sundog.daemon._history.history_store import HistoryStore
+from sundog.daemon._history_feeds.history_sync import HistorySync
 from sundog.daemon.health_reports.exception_guard import InternalErrors
-from sundog.daemon.history_store import HistoryStore
-from sundog.daemon.history_sync import HistorySync
 from sundog.journal.writer import make_entry
 from sundog.peer_requests import PeerClient
 

@@ -14,8 +14,8 @@ from sundog.alertd import incident_reader
 from sundog.alertd.incident_reader import IncidentReader
 from sundog.alertd.incident_tracker import FLAP_QUIET_S, FLAPS
 from sundog.cli.parts.availability_table import render_availability
-from sundog.daemon import history_checkpoints
-from sundog.daemon.history_store import TOTALS_BUCKET, HistoryStore
+from sundog.daemon._history import history_checkpoints
+from sundog.daemon._history.history_store import TOTALS_BUCKET, HistoryStore
 from sundog.incident import entry_parser, history_merge, queries
 from sundog.incident.availability import DAY_S, read_availability
 from sundog.incident.checkpoint import RECENT, SEALED

@@ -6,7 +6,7 @@ import pytest
 
 from sundog.core.cause import codes
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, Ledger, Member
-from sundog.daemon.cluster_history import describe_changes
+from sundog.daemon._history.cluster_history import describe_changes
 
 
 @pytest.mark.parametrize(

@@ -7,9 +7,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from sundog.daemon import history_store
-from sundog.daemon.history_store import TOTALS_BUCKET
-from sundog.daemon.history_sync import HistorySync
+from sundog.daemon._history import history_store
+from sundog.daemon._history.history_store import TOTALS_BUCKET
+from sundog.daemon._history_feeds.history_sync import HistorySync
 from sundog.incident.availability import DAY_S
 from sundog.incident.checkpoint import RECENT, SEALED
 from sundog.incident.downtime_statistics import read_outages

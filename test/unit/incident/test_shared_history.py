@@ -12,7 +12,7 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.ledger.maintenance import MaintenanceRecord, record_key
-from sundog.daemon import history_store
+from sundog.daemon._history import history_store
 from sundog.incident import history_merge
 from sundog.incident.downtime_statistics import read_outages
 from unit.incident.history_cluster import NAMES, Cluster, Node

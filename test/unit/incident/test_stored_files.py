@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from sundog.cli.main import run
-from sundog.daemon.history_store import HistoryStore
+from sundog.daemon._history.history_store import HistoryStore
 from sundog.incident import queries
 from sundog.incident.downtime_statistics import read_outages
 from sundog.incident.timestamps import format_timestamp

@@ -4,9 +4,9 @@ import asyncio
 from types import SimpleNamespace
 
 from sundog.core.ledger.ledger import Ledger
+from sundog.daemon._history.history_store import HistoryStore
+from sundog.daemon._history_feeds.history_sync import HistorySync
 from sundog.daemon.health_reports.exception_guard import InternalErrors
-from sundog.daemon.history_store import HistoryStore
-from sundog.daemon.history_sync import HistorySync
 
 
 class LoopWithClock:

@@ -8,7 +8,7 @@ import pytest
 
 from sundog import platforms
 from sundog.control.rights import Denied, Rights, check_permission
-from sundog.daemon import caller_rights
+from sundog.daemon._clients import caller_rights
 from sundog.errors import ConfigProblem, SundogError
 from sundog.linux import console_setup
 from sundog.system.run import CommandResult

@@ -16,7 +16,7 @@ from sundog.monitord.health_state import BAD, GOOD, PROBE, SECONDARY, UNKNOWN
 from sundog.monitord.probe import KeepRunner, run_check
 from sundog.resource import exec as exec_
 from sundog.resource import nfs_share, zfs_replica, zpool
-from sundog.resource.parts import pool_keys
+from sundog.resource.parts._pool import pool_keys
 from sundog.solaris.storage import pool_disk_cache
 from sundog.system.run import CommandResult
 

@@ -15,7 +15,8 @@ from sundog.replication import execution
 from sundog.replication.model import Plan, PoolView, PromoteClone, Rename, Tree
 from sundog.replication.zfs import command, dialect, mount_guard
 from sundog.resource import zpool as zpool_type
-from sundog.resource.parts import pool_mounting, replica_pool, stop_blockers
+from sundog.resource.parts import replica_pool, stop_blockers
+from sundog.resource.parts._pool import pool_mounting
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab, pool_disk_cache, zpool
 from sundog.solaris.storage.zfs import ZFS

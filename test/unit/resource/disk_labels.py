@@ -2,7 +2,7 @@
 
 import struct
 
-from sundog.resource.parts import pool_labels
+from sundog.resource.parts._pool import pool_labels
 from sundog.solaris.host import Host
 from sundog.solaris.storage import label_reader
 from sundog.system.run import run

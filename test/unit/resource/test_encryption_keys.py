@@ -10,7 +10,7 @@ from sundog.replication.zfs import _queries, dialect, invocation, solaris_encryp
 from sundog.replication.zfs.command import CommandZfs
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
 from sundog.resource import dataset, zpool
-from sundog.resource.parts import _zone_keys, pool_keys
+from sundog.resource.parts._pool import pool_keys, zone_keys
 from sundog.solaris.host import Host
 from sundog.solaris.storage import encryption_keys
 from sundog.system.run import CommandFailed, run
@@ -243,5 +243,5 @@ def test_owner_warns_of_a_key_file_that_the_next_start_leaves_to_a_zone(
     script.answers[f"{ILLUMOS_KEYS} tank"] = (0, f"tank/a\tavailable\tfile://{tmp_path}/shared\toff\n{zoned}", "")
     script.answers[f"{ILLUMOS_KEYS} tank/z"] = (0, zoned, "")
     here = Host(lambda argv, **options: (run if argv[0] == "/bin/sh" else script)(argv, **options))
-    problems = _zone_keys.find_problems(here.run, top, encryption_keys.list_keys(here.run, top))
+    problems = zone_keys.find_problems(here.run, top, encryption_keys.list_keys(here.run, top))
     assert ["tank/z" in one.what for one in problems] == [True] * is_warned

@@ -12,7 +12,8 @@ from sundog.config.fields import Cidr
 from sundog.kinds import Condition, Permit
 from sundog.resource import floating_ip
 from sundog.resource.floating_ip import TargetZoneName
-from sundog.resource.parts import network_profile_check, zone_address
+from sundog.resource.parts import network_profile_check
+from sundog.resource.parts._zone import zone_address
 from sundog.solaris.net import address_conflicts
 from sundog.support.host import requirements
 from unit.scripted import Script, host

@@ -10,7 +10,7 @@ from sundog.config.load import validate
 from sundog.daemon.groups.host_operations import LocalHostOperations
 from sundog.resource import exec as exec_
 from sundog.resource import parameters, zone, zpool
-from sundog.resource.parts import zone_requirements
+from sundog.resource.parts._zone import zone_requirements
 from sundog.resource.parts.preflight import run_preflight
 from sundog.solaris.storage import comstar
 from sundog.support.host import system_checks

@@ -5,7 +5,7 @@ import pytest
 from sundog.errors import SundogError
 from sundog.kinds import Condition
 from sundog.resource import zone
-from sundog.resource.parts import zone_address
+from sundog.resource.parts._zone import zone_address
 from sundog.solaris.zone import halt_detection, service_control, zones
 from unit.scripted import host
 

@@ -11,7 +11,8 @@ from sundog.config.model import Group, Resource
 from sundog.errors import SundogError
 from sundog.resource import dataset, floating_ip, iscsi_target, nfs_share, service, zpool
 from sundog.resource import exec as exec_type
-from sundog.resource.parts import mount_operations, pool_keys
+from sundog.resource.parts import mount_operations
+from sundog.resource.parts._pool import pool_keys
 from sundog.resource.parts.application import standby
 from sundog.resource.parts.application.facts import ServerListener
 from sundog.resource.parts.application.shell import ServerShell

@@ -3,8 +3,8 @@
 import pytest
 
 from sundog.resource import vnic
-from sundog.resource.parts import zone_requirements
-from sundog.resource.parts.zone_file import ZoneFile, host_paths
+from sundog.resource.parts._zone import zone_requirements
+from sundog.resource.parts._zone.zone_file import ZoneFile, host_paths
 from sundog.solaris.zone.zones import Zone
 from unit.scripted import host
 

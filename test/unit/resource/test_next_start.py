@@ -10,11 +10,11 @@ from sundog.config.model import Group, Resource
 from sundog.kinds import Permit
 from sundog.resource import dataset, nfs_share, zone, zpool
 from sundog.resource import exec as exec_type
-from sundog.resource.parts import _pool_next_start, pool_mounting
-from sundog.resource.parts._blocked_mounts import MARK
 from sundog.resource.parts._hand_back import HandBack
+from sundog.resource.parts._pool import pool_mounting, pool_next_start
+from sundog.resource.parts._pool.blocked_mounts import MARK
+from sundog.resource.parts._zone.zone_file import ZoneFile
 from sundog.resource.parts.preflight import ON_OWNER, GroupCheck, cache_commands, run_check
-from sundog.resource.parts.zone_file import ZoneFile
 from sundog.solaris.host import Host
 from sundog.solaris.storage import pool_disk_cache, shares
 from sundog.solaris.zone import zones
@@ -125,7 +125,7 @@ def owner(tmp_path, monkeypatch):
     monkeypatch.setattr(zone, "CARRIED", str(tmp_path))
     monkeypatch.setattr(zone, "CONFIG_COPIES_DIR", str(tmp_path / "copies"))
     monkeypatch.setattr(zones, "CONFIGURATIONS", str(tmp_path))
-    monkeypatch.setattr(_pool_next_start, "_verified", {})
+    monkeypatch.setattr(pool_next_start, "_verified", {})
     real_stat = os.stat
 
     def stat_as_root(path, **options):

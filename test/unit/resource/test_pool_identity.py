@@ -10,7 +10,7 @@ import pytest
 from sundog.config.fields import PoolName
 from sundog.kinds import Permit
 from sundog.resource import zpool
-from sundog.resource.parts import pool_mounting
+from sundog.resource.parts._pool import pool_mounting
 from sundog.solaris.storage import pool_disk_cache
 from sundog.solaris.storage import shares as sharetab
 from sundog.solaris.storage import zpool as command

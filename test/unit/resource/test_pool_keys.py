@@ -8,7 +8,7 @@ import pytest
 from sundog.config.fields import PoolName
 from sundog.kinds import Permit
 from sundog.resource import zpool
-from sundog.resource.parts import pool_keys, pool_mounting
+from sundog.resource.parts._pool import pool_keys, pool_mounting
 from sundog.system.run import CommandFailed
 from unit.scripted import host
 

@@ -11,7 +11,7 @@ from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.errors import SundogError
 from sundog.kinds import Permit
 from sundog.resource import zpool
-from sundog.resource.parts import pool_device_survey, pool_stale_check
+from sundog.resource.parts._pool import pool_device_survey, pool_stale_check
 from sundog.solaris.storage import label_reader, pool_disk_cache, pool_status
 from sundog.solaris.storage import zpool as command
 from sundog.system.run import CommandFailed

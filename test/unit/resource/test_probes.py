@@ -12,7 +12,7 @@ from sundog.config.fields import Cidr, Command, FileName, Fmri, PoolName, ZoneNa
 from sundog.kinds import RESET, RESTART, Condition, Permit
 from sundog.resource import exec as exec_
 from sundog.resource import floating_ip, service, zone, zpool
-from sundog.resource.parts import pool_mount_check
+from sundog.resource.parts._pool import pool_mount_check
 from sundog.solaris.net import address_conflicts
 from sundog.solaris.storage import pool_disk_cache
 from unit.scripted import contract, host

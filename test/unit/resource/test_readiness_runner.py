@@ -89,7 +89,7 @@ def test_only_the_runner_calls_readiness_hooks():
 def test_the_sources_of_node_findings_have_one_reader():
     pattern = re.compile(r"\.start_problems\(|rollout\.outdated_groups|secrets\.wrong_values")
     readers = [name for name, source in read_sources().items() if pattern.search(source)]
-    assert readers == ["daemon/node_findings.py"]
+    assert readers == ["daemon/_readiness/node_findings.py"]
 
 
 def test_every_code_is_documented():

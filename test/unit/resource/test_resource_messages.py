@@ -8,7 +8,8 @@ from sundog import resource
 from sundog.messages import msg
 from sundog.method_args import build_params
 from sundog.resource import oracle, zpool
-from sundog.resource.parts import exec_shell, mount_operations, pending_update, pidfile, pool_keys
+from sundog.resource.parts import exec_shell, mount_operations, pending_update, pidfile
+from sundog.resource.parts._pool import pool_keys
 from sundog.resource.parts.application.server_log import explain_failure
 from sundog.resource.parts.preflight import run_preflight
 from unit.scripted import host

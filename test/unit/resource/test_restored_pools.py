@@ -4,7 +4,7 @@ import pytest
 
 from sundog.kinds import FIRST_IMPORT, Permit
 from sundog.resource import zpool
-from sundog.resource.parts import first_import_after_restore
+from sundog.resource.parts._pool import first_import_after_restore
 from unit.resource.test_pool_identity import AWAY, NOTHING, OLD, OURS, POOL, import_listing
 from unit.scripted import host
 

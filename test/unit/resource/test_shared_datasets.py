@@ -12,7 +12,8 @@ from sundog.config.load import validate
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, State
 from sundog.resource import nfs_share, parameters
-from sundog.resource.parts import nfs_server, pool_mount_check, pool_mounting, stop_blockers
+from sundog.resource.parts import nfs_server, stop_blockers
+from sundog.resource.parts._pool import pool_mount_check, pool_mounting
 from sundog.resource.parts.share_operations import SharedDirectory
 from sundog.resource.parts.shared_datasets import SharedDataset
 from sundog.solaris.host import Host

@@ -8,7 +8,8 @@ import pytest
 from sundog.config.fields import Cidr, Fmri
 from sundog.resource import exec as exec_type
 from sundog.resource import floating_ip, service, zone, zpool
-from sundog.resource.parts import mount_conflicts, network_profile_check
+from sundog.resource.parts import network_profile_check
+from sundog.resource.parts._pool import mount_conflicts
 from sundog.resource.parts.iscsi import views
 from sundog.solaris import smf
 from sundog.solaris.net import address_conflicts, ipadm

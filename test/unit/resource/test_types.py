@@ -12,8 +12,8 @@ from sundog.config.fields import Cidr, FileName, Fmri, PoolName, ZoneName
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit
 from sundog.resource import floating_ip, service, zone, zpool
-from sundog.resource.parts import zone_file
-from sundog.resource.parts.zone_attach import ZoneNotInstalled
+from sundog.resource.parts._zone import zone_file
+from sundog.resource.parts._zone.zone_attach import ZoneNotInstalled
 from sundog.solaris.storage import label_reader
 from sundog.solaris.storage.zpool import PoolBusy, PoolInUse, PoolSuspended
 from sundog.system.run import CommandFailed

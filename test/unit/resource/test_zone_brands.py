@@ -12,8 +12,8 @@ from sundog.daemon.groups.host_operations import LocalHostOperations
 from sundog.kinds import Permit
 from sundog.resource import exec as exec_
 from sundog.resource import zone
-from sundog.resource.parts import zone_attach, zone_requirements
-from sundog.resource.parts.zone_file import ZoneFile, host_paths
+from sundog.resource.parts._zone import zone_attach, zone_requirements
+from sundog.resource.parts._zone.zone_file import ZoneFile, host_paths
 from sundog.solaris.os_release import is_later
 from sundog.solaris.zone import zones
 from sundog.solaris.zone.zones import ZoneFailed

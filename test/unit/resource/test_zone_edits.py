@@ -14,7 +14,7 @@ from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit
 from sundog.resource import zone
 from sundog.resource.parts._hand_back import HandBack
-from sundog.resource.parts.zone_file import ZoneFile
+from sundog.resource.parts._zone.zone_file import ZoneFile
 from sundog.solaris.host import Host
 from sundog.solaris.zone import zones
 from sundog.system.run import CommandResult

@@ -11,9 +11,9 @@ from sundog.config.validation_errors import ERROR, RISK, WARNING
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit
 from sundog.resource import parameters, vnic, zone
-from sundog.resource.parts import zone_address, zone_file
-from sundog.resource.parts.zone_attach import SHORT_PKG_TIMEOUTS
-from sundog.resource.parts.zone_file import ZoneFile
+from sundog.resource.parts._zone import zone_address, zone_file
+from sundog.resource.parts._zone.zone_attach import SHORT_PKG_TIMEOUTS
+from sundog.resource.parts._zone.zone_file import ZoneFile
 from sundog.solaris.zone import zones
 from unit.scripted import host
 from unit.two_nodes import TWO

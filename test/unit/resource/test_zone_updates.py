@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from sundog.errors import SundogError
-from sundog.resource.parts import _zone_update, zone_requirements
+from sundog.resource.parts._zone import zone_requirements, zone_update
 from sundog.solaris.zone import _package_data, root_datasets
 from sundog.system.run import CommandResult
 from unit.scripted import host
@@ -62,7 +62,7 @@ class Commands:
 @pytest.fixture
 def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(_package_data, "HOST_ROOT", str(tmp_path / "host"))
-    monkeypatch.setattr(_zone_update, "DOWNLOADS_DIR", str(tmp_path / "downloads"))
+    monkeypatch.setattr(zone_update, "DOWNLOADS_DIR", str(tmp_path / "downloads"))
     monkeypatch.setattr(root_datasets, "find_datasets", lambda run, path: ("tank/web1", "tank/web1/ROOT/zbe"))
     write_catalog(tmp_path / "host", NEW)
     write_catalog(tmp_path / "web1/root", OLD)
@@ -71,13 +71,13 @@ def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def restart(path: Path, run: Commands) -> None:
-    assert _zone_update.download(Commands(), "web1", str(path))
-    _zone_update.apply_download(run, "web1", str(path))
+    assert zone_update.download(Commands(), "web1", str(path))
+    zone_update.apply_download(run, "web1", str(path))
 
 
 def test_pkg_never_gets_the_image_of_a_running_zone(path: Path) -> None:
     run = Commands()
-    assert _zone_update.download(run, "web1", str(path))
+    assert zone_update.download(run, "web1", str(path))
     assert run.having(f"pkg:/SUNWcs@{NEW}") and not run.having(str(path))
 
 
@@ -133,14 +133,14 @@ def test_a_link_in_place_of_the_package_data_is_not_followed(path: Path) -> None
     (path / "root/var").symlink_to(path.parent / "host/var")
     assert _package_data.read_core_versions(str(path / "root")) == {}
     with pytest.raises(SundogError):
-        _zone_update.download(Commands(), "web1", str(path))
+        zone_update.download(Commands(), "web1", str(path))
 
 
 def test_the_copy_is_limited(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(_package_data, "MAX_COPY_BYTES", 10)
     with pytest.raises(SundogError):
-        _zone_update.download(Commands(), "web1", str(path))
-    assert not os.listdir(_zone_update.DOWNLOADS_DIR)
+        zone_update.download(Commands(), "web1", str(path))
+    assert not os.listdir(zone_update.DOWNLOADS_DIR)
 
 
 @pytest.mark.parametrize("link", ["etc", "var/pkg/publisher/omnios"])
@@ -150,40 +150,40 @@ def test_a_zone_with_a_link_to_the_host_is_not_updated(path: Path, link: str) ->
     restart(path, run)
     assert not run.lines
     with pytest.raises(SundogError, match=link):
-        _zone_update.finish("web1")
+        zone_update.finish("web1")
 
 
 def test_a_start_runs_no_command_without_a_recent_download(path: Path) -> None:
     with pytest.raises(SundogError):
-        _zone_update.download(Commands("refresh"), "web1", str(path))
+        zone_update.download(Commands("refresh"), "web1", str(path))
     run = Commands()
-    _zone_update.undo_unfinished(run, str(path))
-    _zone_update.apply_download(run, "web1", str(path))
-    _zone_update.download(Commands(), "web1", str(path))
-    os.utime(f"{_zone_update.DOWNLOADS_DIR}/web1/ready", (0, 0))
-    _zone_update.apply_download(run, "web1", str(path))
+    zone_update.undo_unfinished(run, str(path))
+    zone_update.apply_download(run, "web1", str(path))
+    zone_update.download(Commands(), "web1", str(path))
+    os.utime(f"{zone_update.DOWNLOADS_DIR}/web1/ready", (0, 0))
+    zone_update.apply_download(run, "web1", str(path))
     assert not run.lines
     with pytest.raises(SundogError):
-        _zone_update.finish("web1")
+        zone_update.finish("web1")
 
 
 def test_a_failed_update_is_rolled_back_and_not_repeated(path: Path) -> None:
     run = Commands("update")
     restart(path, run)
-    _zone_update.undo_unfinished(run, str(path))
-    _zone_update.apply_download(run, "web1", str(path))
+    zone_update.undo_unfinished(run, str(path))
+    zone_update.apply_download(run, "web1", str(path))
     assert len(run.having(" update ")) == 1
     snapshot = run.having("zfs snapshot")[0].split()[-1]
     assert run.having("zfs rollback") == [f"/usr/sbin/zfs rollback {snapshot}"]
     with pytest.raises(SundogError, match="the reason"):
-        _zone_update.finish("web1")
+        zone_update.finish("web1")
 
 
 @pytest.mark.parametrize("failing", ["", "snapshot", "destroy"])
 def test_no_later_start_returns_to_a_snapshot_that_remains(path: Path, failing: str) -> None:
     run = Commands(failing)
     restart(path, run)
-    _zone_update.undo_unfinished(run, str(path))
+    zone_update.undo_unfinished(run, str(path))
     assert not run.having("rollback")
     assert bool(run.having(" update ")) == (failing != "snapshot")
 
@@ -203,7 +203,7 @@ def test_a_later_snapshot_of_the_operator_is_kept_and_named(path: Path, later: s
     restart(path, run)
     assert not run.having("zfs rollback") and not run.having("zfs destroy")
     with pytest.raises(SundogError, match=later):
-        _zone_update.finish("web1")
+        zone_update.finish("web1")
 
 
 def test_a_later_round_of_a_replica_gives_way(path: Path) -> None:
@@ -223,7 +223,7 @@ def interrupt_update_of_050(path: Path, snapshot_time: int) -> Commands:
 @pytest.mark.parametrize("snapshot_time, actions", [(5000, ["rollback", "destroy"]), (2, []), (5002, [])])
 def test_a_marker_of_050_stands_only_for_the_snapshot_just_before_it(path: Path, snapshot_time, actions) -> None:
     run = interrupt_update_of_050(path, snapshot_time)
-    _zone_update.undo_unfinished(run, str(path))
+    zone_update.undo_unfinished(run, str(path))
     assert run.having("@") == [f"/usr/sbin/zfs {action} {ROOT}@{OLD_NAME}" for action in actions]
     assert os.listdir(path) == ["root"]
 
@@ -232,7 +232,7 @@ def test_a_zone_that_has_booted_since_an_interrupted_update_is_not_rolled_back(p
     run = interrupt_update_of_050(path, 5000)
     (path / "root/var/adm").mkdir()
     (path / "root/var/adm/utmpx").touch()
-    _zone_update.undo_unfinished(run, str(path))
+    zone_update.undo_unfinished(run, str(path))
     assert run.having("destroy") and not run.having("rollback")
 
 

@@ -8,7 +8,7 @@ from sundog import alert, runtime
 from sundog.cli import explain
 from sundog.core.group.service_verdict import CheckEvidence
 from sundog.core.messages.service_assessment import ServiceAssessment
-from sundog.daemon.history_store import HistoryStore
+from sundog.daemon._history.history_store import HistoryStore
 from sundog.daemon.service_verdicts import ServiceVerdicts
 from sundog.health import group_problems, service_state
 from virtual import threads

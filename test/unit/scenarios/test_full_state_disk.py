@@ -6,7 +6,7 @@ import os
 
 import pytest
 
-from sundog.daemon import history_index
+from sundog.daemon._history import history_index
 from sundog.journal.writer import JournalWriter
 from unit.scenarios.test_outage_alerts import await_mail, run_with_alerts
 

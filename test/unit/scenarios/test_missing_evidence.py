@@ -2,7 +2,7 @@
 
 import pytest
 
-from sundog.daemon.history_sync import HistorySync
+from sundog.daemon._history_feeds.history_sync import HistorySync
 from sundog.errors import SundogError
 from sundog.monitord.health_state import BAD, GOOD, ProbeResult
 from unit.scenarios.test_apply_rollback import MONITOR, NODES

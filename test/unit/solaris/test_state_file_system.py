@@ -6,7 +6,7 @@ from itertools import count
 
 import pytest
 
-from sundog.daemon.boot_identity import set_aside_cloned_vote_file
+from sundog.daemon._vote_file.boot_identity import set_aside_cloned_vote_file
 from sundog.errors import SundogError
 from sundog.solaris.storage import _state_file_system as state
 from sundog.system.run import CommandResult

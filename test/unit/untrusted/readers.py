@@ -30,7 +30,8 @@ from sundog.monitor import command as command_monitor
 from sundog.monitor.parts import zone_shell
 from sundog.resource import apache, mysql, nginx, ocf, postgresql
 from sundog.resource import exec as exec_type
-from sundog.resource.parts import exec_program_checks, pidfile, zone_address
+from sundog.resource.parts import exec_program_checks, pidfile
+from sundog.resource.parts._zone import zone_address
 from sundog.resource.parts.application import _inputs, discovery, log_rotation, processes, server_log
 from sundog.resource.parts.application._configuration import read_for_start
 from sundog.resource.parts.application._path_access import PathInspector

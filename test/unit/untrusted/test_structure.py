@@ -26,19 +26,19 @@ resource/nfs_share.py:_list_restored
 resource/parts/exec_environment.py:complete_variables
 resource/parts/exec_environment.py:read_placeholder_pid
 resource/parts/exec_environment.py:read_zone_id
-resource/parts/first_import_after_restore.py:pending_pools
+resource/parts/_pool/first_import_after_restore.py:pending_pools
 resource/parts/iscsi/access.py:secret_problems             the operator's secret
 resource/parts/iscsi/run_state.py:load
 resource/parts/pending_update.py:_execute_if_pending
 resource/parts/pending_update.py:read_reason
 resource/parts/pending_update.py:remove
 resource/parts/pending_update.py:set_reason
-resource/parts/pool_mount_check.py:_load_expected
-resource/parts/_guest_files.py:_read_checksum            named in the zone's file, and read by the brand as root
-resource/parts/_mount_record.py:list_expected
+resource/parts/_pool/pool_mount_check.py:_load_expected
+resource/parts/_zone/guest_files.py:_read_checksum            named in the zone's file, and read by the brand as root
+resource/parts/_pool/mount_record.py:list_expected
 resource/parts/smb_server_state.py:load_start_time
 resource/parts/tsig_key.py:_read_text                      the operator's secret
-resource/parts/zone_file.py:read_text
+resource/parts/_zone/zone_file.py:read_text
 resource/zone.py:ensure_file_with_text
 scripts/shell_line.py:_update_copy
 solaris/zone/zones.py:read_config_xml
@@ -63,7 +63,7 @@ monitor/parts/sql/worker.py
 monitor/parts/zone_shell.py
 resource/parts/application/shell.py
 resource/parts/ocf/agent.py
-resource/parts/zone_address.py
+resource/parts/_zone/zone_address.py
 solaris/zone/service_control.py
 solaris/zone/services.py
 support/host/command_checks.py

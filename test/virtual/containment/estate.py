@@ -25,7 +25,7 @@ _WORKS_S = 120.0
 #: Routine work that no test here is about, and that takes most of the processor time.
 _SLOW_INTERVALS = {
     "sundog.daemon.health_reports.exchange._ASSESS_INTERVAL_S": 10.0,
-    "sundog.daemon.standby_readiness._REPORT_INTERVAL_S": 10.0,
+    "sundog.daemon._readiness.standby_readiness._REPORT_INTERVAL_S": 10.0,
     "sundog.daemon.strays.local_scan.TICK_S": 10.0,
     "sundog.monitord.loop.TICK_S": 4.0,
     "sundog.monitord.loop.KEEPALIVE_INTERVAL_S": 4.0,

@@ -45,10 +45,10 @@ _RETURN_S = 60.0
 #: has this `timing.timeout`, these intervals, fewer checks and no alerts. Recovery keeps its limits and pauses.
 _SLOW_TIMEOUT_S = 60.0
 _SLOW_INTERVALS = {
-    "sundog.daemon._owner_readiness._POLL_S": 30.0,
+    "sundog.daemon._readiness.owner_readiness._POLL_S": 30.0,
     "sundog.daemon.drills.controller.CHECK_INTERVAL_S": 600.0,
     "sundog.daemon.health_reports.disk_space.CHECK_INTERVAL_S": 600.0,
-    "sundog.daemon.history_sync._IDLE_INTERVAL_S": 600.0,
+    "sundog.daemon._history_feeds.history_sync._IDLE_INTERVAL_S": 600.0,
     "sundog.daemon.protection.host_health.CHECKS_PER_PERIOD": 0.1,
     "sundog.daemon.scsi_reservations.CHECK_INTERVAL_S": 600.0,
     "sundog.daemon.config.secret_replication._OFFER_INTERVAL_S": 600.0,
@@ -61,8 +61,8 @@ _SLOW_INTERVALS = {
     "sundog.daemon.health_reports.exchange._ASSESS_INTERVAL_S": 30.0,
     "sundog.daemon.health_reports.exchange.REFRESH_S": 120.0,
     "sundog.daemon.health_reports.aggregator.REPORT_LIFETIME_S": 420.0,
-    "sundog.daemon.standby_readiness.PREFLIGHT_INTERVAL_S": 120.0,
-    "sundog.daemon.standby_readiness._REPORT_INTERVAL_S": 20.0,
+    "sundog.daemon._readiness.standby_readiness.PREFLIGHT_INTERVAL_S": 120.0,
+    "sundog.daemon._readiness.standby_readiness._REPORT_INTERVAL_S": 20.0,
     "sundog.daemon.strays.local_scan.TICK_S": 30.0,
     "sundog.daemon.monitors.monitord_liveness.SILENT_AFTER_S": 150.0,
     "sundog.monitord.loop.KEEPALIVE_INTERVAL_S": 30.0,

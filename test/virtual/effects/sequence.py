@@ -24,7 +24,7 @@ _EPISODES_PER_RUN = 2
 #: Routine work that decides no start or stop.
 _SLOW_INTERVALS = {
     "sundog.daemon.health_reports.exchange._ASSESS_INTERVAL_S": 10.0,
-    "sundog.daemon.history_sync._IDLE_INTERVAL_S": 600.0,
+    "sundog.daemon._history_feeds.history_sync._IDLE_INTERVAL_S": 600.0,
     "sundog.daemon.protection.host_health.CHECKS_PER_PERIOD": 0.1,
     "sundog.daemon.reachability.network_watch.ROUND_INTERVAL_S": 30.0,
     "sundog.monitord.loop.KEEPALIVE_INTERVAL_S": 4.0,

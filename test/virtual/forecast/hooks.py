@@ -7,7 +7,8 @@ from unittest.mock import patch
 from sundog import resource
 from sundog.errors import SundogError
 from sundog.kinds import Problem
-from sundog.resource.parts import _unmanaged_zones, preflight
+from sundog.resource.parts import preflight
+from sundog.resource.parts._zone import unmanaged_zones
 
 _COMMAND_TIMEOUT_S = 1.0
 
@@ -44,6 +45,6 @@ def replace_hooks():
     }
     with (
         patch.object(preflight, "resource", SimpleNamespace(**{**vars(resource), **models})),
-        patch.object(_unmanaged_zones, "has_storage", return_value=False),  # a virtual host has no zoneadm
+        patch.object(unmanaged_zones, "has_storage", return_value=False),  # a virtual host has no zoneadm
     ):
         yield

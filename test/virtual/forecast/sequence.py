@@ -14,7 +14,7 @@ from virtual.forecast.outputs import GROUPS
 from virtual.forecast.shapes import SHAPES, create_cluster
 
 _SHORTER_WAITS = {
-    "sundog.daemon.standby_readiness.PREFLIGHT_INTERVAL_S": 5.0,
+    "sundog.daemon._readiness.standby_readiness.PREFLIGHT_INTERVAL_S": 5.0,
     "sundog.daemon.config_changes.node_checks.CHECK_TIMEOUT_S": 10.0,
     "sundog.core.lead.failback._STABLE_TIMEOUTS": 1,
 }

@@ -19,6 +19,7 @@ from sundog.core.group.readiness import Finding
 from sundog.core.lead import cluster_stop
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.core.recovery.local import transitive_dependencies
+from sundog.daemon._readiness.node_findings import find_lost_secrets
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.config_changes._second_copies import list_second_copies
@@ -26,7 +27,6 @@ from sundog.daemon.config_changes.impact import changed_resources, owner
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.state_machine_types import with_dependents
-from sundog.daemon.node_findings import find_lost_secrets
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError

@@ -14,11 +14,11 @@ from sundog.core.group import readiness
 from sundog.core.group.readiness import Finding
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.placement.survivor_forecast import ClusterCondition, find_fence_obstacle
+from sundog.daemon._readiness.node_findings import list_fence_tests
+from sundog.daemon._readiness.standby_readiness import Readiness, ReadinessContext
 from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.config_changes.node_checks import CHECK_TIMEOUT_S, NodeCheckContext, limit_check_time
 from sundog.daemon.fencing import Fencer
-from sundog.daemon.node_findings import list_fence_tests
-from sundog.daemon.standby_readiness import Readiness, ReadinessContext
 from sundog.errors import SundogError
 from sundog.health.redundancy import collect_fence_errors
 from sundog.messages import join, msg

@@ -18,7 +18,7 @@ from sundog.daemon.groups.progress import describe_exclusive
 from sundog.daemon.tasks import SharedCheck, in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.messages import msg
-from sundog.resource.parts.pool_device_survey import DeviceSurvey, PoolSurveyor, survey_pools
+from sundog.resource.parts._pool.pool_device_survey import DeviceSurvey, PoolSurveyor, survey_pools
 from sundog.system import host_speed
 from sundog.system.async_wait import wait_for
 from sundog.system.run import Run

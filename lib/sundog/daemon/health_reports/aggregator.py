@@ -14,8 +14,8 @@ from sundog.control.replies.status import ClusterHealth, HealthProblem, NodeRepo
 from sundog.core.cause.codes import CHECK_INCONCLUSIVE, CHECK_PENDING, NODE_REBOOTED, PART_SUSPENDED
 from sundog.core.ledger.incarnation import first_start_of_boot
 from sundog.core.ledger.ledger import GroupEntry
-from sundog.daemon._service_meter import find_proof_lag_s
-from sundog.daemon.cluster_history import HistoryRecorder
+from sundog.daemon._downtime.service_meter import find_proof_lag_s
+from sundog.daemon._history.cluster_history import HistoryRecorder
 from sundog.daemon.config.unit_setup_failures import LayoutReports
 from sundog.daemon.health_reports.exception_guard import HEALTH, InternalErrors
 from sundog.daemon.health_reports.groups_without_standby_cache import StandbySearch

@@ -16,6 +16,7 @@ from sundog.core.lead.abandoned_takeover import record_abandoned
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import ONLINE
 from sundog.core.vote import voters
+from sundog.daemon._readiness.node_findings import HostFindingsContext, list_fence_tests, list_host_findings
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.drills.controller import DrillController
 from sundog.daemon.fencing import Fencer
@@ -25,7 +26,6 @@ from sundog.daemon.health_reports import disk_space
 from sundog.daemon.health_reports._lossy_links import find_lossy_link_problems
 from sundog.daemon.health_reports.pool_data_errors import DataErrorMonitor
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
-from sundog.daemon.node_findings import HostFindingsContext, list_fence_tests, list_host_findings
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.quorum.pinger import Pinger

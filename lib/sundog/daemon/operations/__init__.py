@@ -15,10 +15,10 @@ from sundog.control.client import MAX_COMMENT_LENGTH
 from sundog.control.message_transport import encode_document, encode_with_ids
 from sundog.control.operation_table import BadRequest
 from sundog.control.rights import Rights, filter_reply
-from sundog.daemon.caller_rights import Caller, CallerDirectory
+from sundog.daemon._clients.caller_rights import Caller, CallerDirectory
+from sundog.daemon._clients.control_backend import ControlBackend
 from sundog.daemon.components import Daemon
 from sundog.daemon.config_changes.version_list_sync import ChangeOrigin
-from sundog.daemon.control_backend import ControlBackend
 from sundog.journal.writer import JournalWriter
 from sundog.json_types import Answer as Answer
 from sundog.messages import msg

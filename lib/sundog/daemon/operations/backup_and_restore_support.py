@@ -1,5 +1,5 @@
 """The coordinator's part in backups, and in accepting the pools of a restored cluster
-(resource/parts/first_import_after_restore.py).
+(resource/parts/_pool/first_import_after_restore.py).
 """
 
 from functools import partial
@@ -8,7 +8,7 @@ from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.messages import msg, strerror
-from sundog.resource.parts import first_import_after_restore
+from sundog.resource.parts._pool import first_import_after_restore
 
 
 async def log_backup(call: ClientCall, file: str, by: str) -> Answer:

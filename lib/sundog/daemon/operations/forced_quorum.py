@@ -19,7 +19,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
 from sundog.core.messages import events
 from sundog.core.placement import manual_standbys
 from sundog.core.vote import voters
-from sundog.daemon._takeover_record import record_takeover
+from sundog.daemon._history.takeover_record import record_takeover
 from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.request_labels import describe_request

@@ -21,13 +21,13 @@ from sundog.core.ledger.ledger import NEW_ENTRY
 from sundog.core.messages.requests import MoveVotes, OnlineGroups
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.vote import site_votes
-from sundog.daemon._takeover_record import record_takeover
+from sundog.daemon._history.takeover_record import record_takeover
+from sundog.daemon._readiness.standby_readiness import summarize_findings
 from sundog.daemon.components import Daemon
 from sundog.daemon.config_changes import group_request_preview, node_checks
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.replication.translation import copies_for_core
 from sundog.daemon.request_labels import describe_request
-from sundog.daemon.standby_readiness import summarize_findings
 from sundog.daemon.status.forecast_inputs import query_conditions
 from sundog.daemon.timestamps.service_times import format_utc
 from sundog.errors import NotPermitted, SundogError

@@ -5,7 +5,7 @@ from contextlib import nullcontext
 from typing import Any, Mapping, Optional
 
 from sundog.control.replies.status import ClusterStatus
-from sundog.daemon.log_follower_buffer import LogBacklog
+from sundog.daemon._clients.log_follower_buffer import LogBacklog
 from sundog.daemon.operations import Answer, ClientCall, SharedCall
 
 

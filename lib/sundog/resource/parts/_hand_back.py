@@ -15,8 +15,8 @@ from sundog.config.model import Cluster, Group, Resource
 from sundog.config.sections import scsi_fencing
 from sundog.errors import SundogError
 from sundog.messages import msg
-from sundog.resource.parts import manual_zonecfg_edits, zone_address, zone_file, zone_vnic_cleanup
-from sundog.resource.parts._unmanaged_zones import list_unmanaged
+from sundog.resource.parts._zone import manual_zonecfg_edits, zone_address, zone_file, zone_vnic_cleanup
+from sundog.resource.parts._zone.unmanaged_zones import list_unmanaged
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.storage import zpool

@@ -66,7 +66,7 @@ def _list_failed_services(result: object) -> Iterator[str]:
 
 def _has_smf(zone_text: str) -> bool:
     # Only a zone has such a file, and its type has loaded these modules.
-    from sundog.resource.parts import zone_file
+    from sundog.resource.parts._zone import zone_file
     from sundog.solaris.zone.brands import get_brand
 
     return get_brand(zone_file.global_properties(zone_text).get("brand", "")).smf

@@ -9,8 +9,8 @@ from sundog.config.model import Group, Resource
 from sundog.core.group.readiness import WARNING, Finding
 from sundog.messages import msg
 from sundog.resource.parts import group_surroundings
-from sundog.resource.parts._blocked_mounts import find_holder
-from sundog.resource.parts.zone_file import ZoneFile
+from sundog.resource.parts._pool.blocked_mounts import find_holder
+from sundog.resource.parts._zone.zone_file import ZoneFile
 from sundog.solaris.storage import mnttab, zfs
 from sundog.solaris.storage.path_sets import PathSet, list_enclosing
 from sundog.system.run import Run

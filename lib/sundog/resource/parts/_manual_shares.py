@@ -6,7 +6,7 @@ from sundog.config.model import Group
 from sundog.core.group.readiness import WARNING, Finding
 from sundog.messages import msg
 from sundog.resource import trait
-from sundog.resource.parts._blocked_mounts import find_holder
+from sundog.resource.parts._pool.blocked_mounts import find_holder
 from sundog.resource.parts.name_lists import abbreviate_names
 from sundog.solaris.os_release import is_solaris
 from sundog.solaris.storage import mnttab, shares, zfs

@@ -1,6 +1,6 @@
 """The runner of readiness checks: calls the hooks of resource types, and converts their results to findings.
 
-The checks change nothing but the marks of _blocked_mounts.py. Callers differ only in the hooks that they select.
+The checks change nothing but the marks of _pool/blocked_mounts.py. Callers differ only in the hooks that they select.
 """
 
 import contextlib
@@ -101,7 +101,7 @@ def run_check(host: Host, check: GroupCheck, files: Mapping[str, str] = {}) -> l
 
 def _check_owner(host: Host, check: GroupCheck, files: Mapping[str, str]) -> list[Finding]:
     """Check a running group for its next start. A finding is a warning, or says that a check had no result."""
-    from sundog.resource.parts import _unmanaged_zones
+    from sundog.resource.parts._zone import unmanaged_zones
 
     group = check.group
     try:
@@ -111,10 +111,10 @@ def _check_owner(host: Host, check: GroupCheck, files: Mapping[str, str]) -> lis
             if find_loss is not None and (loss := find_loss(host, config.params)):
                 return [readiness.not_checked(loss)]
         findings = _call_hooks(host, check._replace(only=_omit_in_halted_zones(host, check.resources)), files)
-        if _unmanaged_zones.has_storage(group) and platforms.current() is not platforms.LINUX:
+        if unmanaged_zones.has_storage(group) and platforms.current() is not platforms.LINUX:
             from sundog.resource.parts import _manual_mounts, _manual_shares
 
-            findings += _unmanaged_zones.find_unmanaged(host.run, group, check.all_groups)
+            findings += unmanaged_zones.find_unmanaged(host.run, group, check.all_groups)
             findings += _manual_mounts.find_manual_mounts(host.run, group, check.all_groups, files)
             findings += _manual_shares.find_manual_shares(host.run, group, check.all_groups)
     except Exception as error:  # noqa: BLE001 (as below)

@@ -14,7 +14,8 @@ from sundog.kinds import Problem
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
 from sundog.replication.store import store_name
-from sundog.resource.parts import mount_conflicts, pool_mounting, stop_blockers
+from sundog.resource.parts import stop_blockers
+from sundog.resource.parts._pool import mount_conflicts, pool_mounting
 from sundog.resource.parts.name_lists import abbreviate_names
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs, zpool

@@ -36,7 +36,7 @@ UMOUNT = "/usr/sbin/umount"
 RESERVATION = "64m"
 #: In the old directory: the name of the new file system. The mount hides this file.
 MARKER = "moving-to"
-#: Identifies the file system for which the vote file is valid (daemon/boot_identity.py).
+#: Identifies the file system for which the vote file is valid (daemon/_vote_file/boot_identity.py).
 PLACE = "place"
 #: Set when the file system is created. The marker alone may be left of an attempt that has created nothing.
 PROPERTY = "sundog:state"

@@ -6,7 +6,7 @@ from sundog.drill import zone_copy
 from sundog.kinds import Permit
 from sundog.messages import msg
 from sundog.replication.zfs._queries import query_zfs
-from sundog.resource.parts.zone_attach import ATTACH_TIMEOUT_S, attach_zone, has_files
+from sundog.resource.parts._zone.zone_attach import ATTACH_TIMEOUT_S, attach_zone, has_files
 from sundog.solaris.storage.dataset_trees import is_in_tree
 from sundog.solaris.zone import zones
 from sundog.solaris.zone.brands import get_brand

@@ -5,7 +5,7 @@ import subprocess
 import pytest
 
 from sundog.console.builder.wizards.add_group import plan_group
-from sundog.resource.parts._zone_addresses import list_numeric
+from sundog.resource.parts._zone.zone_addresses import list_numeric
 from unit.console.builder.inventories import BASE, ZONE_CONFIG, pool, shop_inventory, zone
 
 MAIN = "cluster.yaml"

@@ -3,7 +3,7 @@
 import pytest
 
 from sundog.config._zone_file_meaning import has_same_meaning
-from sundog.resource.parts._zone_addresses import list_numeric
+from sundog.resource.parts._zone.zone_addresses import list_numeric
 from unit.console.builder.test_running_zone import EXCLUSIVE, codes, plan, resource, running
 from unit.console.builder.test_several_zones import load
 

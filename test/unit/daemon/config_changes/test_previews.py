@@ -10,10 +10,10 @@ from sundog.cli.parts.dry_run import format_preview
 from sundog.config.diff import diff
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.placement.forecast import stable_ledger
+from sundog.daemon._readiness.node_findings import list_fence_tests
 from sundog.daemon.config_changes import group_request_preview
 from sundog.daemon.config_changes.impact import forecast_impacts
 from sundog.daemon.config_changes.plan import make_plan
-from sundog.daemon.node_findings import list_fence_tests
 from sundog.errors import ConfigProblem
 from sundog.health.redundancy import collect_fence_errors
 from unit.daemon.config_changes.test_impact import OLD, cluster

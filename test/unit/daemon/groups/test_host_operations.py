@@ -160,7 +160,9 @@ def test_cancelled_preflight_kills_its_command_and_starts_no_other(monkeypatch: 
 
 
 def test_failed_pool_listing_is_no_proof_that_the_disks_are_fenced(monkeypatch) -> None:
-    monkeypatch.setattr("sundog.resource.parts.pool_labels.can_replace_listing", lambda *_: True)  # as with multihost
+    monkeypatch.setattr(
+        "sundog.resource.parts._pool.pool_labels.can_replace_listing", lambda *_: True
+    )  # as with multihost
     host, cluster = host_with(Resource("data", "zpool", (), zpool.Params(PoolName("tank"))))
     host._check_host, _ = scripted.host(
         zpool_list=(1, "", "no such pool\n"), zpool_import=(-9, "", ""), hostid=(0, "0abc\n", "")

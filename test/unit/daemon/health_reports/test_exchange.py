@@ -5,10 +5,10 @@ import json
 
 import pytest
 
-from sundog.daemon.cluster_history import HistoryRecorder
+from sundog.daemon._history.cluster_history import HistoryRecorder
+from sundog.daemon._history.history_store import HistoryStore
 from sundog.daemon.groups import progress
 from sundog.daemon.health_reports import aggregator, disk_space, exchange, local_report
-from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.monitors import monitord_liveness
 from sundog.daemon.protection.failfast_settings import FAILFAST_TIMEOUT_S
 from sundog.health import assessment, core_evidence

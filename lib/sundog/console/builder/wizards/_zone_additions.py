@@ -15,7 +15,7 @@ from sundog.config.yaml_editor import Change
 from sundog.console.builder.wizards import _zone_names, zone_checks, zone_storage
 from sundog.console.builder.wizards.findings import Findings
 from sundog.console.builder.wizards.offers import Offers, ZoneOffer
-from sundog.resource.parts._zone_addresses import list_numeric
+from sundog.resource.parts._zone.zone_addresses import list_numeric
 from sundog.solaris.storage.dataset_trees import is_in_tree
 from sundog.solaris.zone.brands import get_brand
 

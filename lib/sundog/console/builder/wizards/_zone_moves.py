@@ -4,7 +4,7 @@ import re
 import shlex
 from typing import Iterable, Iterator, Mapping, Sequence
 
-from sundog.resource.parts import zone_file
+from sundog.resource.parts._zone import zone_file
 from sundog.solaris.storage.dataset_trees import is_in_tree
 from sundog.solaris.zone.brands import get_brand
 

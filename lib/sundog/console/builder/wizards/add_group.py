@@ -23,7 +23,7 @@ from sundog.errors import ConfigProblem
 from sundog.messages import msg
 from sundog.platforms import SOLARIS
 from sundog.resource import parameters
-from sundog.resource.parts._zone_addresses import list_written
+from sundog.resource.parts._zone.zone_addresses import list_written
 
 #: Stands in for a name that is refused, so that the other answers are still validated.
 _STAND_IN = "unnamed-group-of-the-wizard"

@@ -11,8 +11,8 @@ from sundog.console.builder.wizards.findings import Findings, split_list
 from sundog.console.builder.wizards.offers import NetworkOffer, Offers, ZoneOffer
 from sundog.console.builder.wizards.typed_text import read_answer
 from sundog.platforms import PLATFORMS
-from sundog.resource.parts import _zone_addresses, zone_file
-from sundog.resource.parts.zone_file import ZoneFile
+from sundog.resource.parts._zone import zone_addresses, zone_file
+from sundog.resource.parts._zone.zone_file import ZoneFile
 
 KINDS = ("zone", "database", "files", "script", "service")
 #: For each kind, a resource type without which the platform cannot run it.
@@ -250,7 +250,7 @@ class GroupAnswers:
     def _ask_for_address(self) -> None:
         if not self.offers.has_type("floating-ip"):
             return
-        self.zone_addresses = _zone_addresses.list_written(self.zone_config)
+        self.zone_addresses = zone_addresses.list_written(self.zone_config)
         names = [text for text in self.zone_addresses if Address.objection(text.partition("/")[0])]
         for name in names:
             self.findings.warn("zone", "host-name", host=name.partition("/")[0])

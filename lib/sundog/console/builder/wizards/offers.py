@@ -12,7 +12,7 @@ from sundog.control.replies.inventory import HostInventory, HostPool, HostZone
 from sundog.core.cause import legacy
 from sundog.platforms import SOLARIS
 from sundog.resource import trait
-from sundog.resource.parts import zone_file
+from sundog.resource.parts._zone import zone_file
 from sundog.solaris import smf
 from sundog.solaris.storage.zpool import WORKING_STATES
 

@@ -7,7 +7,7 @@ from sundog.console.builder.wizards import _zone_moves, zone_storage
 from sundog.console.builder.wizards.findings import Findings
 from sundog.console.builder.wizards.offers import Offers, ZoneOffer
 from sundog.console.builder.wizards.zone_storage import DATASET, PATH, ZONEPATH, StorageUse
-from sundog.resource.parts import zone_file
+from sundog.resource.parts._zone import zone_file
 from sundog.solaris.storage.dataset_trees import is_in_tree
 
 #: The obstacles of storage that stays with its host.

@@ -7,7 +7,7 @@ from typing import Iterator, Mapping, NamedTuple, Sequence
 from sundog.config.fields import ROOT_POOL
 from sundog.console.builder.wizards import _zone_moves
 from sundog.control.replies.inventory import HostPool, HostZone
-from sundog.resource.parts import zone_file
+from sundog.resource.parts._zone import zone_file
 from sundog.solaris.storage.dataset_trees import is_in_tree
 from sundog.solaris.zone.brands import get_brand
 

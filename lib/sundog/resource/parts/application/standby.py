@@ -11,7 +11,7 @@ from sundog.errors import ConfigProblem
 from sundog.kinds import Activity, Problem
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
-from sundog.resource.parts import zone_requirements
+from sundog.resource.parts._zone import zone_requirements
 from sundog.resource.parts.application import _identity, discovery, supervisor
 from sundog.resource.parts.application.processes import list_processes
 from sundog.resource.parts.application.server import Application, Installation

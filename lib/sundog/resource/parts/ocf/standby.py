@@ -14,7 +14,7 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Problem
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
-from sundog.resource.parts import zone_requirements
+from sundog.resource.parts._zone import zone_requirements
 from sundog.resource.parts.exec_program_checks import ON_HOST, ON_SHARED_STORAGE, SYSTEM_DIRECTORIES, identity_key
 from sundog.resource.parts.ocf.agent import OcfAgent
 from sundog.resource.parts.ocf.exit_codes import OcfCode

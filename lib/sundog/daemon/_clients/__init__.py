@@ -1,0 +1,1 @@
+"""Identifies, authorises and limits the clients of the control socket."""

@@ -1,0 +1,1 @@
+"""Measures the downtime of the groups on this node, and explains it."""

@@ -1,0 +1,1 @@
+"""Stores the cluster history, and records this node's observations in it."""

@@ -1,0 +1,1 @@
+"""Keeps this node's findings on whether each group could start here."""

@@ -1,0 +1,176 @@
+"""Keeps this node's answer to "would the groups that run here start again?", as findings.
+
+The findings are only reported. None reaches the core, so none can stop or move a group, or keep it from being tried.
+"""
+
+import asyncio
+import contextlib
+from dataclasses import dataclass
+from functools import partial
+from typing import Callable, Collection, Iterator, Optional, Protocol
+
+from sundog.config.model import Group, Resource
+from sundog.core.group import readiness
+from sundog.core.group.readiness import Finding
+from sundog.daemon.config.rollout import ConfigRollout
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups._phases import ACTIVE, RESTARTING, RETURNING
+from sundog.daemon.groups.execution import GroupRunner
+from sundog.daemon.groups.readiness_queries import ReadinessQueries
+from sundog.daemon.tasks import SharedCheck, in_thread, sleep_aligned
+from sundog.errors import SundogError
+from sundog.health._next_start_problems import describe_findings
+from sundog.health.problem import Problem
+from sundog.messages import msg
+from sundog.resource import trait
+from sundog.resource.parts.preflight import ON_OWNER, GroupCheck
+from sundog.system import host_speed
+from sundog.system.async_wait import wait_for
+
+_POLL_S = 2.0
+#: A new finding may come from a command that an operator has not finished, or from a zone that reboots.
+_SECOND_LOOK_S = 5.0
+#: Health reports a check without a result only after this time, because a busy host often misses a single one.
+UNCHECKED_S = 300.0
+_REFRESH_TIMEOUT_S = 8.0
+
+
+class OwnerContext(Coordinator, Protocol):
+    execution: GroupRunner
+    rollout: ConfigRollout
+
+
+@dataclass
+class _Record:
+    """The findings for one activation of a group."""
+
+    epoch: int
+    complete_at: float  # when a check last had a result for every resource
+    findings: tuple[Finding, ...] = ()
+
+
+class OwnerReadiness:
+    """Runs one check at a time, in a thread of its own. Storage that hangs therefore delays no check of a standby."""
+
+    def __init__(self, daemon: OwnerContext, host: ReadinessQueries) -> None:
+        self._daemon = daemon
+        self._host = host
+        self._records: dict[str, _Record] = {}
+        self._shared = SharedCheck(self._check)
+
+    async def run(self, interval_s: Callable[[], float]) -> None:
+        """Check regularly, and after a change of the configuration, which may have repaired a finding."""
+        daemon = self._daemon
+        checked = daemon.rollout.cluster
+        due_at = daemon.loop.time() + interval_s()
+        while True:
+            await sleep_aligned(_POLL_S)
+            has_news = checked is not daemon.rollout.cluster and any(one.findings for one in self._records.values())
+            checked = daemon.rollout.cluster
+            if has_news or daemon.loop.time() >= due_at:
+                before = self._list_subjects()
+                await self._shared.join(checked.groups)
+                is_new = not self._list_subjects() <= before
+                due_at = daemon.loop.time() + (min(_SECOND_LOOK_S, interval_s()) if is_new else interval_s())
+
+    def _list_subjects(self) -> set[tuple[str, str, str]]:
+        return {(name, one.resource, one.code) for name, record in self._records.items() for one in record.findings}
+
+    async def check_now(self, names: Collection[str], within_s: float) -> dict[str, list[Finding]]:
+        """Return the findings for those of the groups that run here. A check that is late has its earlier ones."""
+        running = [name for name in names if self._find_record(name) is not None]
+        late = []
+        try:
+            if running:
+                await wait_for(self._shared.join(running), within_s)
+        except asyncio.TimeoutError:
+            late = [self._describe_late(within_s)]
+        return {name: [*record.findings, *late] for name in running if (record := self._find_record(name))}
+
+    async def refresh_marks(self, group: Group) -> None:
+        """Before a planned stop, record which of two file systems has a mount point. An operator may have swapped
+        them since the last check (resource/parts/_pool/blocked_mounts.py).
+        """
+        record = self._records.get(group.name)
+        names = {one.resource for one in record.findings if one.code == "mountpoint-in-use"} if record else set()
+        if names:
+            check = GroupCheck(group, ON_OWNER, only=[one for one in group.resources if one.name in names])
+            with contextlib.suppress(asyncio.TimeoutError, SundogError):
+                await wait_for(self._run([check]), _REFRESH_TIMEOUT_S)
+
+    def list_problems(self) -> Iterator[Problem]:
+        daemon = self._daemon
+        limit_s = host_speed.scale(UNCHECKED_S)
+        for name in daemon.execution.active():
+            record = self._find_record(name)
+            if record is None:
+                continue
+            findings = [one for one in record.findings if one.code != readiness.NOT_CHECKED]
+            if daemon.loop.time() > record.complete_at + limit_s:
+                unchecked = [one for one in record.findings if one.code == readiness.NOT_CHECKED]
+                findings += unchecked or [self._describe_late(limit_s)]
+            yield from describe_findings(name, daemon.name, findings, daemon.node.ledger)
+
+    def _describe_late(self, seconds: float) -> Finding:
+        return readiness.not_checked(
+            msg("the checks on {node} did not finish within {seconds:g} s", node=self._daemon.name, seconds=seconds),
+            msg("check whether a pool or a file server hangs there"),
+        )
+
+    def _find_record(self, name: str) -> Optional[_Record]:
+        """Return the record of a group that has started here and has not begun to stop."""
+        daemon = self._daemon
+        snapshot = daemon.execution.snapshots.latest.get(name)
+        if (
+            snapshot is None
+            or snapshot.phase not in (ACTIVE, RESTARTING, RETURNING)
+            or name not in daemon.rollout.cluster.groups
+        ):
+            return None
+        if name not in self._records or self._records[name].epoch != snapshot.epoch:
+            self._records[name] = _Record(snapshot.epoch, daemon.loop.time())
+        return self._records[name]
+
+    def _list_checkable(self, group: Group) -> list[Resource]:
+        """A resource can be judged only while everything that it needs is online, and storage only while it is."""
+        online = {name for name, state in self._daemon.execution.states(group.name).items() if state == "online"}
+        return [
+            one
+            for one in group.resources
+            if online.issuperset(one.needs) and (one.name in online or trait(one.type, "RECOVERY_ROLE") != "storage")
+        ]
+
+    def _run(self, checks: list[GroupCheck]) -> "asyncio.Future[dict[str, list[Finding]]]":
+        daemon = self._daemon
+        run = partial(self._host.check_readiness, daemon.rollout.cluster, daemon.name, checks, reads_disks=False)
+        return in_thread(daemon.loop, run)
+
+    async def _check(self, names: list[str]) -> None:
+        daemon = self._daemon
+        cluster = daemon.rollout.cluster
+        active = set(daemon.execution.active())
+        self._records = {name: record for name, record in self._records.items() if name in active}
+        records = {name: record for name in names if (record := self._find_record(name))}
+        all_groups = tuple(cluster.groups.values())
+        checks = [
+            GroupCheck(one, ON_OWNER, daemon.node.resource_identities(one.name), self._list_checkable(one), all_groups)
+            for one in map(cluster.groups.__getitem__, records)
+        ]
+        try:
+            found = await self._run(checks) if checks else {}
+        except SundogError as error:
+            found = {name: [readiness.not_checked(error.what, error.remedy)] for name in records}
+        for name, record in records.items():
+            if self._find_record(name) is not record:
+                continue  # a stop has taken the resources away during the check
+            checkable = {"", *(one.name for one in self._list_checkable(cluster.groups[name]))}
+            findings = [one for one in found.get(name, ()) if one.resource in checkable]
+            unchecked = {one.resource for one in findings if one.code == readiness.NOT_CHECKED}
+            kept = [
+                one
+                for one in record.findings
+                if one.code != readiness.NOT_CHECKED and not unchecked.isdisjoint(("", one.resource))
+            ]
+            record.findings = tuple(readiness.without_repeats([*findings, *kept]))
+            if not unchecked:
+                record.complete_at = daemon.loop.time()

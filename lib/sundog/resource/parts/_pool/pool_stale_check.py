@@ -1,0 +1,245 @@
+"""Prevents the import of a pool from stale devices alone (rule 15; core/group/stale_pool_devices.py decides).
+
+Labels are only read, so nothing is written to a device that is refused.
+"""
+
+import os
+import time
+from typing import Mapping, NamedTuple, Optional, Sequence
+
+from sundog.core.group import stale_pool_devices
+from sundog.core.group.stale_pool_devices import DeviceLabel, ImportVerdict
+from sundog.core.ledger import device_tags
+from sundog.durations import format_duration
+from sundog.errors import ConfigProblem, SundogError
+from sundog.kinds import own_group
+from sundog.messages import msg
+from sundog.resource.parts._pool import pool_labels
+from sundog.resource.parts.name_lists import abbreviate_names
+from sundog.solaris.storage import pool_disk_cache, pool_status, zpool
+from sundog.system.log import log
+from sundog.system.prefetch import Query
+from sundog.system.run import Run
+
+_MAX_LISTED = 3  # devices in a message
+
+
+class PoolStale(ConfigProblem):
+    """The devices that this host sees lack writes that the pool has acknowledged."""
+
+
+class PoolDiverged(ConfigProblem):
+    """The pool's devices hold two histories, and ZFS would choose the one that is not current."""
+
+
+class LabelUnreadable(SundogError):
+    """The pool uses a device whose label cannot be read, so the device may be stale."""
+
+
+class DeviceSelection(NamedTuple):
+    """The devices to import from. `has_outsiders` means that former devices are visible and must be excluded."""
+
+    labels: Sequence[DeviceLabel]
+    has_outsiders: bool
+    is_stale: bool  # the devices are stale, and an operator has accepted the loss
+
+    def search_directory(self) -> str:
+        """Return the directory that `zpool import` may search, or "" for all devices. Raises OSError."""
+        return (
+            pool_disk_cache.write_links(self.labels[0].pool_guid, disk_names(self.labels)) if self.has_outsiders else ""
+        )
+
+
+class StaleDeviceCheck:
+    """The checks of one pool whose current devices are recorded. `known` comes from the permit or the preflight."""
+
+    def __init__(self, run: Run, pool: str, known: Mapping[str, str]) -> None:
+        self._run = run
+        self._pool = pool
+        self._guid = known.get(f"pool {pool}", "")
+        self._current = device_tags.current_tags(known, f"pool {pool}")
+        self._accepted = device_tags.accepted_tags(known, f"pool {pool}")
+
+    def first_queries(self) -> list[Query]:
+        """Return the queries with which `is_complete_in` begins for the disks on which this host last saw the pool."""
+        return [lambda run: pool_labels.read_labels(run, self._linked_devices())]
+
+    def verify_queries(self) -> list[Query]:
+        """Return the queries that `verify_imported` makes if the pool uses just those disks."""
+        return [self._read_status, *self.first_queries()]
+
+    def _linked_devices(self) -> list[str]:
+        directory = pool_disk_cache.link_directory(self._guid)
+        return pool_disk_cache.linked_devices(directory) if directory else []
+
+    def _read_status(self, run: Run) -> Optional[pool_status.PoolStatus]:
+        return pool_status.read_pools(run, [self._pool], zpool.QUERY_TIMEOUT_S).get(self._pool)
+
+    def is_complete_in(self, directory: str) -> bool:
+        """Return whether the links in a directory lead to all devices of the pool, and all of them are current."""
+        labels = self._filter_own_labels(
+            list(pool_labels.read_labels(self._run, pool_disk_cache.linked_devices(directory)).values())
+        )
+        current = self._current
+        visible = {(label.vdev, device_tags.device_tag(label.guid)) for label in labels}
+        members = {
+            (label.vdev, device_tags.device_tag(guid))
+            for label in labels
+            for guid in stale_pool_devices.leaf_guids(label.tree)
+        }
+        return (
+            visible
+            == members
+            == {(vdev, tag) for vdev in range(len(current)) for tag in device_tags.vdev_tags(current, vdev)}
+        )
+
+    def assess_all_devices(self) -> ImportVerdict:
+        """Compare all devices of this host with the record, ignoring any accepted loss. Raises CommandFailed."""
+        return stale_pool_devices.judge_import(
+            self._current, self._filter_own_labels(pool_labels.read_all_labels(self._run))
+        )
+
+    def select_devices(self, with_age: bool = False) -> DeviceSelection:
+        """Select the devices to import from among all devices of this host.
+
+        Raises PoolStale, PoolDiverged, CommandFailed.
+        """
+        labels = self._filter_own_labels(pool_labels.read_all_labels(self._run))
+        assessment = stale_pool_devices.judge_import(self._current, labels)
+        if assessment.stale and not self._is_accepted(labels):
+            raise self._stale_error(assessment, with_age)
+        if assessment.diverged:
+            raise PoolDiverged(
+                msg(
+                    "pool {pool} has two histories here: {disk_names} is not current, but ZFS would prefer it "
+                    "(last written {last_written})",
+                    pool=self._pool,
+                    disk_names=format_disk_names(assessment.diverged),
+                    last_written=format_last_written(assessment.diverged),
+                ),
+                msg(
+                    "disconnect that device, or erase it with 'zpool labelclear -f', and the group starts automatically"
+                ),
+            )
+        return DeviceSelection(assessment.usable, len(assessment.usable) < len(labels), bool(assessment.stale))
+
+    def import_pool(self, force: bool, timeout_s: float, mounts: bool = True, without_log: bool = False) -> None:
+        """Import from the selected devices. Raises OSError, and the errors of `select` and `zpool.import_pool`."""
+        selection = self.select_devices(with_age=True)
+        if self._guid and not selection.labels:
+            raise zpool.not_found_error(self._pool)
+        directory = selection.search_directory()
+        # A stale half has also missed the export, so its label still names the host on which it was lost.
+        zpool.import_pool(
+            self._run,
+            self._pool,
+            force=force or selection.is_stale,
+            timeout_s=timeout_s,
+            guid=self._guid,
+            folder=directory,
+            mounts=mounts,
+            without_log=without_log,
+        )
+        if directory:
+            pool_disk_cache.mark_imported(selection.labels[0].pool_guid)
+
+    def verify_imported(self) -> None:
+        """Check the devices that ZFS really uses: the pool may have been imported by hand, or a disk may just have
+        gone.
+
+        After an accepted loss, take the newer devices out of the pool. Raises PoolStale, LabelUnreadable,
+        CommandFailed.
+        """
+        labels = self._labels_in_use()
+        assessment = stale_pool_devices.judge_import(self._current, labels)
+        if assessment.stale and not self._is_accepted(labels):
+            raise self._stale_error(assessment, True)
+        for guid in stale_pool_devices.abandoned_guids(assessment):
+            new_state = zpool.retire_device(self._run, self._pool, guid)
+            log(
+                f"sundog: pool {self._pool} starts on stale devices because an operator accepted the loss; device "
+                f"{guid} is {new_state}"
+            )
+
+    def assess_imported(self) -> ImportVerdict:
+        """Compare the imported pool's devices with the record, ignoring any accepted loss.
+
+        Raises LabelUnreadable, CommandFailed.
+        """
+        return stale_pool_devices.judge_import(self._current, self._labels_in_use())
+
+    def _labels_in_use(self) -> list[DeviceLabel]:
+        status = self._read_status(self._run)
+        working = [row.name for row in status.devices if row.state in zpool.WORKING_STATES] if status else []
+        by_name = pool_labels.read_labels(self._run, working)
+        labels = self._filter_own_labels(list(by_name.values()))
+        unread = [name for name in working if name not in by_name]
+        if unread and not stale_pool_devices.is_covered(self._current, labels):
+            raise LabelUnreadable(
+                msg(
+                    "pool {pool} may be on stale devices: the label of {unread} cannot be read",
+                    pool=self._pool,
+                    unread=unread[0],
+                ),
+                msg("check that device and its paths: iostat -En; fmadm faulty"),
+            )
+        return labels
+
+    def _filter_own_labels(self, labels: Sequence[DeviceLabel]) -> list[DeviceLabel]:
+        """Return the labels of this pool. Without a GUID, as after `sundog group accept`, match them by the record."""
+        if self._guid:
+            return [label for label in labels if label.pool_guid == self._guid]
+        return [
+            label
+            for label in labels
+            if label.pool == self._pool and stale_pool_devices.belongs_to_pool(label, self._current)
+        ]
+
+    def _is_accepted(self, labels: Sequence[DeviceLabel]) -> bool:
+        """Return whether an operator has accepted these devices.
+
+        A device that appeared later must be accepted again.
+        """
+        if not self._accepted:
+            return False
+        assessment = stale_pool_devices.judge_import(self._accepted, labels)
+        return not assessment.stale and not assessment.diverged
+
+    def _stale_error(self, assessment: ImportVerdict, with_age: bool) -> PoolStale:
+        """Return the error for stale devices. A preflight omits the age, or its result would change all the time.
+
+        The ledger keeps the text up to the first semicolon.
+        """
+        age_s = max(time.time() - written_at(assessment.stale), 0)
+        age = ", " + msg("{age} old", age=format_duration(age_s)) if with_age else ""
+        return PoolStale(
+            msg(
+                "pool {pool} has only stale devices here, last written {last_written}; stale: {disk_names}",
+                pool=self._pool,
+                last_written=format_last_written(assessment.stale),
+                disk_names=format_disk_names(assessment.stale),
+            )
+            + age,
+            msg(
+                "the group starts automatically when a current device is back; to give up all newer data, "
+                "run '{command}'",
+                command=f"sundog group online {own_group()} --accept-loss",
+            ),
+        )
+
+
+def disk_names(labels: Sequence[DeviceLabel]) -> list[str]:
+    return [os.path.basename(label.path) for label in labels]
+
+
+def format_disk_names(labels: Sequence[DeviceLabel]) -> str:
+    return abbreviate_names(disk_names(labels), _MAX_LISTED)
+
+
+def written_at(labels: Sequence[DeviceLabel]) -> int:
+    """Return the time up to which the data is complete: that of the oldest vdev, each by its newest device."""
+    return min(max(other.written_at for other in labels if other.vdev == label.vdev) for label in labels)
+
+
+def format_last_written(labels: Sequence[DeviceLabel]) -> str:
+    return time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(written_at(labels)))

@@ -1,0 +1,107 @@
+"""Finds the changes around a running zone that would keep it from booting again, or that a move would lose."""
+
+import os
+import re
+import stat
+from typing import Iterator, Mapping, Sequence
+
+from sundog.kinds import Problem
+from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
+from sundog.resource.parts._zone import zone_file, zone_requirements, zone_update
+from sundog.resource.parts._zone.guest_files import list_guest_files
+from sundog.solaris.host import Host
+from sundog.solaris.storage import zfs
+from sundog.solaris.storage._listing import read_listing
+from sundog.solaris.zone import _package_data, zones
+from sundog.solaris.zone.brands import get_brand
+from sundog.system.run import CommandFailed, Run
+
+#: A path may be on storage that hangs, so a command tests it.
+_LIST_MISSING = 'for f; do [ -e "$f" ] || printf "%s\\n" "$f"; done'
+_PATH_TIMEOUT_S = 10.0
+_AUTOBOOT = re.compile(r"""<zone\s[^>]*\bautoboot=["']true""")
+
+
+def find_problems(host: Host, zone: str, text: str, known: Mapping[str, str], manual_edit: str) -> list[Problem]:
+    """`text` is the zone's file, and `manual_edit` the warning of a change with zonecfg. Raises CommandFailed."""
+    problems = [*_check_paths(host.run, zone, text), *_check_datasets(host.run, zone, text)]
+    existing = zones.list_zones(host.run).get(zone)
+    if existing is not None and get_brand(existing.brand).files:
+        problems += _check_parent(zone, existing.path)
+        problems += filter(None, [zone_requirements.parent_problem(host, zone, known, text)])
+    if existing is not None and zone_update.is_updated_by_host(existing.brand):
+        problems += _compare_packages(zone, existing.path)
+    if _AUTOBOOT.search(zones.read_config_xml(zone)):
+        what = msg("zone {zone} has autoboot=true, so the host would boot it on its own", zone=zone)
+        problems.append(CodedProblem("starts-outside-cluster", what, f"zonecfg -z {zone} set autoboot=false"))
+    elif manual_edit:
+        problems.append(CodedProblem("zone-edited", manual_edit))
+    return problems
+
+
+def _compare_packages(zone: str, zonepath: str) -> Iterator[Problem]:
+    on_host = _package_data.read_core_versions(_package_data.HOST_ROOT)
+    in_zone = _package_data.read_core_versions(f"{zonepath}/root")
+    for name in [name for name in in_zone if on_host.get(name, in_zone[name]) != in_zone[name]][:1]:
+        yield CodedProblem(
+            "zone-outdated",
+            msg(
+                "the core packages of zone {zone} differ from those of its host: {package} is {in_zone} in the zone, "
+                "and {on_host} on the host",
+                zone=zone,
+                package=name,
+                in_zone=in_zone[name],
+                on_host=on_host[name],
+            ),
+            msg("when all nodes are patched, run on the zone's host: sundog resource restart RESOURCE --update"),
+        )
+
+
+def _check_paths(run: Run, zone: str, text: str) -> Iterator[Problem]:
+    """A mount in the zone survives the rename of its source, but the next boot needs the old name."""
+    paths = zone_file.host_paths(text)
+    if not paths:
+        return
+    # A guest's password may be the value itself. It counts as a file only in an existing directory other than "/".
+    guest_files = list_guest_files(zone_file.zone_resources(text))
+    directories = {one.path: os.path.dirname(one.path) for one in guest_files if one.is_password}
+    result = run(["/bin/sh", "-c", _LIST_MISSING, "sh", *paths, *directories.values()], timeout_s=_PATH_TIMEOUT_S)
+    if not result.ok:
+        raise CommandFailed(result)
+    missing = result.out.splitlines()
+    for path in (path for path in paths if path in missing and directories.get(path) not in ("/", *missing)):
+        what = msg("zone {zone} uses {path}, which does not exist", zone=zone, path=path)
+        yield CodedProblem("file-missing", what, _describe_remedy())
+
+
+def _check_datasets(run: Run, zone: str, text: str) -> Iterator[Problem]:
+    for name in dict.fromkeys(zone_file.ZoneFile.datasets(text)):
+        if name and not set(name) & set("*?[%@") and name not in _list_datasets(run, name.partition("/")[0]):
+            what = msg("zone {zone} uses dataset {dataset}, which does not exist", zone=zone, dataset=name)
+            yield CodedProblem("storage-missing", what, _describe_remedy())
+
+
+def _describe_remedy() -> str:
+    return msg("restore it, or correct the zone's file and run 'sundog apply'")
+
+
+def _list_datasets(run: Run, pool: str) -> Sequence[str]:
+    """One listing serves all zones of a pool."""
+    query = ("list", "-H", "-r", "-t", "filesystem,volume", "-o", "name", pool)
+    listing = read_listing(run, *query, timeout_s=zfs.QUERY_TIMEOUT_S)
+    if not listing.result.ok and "does not exist" not in listing.result.said:
+        raise CommandFailed(listing.result)
+    return listing.values
+
+
+def _check_parent(zone: str, zonepath: str) -> Iterator[Problem]:
+    """Apply the rules of zoneadm.c, validate_zonepath. A boot corrects the owner and mode of the zonepath itself."""
+    path = os.path.dirname(os.path.normpath(zonepath))
+    try:
+        status = os.stat(path)
+    except FileNotFoundError:
+        return  # the hook `check_start` reports a missing zonepath
+    if status.st_uid or stat.S_IMODE(status.st_mode) & 0o722 != stat.S_IRWXU:
+        what = msg("zoneadm would refuse zone {zone} because of the owner or mode of {path}", zone=zone, path=path)
+        yield CodedProblem("zone-unusable", what, f"chown root {path}; chmod u+rwx,go-w {path}")
