@@ -15,7 +15,7 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
         super().__init__(machine)
         self.manager = self
         self._hostid = hostid
-        self.is_powering_off = False
+        self.power_off_begun = False
         self.packages = VirtualPackages(machine)
         self.problems = {}  # by group: why its preflight fails, as a text or a list of findings
         self.network = {}  # by group: which datalink it lacks
@@ -104,7 +104,7 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
             report(holders.pop(0))
 
     def is_powering_off(self):
-        return self.is_powering_off
+        return self.power_off_begun
 
     def get_update_host(self):
         return Host(self.packages.run)

@@ -105,7 +105,7 @@ class Machine(Host):
         self.power_cuts += 1
         self.has_power = False
         self.is_shutting_down = False
-        self.smf.is_powering_off = False
+        self.smf.power_off_begun = False
         self.cut_power()
         self.smf.reset()
         for one in self.resources.values():
@@ -144,7 +144,7 @@ class Machine(Host):
 
         self.smf.disabled = [True]
         self.is_shutting_down = True
-        self.smf.is_powering_off = not is_reboot
+        self.smf.power_off_begun = not is_reboot
         self.cluster.invariants.watch_shutdown(self)
         self._init.start_thread(run_level_change, "init")
 
