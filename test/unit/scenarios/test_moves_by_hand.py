@@ -181,6 +181,17 @@ def test_group_does_not_follow_a_copy_that_lacks_its_pool_or_is_not_critical(tmp
     site.assert_waits_for_operator("extra")
 
 
+@scenario
+def test_moved_resource_that_is_not_critical_hides_no_other_failure(tmp_path):
+    site = Shop(tmp_path, SHOP + "      extra: {type: floating-ip, address: 10.1.0.102/24, critical: false}\n")
+    site.move("n2", "extra")
+    site.until("the owner reports the address", lambda: site.entry().is_unhealthy, 60)
+    site["n1"].resource("shop", "db").start_error = "bad"
+    site.end("db")
+    site.until("the ledger names the database", lambda: site.entry().cause.resource == "db", 30)
+    assert site.count_starts("extra") == [1, 0, 0]
+
+
 @pytest.mark.parametrize("owner_answers", [True, False])
 @scenario
 def test_pool_that_may_have_been_imported_on_both_nodes_is_not_adopted(tmp_path, owner_answers):

@@ -523,7 +523,8 @@ class GroupAgent:
         parts = suspended_parts(ledger.maintenance, group)
         copied = {resource.name for resource in configured.resources if entry.find_copy(resource.name)}
         moved = self._recovery.find_failure(configured, copied, parts)
-        self._track_external_fault(now, group, bool(host_faults or certain or moved), bool(suspect))
+        is_moved_critical = moved is not None and _applications.is_critical(configured, moved.resource)
+        self._track_external_fault(now, group, bool(host_faults or certain or is_moved_critical), bool(suspect))
         self._recovery.record_suspension(now, group, is_suspended, parts)
         may_restart = (
             may_start
@@ -563,7 +564,7 @@ class GroupAgent:
             outage=outage,
             has_served=has_served,
         )
-        if moved is not None:
+        if moved is not None and (is_moved_critical or not subject):
             # WAIT keeps an earlier leader from a failover or a final action.
             updated = replace(updated, finding=moved, action=WAIT, cause=failure_causes.COPY_ELSEWHERE, outage="")
         if updated != record:
