@@ -78,7 +78,7 @@ class Shutdown:
 
     async def _shut_down(self) -> None:
         if await self._is_disabled():
-            # until then the running groups are unknown, and failfast would be disarmed while they run
+            # Before the adoption, the running groups are unknown, and failfast would be disarmed while they run.
             await self.adopted.wait()
             await run_unless_reenabled(self.daemon, self._hand_over(), self._is_disabled)
         self.daemon.terminate(None)
@@ -100,7 +100,10 @@ class Shutdown:
         self.daemon.terminate(None)  # the host stays up after all, so a new daemon starts and accepts groups
 
     async def _notice_power_off(self) -> None:
-        """Ask the host while a group starts or stops. Only the stop of an online group reveals a shutdown by itself."""
+        """Poll whether the host is powering off, while a group starts or stops.
+
+        Otherwise the coordinator notices a shutdown only when the host stops a group that is online.
+        """
         execution = self.daemon.execution
         while not execution.shutting_down.is_set():
             await sleep_aligned(_RUN_LEVEL_POLL_S)
@@ -116,12 +119,18 @@ class Shutdown:
                 self.daemon.failfast_settings.halt_at_expiry()
 
     async def _hurry_before_reset(self) -> None:
-        """Have the applications killed just before a reset, which would also cost the storage its orderly stop."""
+        """Have the applications killed just before a reset, which would also cost the storage its orderly stop.
+
+        Failfast resets the host at the shutdown's deadline, or when the lease expires. An ordinary lease is always
+        about to expire, and a newly elected leader may renew it at the last moment, so its expiry does not count here.
+        Only a long lease is still valid when more than one timeout has passed without a renewal.
+        """
         daemon = self.daemon
         while (due_at := daemon.failfast_settings.shutdown_deadline) is not None:
             now = self.loop.time()
-            # Only a long lease gets this old. A short one may be renewed at its last moment, after an election.
-            if now > max(daemon.node.leased_from, self._started_at) + daemon.cluster.timing.timeout_s:
+            renewed_at = max(daemon.node.leased_from, self._started_at)
+            has_long_lease = now > renewed_at + daemon.cluster.timing.timeout_s
+            if has_long_lease:
                 due_at = min(due_at, daemon.deadline.enforced_at or due_at)
             margin_s = min(_STORAGE_STOP_S, start_stop_timeouts.shutdown_s(daemon.cluster) / 4)
             daemon.execution.set_reset_near(now >= due_at - margin_s)
@@ -131,7 +140,7 @@ class Shutdown:
         is_under_way = self.handover_lock.locked()
         async with self.handover_lock:
             if is_under_way:
-                return  # it has just ended, and a second one would wait for a missing leader again
+                return  # the other handover has just ended, and a second one would wait for a missing leader again
             self.readiness.handed_over = True
             self.readiness.report()
             self.daemon.history_recorder.record_shutdown()

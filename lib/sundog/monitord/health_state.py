@@ -61,8 +61,8 @@ class ProbeResult(NamedTuple):
 class HealthState(NamedTuple):
     """The health state of a resource.
 
-    `then` is the kind of check that must follow at once, or WAIT. `unknown_count` counts consecutive unknown results.
-    `bad` counts the bad results that still await confirmation.
+    `next_check` is the kind of check that must follow out of turn, or WAIT if the next regular one suffices.
+    `unknown_count` counts consecutive unknown results, and `bad_count` the bad results that await confirmation.
     """
 
     state: str = UNCHECKED
@@ -90,21 +90,24 @@ def next_health_state(before: HealthState, kind: str, result: ProbeResult, tries
         return before._replace(next_check=WAIT)
     if result.state == BAD:
         # A regular check between two confirming ones neither adds to the count nor resets it.
-        bad = max(before.bad_count, 1) + (1 if kind == CONFIRM else 0)
-        if kind != SECONDARY and before.state != BAD and bad < tries:
-            return before._replace(next_check=CONFIRM, bad_count=bad)
+        bad_count = max(before.bad_count, 1) + (1 if kind == CONFIRM else 0)
+        if kind != SECONDARY and before.state != BAD and bad_count < tries:
+            return before._replace(next_check=CONFIRM, bad_count=bad_count)
         return HealthState(BAD, result.text, result.action, result.warning)
     if kind == SECONDARY:
-        return before._replace(next_check=WAIT)
-    unsure = before.unknown_count + 1
-    then = SECONDARY if unsure >= UNKNOWN_LIMIT and before.state != BAD else WAIT
+        return before._replace(next_check=WAIT)  # a secondary check can prove a failure, but not health
     if before.state == BAD:
         return _keep_failure(before, result)
-    return HealthState(UNKNOWN, result.text, warning=result.warning, unknown_count=unsure, next_check=then)
+    unknown_count = before.unknown_count + 1
+    next_check = SECONDARY if unknown_count >= UNKNOWN_LIMIT else WAIT
+    return HealthState(UNKNOWN, result.text, warning=result.warning, unknown_count=unknown_count, next_check=next_check)
 
 
 def _keep_failure(before: HealthState, result: ProbeResult) -> HealthState:
-    """Return the state of a failed check after an unknown result. Several other replies outdate the failure's text."""
+    """Return the state of a failed check after an unknown result, which does not end the failure.
+
+    After several unknown results the failure's text is out of date, unless the latest result suggests a hang.
+    """
     after = before._replace(unknown_count=before.unknown_count + 1, next_check=WAIT)
     if result.timed_out or result.may_hang or after.unknown_count < UNKNOWN_LIMIT:
         return after

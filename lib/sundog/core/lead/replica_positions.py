@@ -29,34 +29,36 @@ def record_positions(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None
     replicas = {name: entry.replica for name, entry in groups.items() if entry.replica is not None}
     # The positions of one replica take the room of two more groups.
     room = LEDGER_ROOM_GROUPS - len(groups) - (REPLICATED_GROUP_WEIGHT - 1) * len(replicas)
+    max_with_positions = room // 2
     for number, (name, old) in enumerate(replicas.items()):
         entry = groups[name]
         if entry.state == STARTING:  # a report may be from before the takeover
             continue
-        new = _with_positions(view, name, entry, old) if number < room // 2 else replace(old, timeline=0, reached={})
+        has_room = number < max_with_positions
+        new = _with_positions(view, name, entry, old) if has_room else replace(old, timeline=0, reached={})
         if new == old:
             continue
         records[name] = new
         age_s = view.evidence.age_s(view.now, ("positions", name, *old.reached.values()))
         has_only_advanced = new.timeline == old.timeline and new.reached.keys() == old.reached.keys()
-        is_due = is_due or age_s >= _INTERVAL_S or not has_only_advanced or entry != chosen.groups.get(name)
+        is_written_anyway = entry != chosen.groups.get(name)
+        is_due = is_due or age_s >= _INTERVAL_S or not has_only_advanced or is_written_anyway
     if is_due:
         for name, record in records.items():
             put_record(draft, name, record)
 
 
 def _with_positions(view: LeaderView, name: str, entry: GroupEntry, record: ReplicaRecord) -> ReplicaRecord:
+    """Return the record with the source's timeline, and with the txg that each trusted copy has reached on it."""
     source = _last_copy(view, name, entry, record.source, entry.boot_id)
-    if source.was_source and source.history and record.basis:
-        if source.history[0][0] != record.timeline:
-            record = replace(record, timeline=source.history[0][0], reached={})
+    if source.was_source and source.latest_timeline is not None and record.basis:
+        if source.latest_timeline != record.timeline:  # the txgs of different timelines cannot be compared
+            record = replace(record, timeline=source.latest_timeline, reached={})
         if entry.state == ONLINE and record.is_original and not record.accepted:
             record = replace(record, is_original=False)  # the consent does not cover a later rewind
     group = view.cluster.groups.get(name)
     copies = {node: _last_copy(view, name, entry, node) for node in (group.nodes if group else ())}
-    reported = {
-        node: txg for node, copy in copies.items() for timeline, txg in copy.history[:1] if timeline == record.timeline
-    }
+    reported = {node: copy.latest_txg for node, copy in copies.items() if copy.latest_timeline == record.timeline}
     if record.source in reported and copies[record.source].was_source:
         # ZFS lists a snapshot before its txg is on disk (dsl_pool_sync), so a crash after a stall of the disks may
         # lose it. Only the start and the rounds that a standby has received are known to be durable.

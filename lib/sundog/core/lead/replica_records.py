@@ -205,7 +205,8 @@ def _follow_restore(view: LeaderView, draft: PlanDraft, name: str) -> None:
     ended = replace(record, restoring=(), former_source="")
     if entry.state == ONLINE or (is_committed and copy.was_source):
         others = tuple(node for node in sorted(draft.ledger.members) if record.keeper_of(node) != record.source)
-        put_record(draft, name, replace(ended, restored=record.restoring[1], rejected=others))
+        _kept_guid, timeline = record.restoring
+        put_record(draft, name, replace(ended, restored=timeline, rejected=others))
         text = msg("kept data has replaced {dataset} on {node}", dataset=record.dataset, node=record.source)
         draft.effects.append(JournalMessage("REPLICA-RESTORED", "notice", text, name, record.source))
     elif entry.state == OFFLINE and beat.is_unused and beat.copy is not None:
@@ -227,7 +228,7 @@ def _follow_rejected_copies(view: LeaderView, draft: PlanDraft, name: str) -> No
         put_record(draft, name, replace(record, rejected=()))
         return
     copies = reported_copies(view, draft.ledger, name)
-    current = {node for node, copy in copies.items() if copy.history and copy.history[0][0] == record.timeline}
+    current = {node for node, copy in copies.items() if copy.latest_timeline == record.timeline}
     current.update(record.following, record.final)
     rejected = tuple(node for node in record.rejected if record.keeper_of(node) not in current)
     group = view.cluster.groups.get(name)

@@ -68,9 +68,20 @@ class LocalCopy:
     # Of a former source: the txg of its latest round when the group last started on it.
     started_txg: int = field(default=0, metadata=formats.IN_FOURTH)
 
+    @property
+    def latest_timeline(self) -> Optional[int]:
+        """The timeline that the copy is on, or None if it reports no history."""
+        return next((timeline for timeline, _ in self.history), None)
+
+    @property
+    def latest_txg(self) -> int:
+        """The txg of the copy's last round on that timeline, or 0 if it reports no history."""
+        return next((txg for _, txg in self.history), 0)
+
     def has_restored(self, restore: tuple[int, ...]) -> bool:
-        """Return whether the copy's data is that of this restore, which is as `ReplicaRecord.restoring`."""
-        return restore[1] in dict(self.history)
+        """Return whether a restore of kept data has reached this copy, which then has the restore's timeline."""
+        _kept_guid, timeline = restore
+        return timeline in dict(self.history)
 
 
 @dataclass(frozen=True)
@@ -121,12 +132,14 @@ class ReplicaPermit:
 
     dataset: str
     base: int  # the copy must have this round or descend from it if `basis` is ON_FINAL; otherwise a hint. 0 if unknown
-    basis: str  # as in ledger.replicas.ReplicaRecord
+    basis: str  # the evidence on which this node may start, such as ON_FINAL (core/ledger/replicas.py)
     was_source: bool  # the ledger named this node as the source before this start
     is_original: bool  # the dataset may be without any round
-    received: tuple[tuple[int, int], ...] = ()  # as in ReplicaRecord; a source that is behind these was rewound
+    # Each timeline with the highest txg that a standby has reported. A source that is behind these was rewound.
+    received: tuple[tuple[int, int], ...] = ()
     position: tuple[int, ...] = ()  # a timeline and a txg; a copy that lacks them was rewound
-    restore: tuple[int, ...] = ()  # as ReplicaRecord.restoring: that kept data takes the place of the copy
+    # If kept data is to replace the copy: the GUID of the kept dataset, and the timeline that it gets.
+    restore: tuple[int, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -137,7 +150,8 @@ class StandbyLag:
     peak_s: float = 0.0  # the lag that is expected just before its next acknowledgement
     bytes_behind: Optional[int] = None
     fault: str = ""
-    suspended_s: float = field(default=0.0, metadata=formats.IN_FOURTH)  # as in AcknowledgedRound
+    # The source's pool has been suspended for at least this long since that round was taken.
+    suspended_s: float = field(default=0.0, metadata=formats.IN_FOURTH)
 
 
 @dataclass(frozen=True)
@@ -154,7 +168,8 @@ class ReplicaBeat:
     is_final_over: bool = False  # the first final round of this stop has succeeded, failed or timed out
     final_fault: str = ""
     is_unused: bool = False  # the group has stopped, and its takeover was never completed, so nothing was written
-    repeats: int = field(default=0, metadata=formats.IN_FOURTH)  # the `ReplicaRecord.repeats` that `final` answers
+    # The leader numbers its requests to repeat the final round. `final` answers the request with this number.
+    repeats: int = field(default=0, metadata=formats.IN_FOURTH)
     # The standbys whose recorded final round lacks a change that an operator has made since.
     outdated: tuple[str, ...] = field(default=(), metadata=formats.IN_FOURTH)
 

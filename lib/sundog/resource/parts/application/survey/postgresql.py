@@ -13,7 +13,8 @@ from sundog.resource.parts.application.survey import write_access
 from sundog.resource.parts.application.survey.files import IncludeReader
 
 READ_ONLY = "default_transaction_read_only"
-#: sync_state is null for a user who may not see it.
+#: True if fewer synchronous standbys are connected than a commit waits for: the number that begins
+#: synchronous_standby_names, or else 1. sync_state is null for a user who may not see it, and that standby counts.
 _COMMITS_WAIT = (
     "current_setting('synchronous_standby_names') <> '' "
     "and current_setting('synchronous_commit') not in ('off', 'local') "
@@ -21,16 +22,29 @@ _COMMITS_WAIT = (
     "substring(current_setting('synchronous_standby_names') from '(?i)^ *(?:first|any)? *([0-9]+) *[(]')::int, 1)"
 )
 ACCESS_COLUMNS = f"pg_is_in_recovery(), current_setting('{READ_ONLY}'), {_COMMITS_WAIT}"
+#: A line of a configuration file. The groups are the name, a value in quotes, and a value without them.
 _SETTING = re.compile(r"(?m)^[ \t]*([\w.]+)[ \t=]+(?:'([^'\n]*(?:''[^'\n]*){0,1000})'|([^\s#]+))")
 _INCLUDES = {"include": PathRole.START, "include_dir": PathRole.START, "include_if_exists": PathRole.OPTIONAL}
 _TLS_FILES = {"ssl_cert_file": "server.crt", "ssl_key_file": "server.key", "ssl_ca_file": "", "ssl_crl_file": ""}
-#: Prints each directory after a digit: 0 for a tablespace without permanent tables, and otherwise 1.
-_LIST_DATA = (
-    'cd "$1" || exit; for f in pg_wal pg_xlog pg_xact global base base/[0-9]*; do '
-    '[ -e "$f" ] || [ -h "$f" ] && echo "1$f"; done; for f in pg_tblspc/*; do [ -h "$f" ] || continue; '
-    'set -- "$f"/PG_*/[0-9]*/[0-9]*; if [ -e "$1" ]; then echo "1${1%/*/*}"; '
-    'else set -- "$f"/PG_*; echo "0$1"; fi; done'
-)
+#: Takes the data directory, and prints a word and a relative path for each directory in it that holds data. The word is
+#: "empty" for a tablespace without permanent tables, and otherwise "data". ServerShell needs the script on one line.
+_LIST_DATA = """
+cd "$1" || exit;
+for entry in pg_wal pg_xlog pg_xact global base base/[0-9]*; do
+    if [ -e "$entry" ] || [ -h "$entry" ]; then echo "data $entry"; fi;
+done;
+for tablespace in pg_tblspc/*; do
+    [ -h "$tablespace" ] || continue;
+    set -- "$tablespace"/PG_*/[0-9]*/[0-9]*;
+    first_table=$1;
+    if [ -e "$first_table" ]; then
+        echo "data ${first_table%/*/*}";
+    else
+        set -- "$tablespace"/PG_*;
+        echo "empty $1";
+    fi;
+done
+""".replace("\n", " ")
 
 
 class PostgreSQLSettings:
@@ -86,8 +100,9 @@ def read_facts(server: Application, setup: ServerSetup) -> ServerFacts:
 
 def _list_data(server: Application) -> Iterator[ServerPath]:
     for line in server.shell.require(_LIST_DATA, server.subject).splitlines():
-        role = PathRole.DATA if line.startswith("1") else PathRole.CONTENT
-        yield ServerPath(f"{server.subject}/{line[1:]}", role, server.subject)
+        word, _, path = line.partition(" ")
+        role = PathRole.DATA if word == "data" else PathRole.CONTENT
+        yield ServerPath(f"{server.subject}/{path}", role, server.subject)
 
 
 def _list_configured(
@@ -110,6 +125,7 @@ def _list_configured(
         parent = posixpath.dirname(log.path)
         can_create = server.shell.script('[ -w "$1" ] && test ! -h "$2"', parent, log.path, user=setup.user).ok
         yield log._replace(path=parent) if can_create else log
+    # Each absolute path in the archive command counts, up to the directory of its first placeholder, such as %f.
     for word in re.findall(r"""(?<![^\s"'>])/[^\s"';]+""", values.get("archive_command", "")):
         path = posixpath.dirname(word.partition("%")[0]) if "%" in word else word
         yield locate("archive_command", path, PathRole.OPTIONAL)
