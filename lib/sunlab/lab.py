@@ -25,7 +25,7 @@ from sunlab.fileserver import installation as file_server_installation
 from sunlab.linux_node import boot as linux_boot
 from sunlab.linux_node import layers as linux_layers
 from sunlab.linux_node import product as linux_product
-from sunlab.net.interfaces import ROUTES
+from sunlab.net.routes import ROUTES
 from sunlab.nfs import nas
 from sunlab.paths import BASE, LabPaths
 from sunlab.smf.client import call
@@ -501,7 +501,7 @@ def take_down(name: str) -> None:
     inits = [power.init_pid(places, directory.name) for directory in places.top.glob("nodes/*")]
     cgroups.kill(group)
     for pid in filter(None, inits):
-        power.wait_for_exit(pid)  # An init exists until the last process of its node is reaped.
+        linux.wait_for_exit(pid)  # An init exists until the last process of its node is reaped.
     if group.exists():
         cgroups.remove(group)
     network.remove(places)

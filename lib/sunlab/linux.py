@@ -1,4 +1,4 @@
-"""Linux system calls that Python's standard library lacks: namespaces, mounts and reboot.
+"""Linux system calls that Python's standard library lacks: namespaces, mounts, reboot and the wait for any process.
 
 Sources: unshare(2), setns(2), mount(2), umount2(2), pivot_root(2), reboot(2), sethostname(2), prctl(2).
 """
@@ -6,6 +6,7 @@ Sources: unshare(2), setns(2), mount(2), umount2(2), pivot_root(2), reboot(2), s
 import contextlib
 import ctypes
 import os
+import select
 
 _libc = ctypes.CDLL(None, use_errno=True)
 
@@ -31,6 +32,7 @@ _PIVOT_ROOT = {"x86_64": 155, "aarch64": 41}
 _PR_CAPBSET_DROP = 24
 _RESTART = 0x01234567
 _HALT = 0xCDEF0123
+EXIT_TIMEOUT_S = 10.0
 
 
 def _raise_on_error(result: int, operation: str) -> None:
@@ -121,3 +123,22 @@ def restart() -> None:
 def power_off() -> None:
     """Like `restart`, but the init dies of SIGINT."""
     _raise_on_error(_libc.reboot(ctypes.c_int(_HALT - (1 << 32))), "reboot")
+
+
+def wait_for_exit(pid: int) -> None:
+    """Wait until the process has exited.
+
+    An init exits only when its namespace is empty. Raises RuntimeError after 10 s.
+    """
+    if not exits_within(pid, EXIT_TIMEOUT_S):
+        raise RuntimeError(f"process {pid} did not die within {EXIT_TIMEOUT_S:g} s of SIGKILL")
+
+
+def exits_within(pid: int, within_s: float) -> bool:
+    try:
+        handle = os.pidfd_open(pid)
+    except ProcessLookupError:
+        return True
+    result = select.select([handle], [], [], within_s)[0]
+    os.close(handle)
+    return bool(result)

@@ -6,7 +6,6 @@ the supply exits.
 """
 
 import os
-import select
 import signal
 import time
 import traceback
@@ -21,7 +20,6 @@ from sunlab.spec import NodeSpec, Spec
 from sunlab.zones.registry import is_alive
 
 _NAMESPACES = linux.CLONE_NEWNS | linux.CLONE_NEWUTS | linux.CLONE_NEWIPC | linux.CLONE_NEWPID | linux.CLONE_NEWNET
-_EXIT_TIMEOUT_S = 10.0
 
 
 def switch_on(spec: Spec, places: LabPaths, node: str) -> None:
@@ -211,7 +209,7 @@ def end_supply(directory: Path) -> None:
     pid = supply_pid(directory)
     if pid:
         os.kill(pid, signal.SIGKILL)
-        wait_for_exit(pid)
+        linux.wait_for_exit(pid)
 
 
 def wait_until_off(places: LabPaths, node: str) -> bool:
@@ -220,8 +218,8 @@ def wait_until_off(places: LabPaths, node: str) -> bool:
     Return False if the node had reset itself and is on again. Raises RuntimeError after 10 s.
     """
     pid = supply_pid(places.node(node))
-    deadline = time.monotonic() + _EXIT_TIMEOUT_S
-    while pid and not _exits_within(pid, 0.05):
+    deadline = time.monotonic() + linux.EXIT_TIMEOUT_S
+    while pid and not linux.exits_within(pid, 0.05):
         if init_pid(places, node):
             return False
         if time.monotonic() > deadline:
@@ -241,26 +239,7 @@ def cut(places: LabPaths, node: str) -> None:
         os.kill(pid, signal.SIGKILL)
     cgroups.kill(places.cgroup(node))
     if pid:
-        wait_for_exit(pid)
+        linux.wait_for_exit(pid)
         wait_until_off(
             places, node
         )  # The kernel answers for the node's addresses until the supply has removed the cables.
-
-
-def wait_for_exit(pid: int) -> None:
-    """Wait until the process has exited.
-
-    An init exits only when its namespace is empty. Raises RuntimeError after 10 s.
-    """
-    if not _exits_within(pid, _EXIT_TIMEOUT_S):
-        raise RuntimeError(f"process {pid} did not die within {_EXIT_TIMEOUT_S:g} s of SIGKILL")
-
-
-def _exits_within(pid: int, within_s: float) -> bool:
-    try:
-        handle = os.pidfd_open(pid)
-    except ProcessLookupError:
-        return True
-    result = select.select([handle], [], [], within_s)[0]
-    os.close(handle)
-    return bool(result)

@@ -50,10 +50,8 @@ def stop(places: LabPaths) -> None:
     except (OSError, ValueError):
         return
     if b"sunlab.serial" in argv:
-        from sunlab import power  # Imported here because that module imports this one.
-
         os.kill(pid, signal.SIGKILL)
-        power.wait_for_exit(pid)
+        linux.wait_for_exit(pid)
 
 
 def node_terminals(places: LabPaths, node: str) -> dict[str, str]:

@@ -233,9 +233,8 @@ def test_no_conditional_expression_is_nested() -> None:
     assert nested == []
 
 
-@pytest.mark.parametrize(("package", "largest"), [("sundog", 1), ("sunlab", 2)])
-def test_modules_have_no_import_cycle(package: str, largest: int) -> None:
-    """`largest` is the number of modules that may import each other."""
+@pytest.mark.parametrize("package", ["sundog", "sunlab"])
+def test_modules_have_no_import_cycle(package: str) -> None:
     files = {".".join(path.relative_to(LIB).with_suffix("").parts): path for path in sources(LIB / package)}
     edges = {
         importer: {target for _, module, name in read_source(path).imports for target in (module, name)} & files.keys()
@@ -252,7 +251,7 @@ def test_modules_have_no_import_cycle(package: str, largest: int) -> None:
         return frozenset(seen)
 
     cycles = {frozenset(other for other in reachable_from(name) if name in reachable_from(other)) for name in files}
-    assert [sorted(cycle) for cycle in cycles if len(cycle) > largest] == []
+    assert [sorted(cycle) for cycle in cycles if len(cycle) > 1] == []
 
 
 def outermost_package(file: PathParts, excluded: PathParts) -> PathParts:

@@ -9,7 +9,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from sunlab import cgroups, network, power
+from sunlab import cgroups, linux, network
 from sunlab.paths import LabPaths
 
 #: The directory that contains the package, for the PYTHONPATH of a new interpreter.
@@ -50,5 +50,5 @@ def end(places: LabPaths, node: str) -> None:
     pid = pid_of(places.node(node))
     if pid:
         os.killpg(pid, signal.SIGKILL)
-        power.wait_for_exit(pid)
+        linux.wait_for_exit(pid)
     cgroups.kill(places.client_cgroup(network.bmc_name(node)))

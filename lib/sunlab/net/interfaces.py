@@ -11,7 +11,6 @@ from sunlab.net.command_line import NetCommandError, NetUsageError, parse_option
 #: A directory with a file for each link whose IP interface was deleted or not yet created. The link itself remains.
 UNPLUMBED = f"{address_objects.STATE}/unplumbed"
 COLUMNS = {"IFNAME": 11, "CLASS": 10, "STATE": 9, "ACTIVE": 7, "CURRENT": 13, "PERSISTENT": 11, "OVER": 20}
-ROUTES = "/etc/inet/static_routes"
 NO_LINK = "Could not open DLPI link"
 TEMPORARY_OBJECT = "Persistent operation on temporary object"
 
@@ -295,7 +294,6 @@ def at_boot() -> None:
         )
         mpathd.ensure_running()
     restore_addresses()
-    if os.path.exists(ROUTES):
-        from sunlab.net import routes
+    from sunlab.net import routes
 
-        routes.restore()
+    routes.restore()

@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 
 from sunlab.net import address_objects, netlink
-from sunlab.net.interfaces import ROUTES as KEPT
 
 UP = 0x1
 GATEWAY = 0x2
@@ -13,6 +12,7 @@ HOST = 0x4
 LOCAL = 0x80000000
 IPV6_TABLE = "/proc/net/ipv6_route"
 IP = "/usr/sbin/ip"
+ROUTES = "/etc/inet/static_routes"  # the persistent routes
 
 
 class Route:
@@ -101,17 +101,17 @@ def change_route(verb: str, network: str, prefix: int, gateway: str) -> int:
 def read_persistent() -> list[str]:
     """Return the persistent routes, each as "NETWORK PREFIX GATEWAY"."""
     try:
-        with open(KEPT) as file:
+        with open(ROUTES) as file:
             return file.read().split("\n")[:-1]
     except FileNotFoundError:
         return []
 
 
 def write_persistent(lines: list[str]) -> None:
-    os.makedirs(os.path.dirname(KEPT), exist_ok=True)
-    with open(f"{KEPT}.new", "w") as file:
+    os.makedirs(os.path.dirname(ROUTES), exist_ok=True)
+    with open(f"{ROUTES}.new", "w") as file:
         file.writelines(f"{line}\n" for line in lines)
-    os.replace(f"{KEPT}.new", KEPT)
+    os.replace(f"{ROUTES}.new", ROUTES)
 
 
 def restore() -> None:

@@ -190,6 +190,10 @@ def notify_restarter(name: str, state: str, wait: bool = False) -> None:
     client.close()
 
 
+def door_path(zone: str) -> str:
+    return f"{RUN}/{zone}.zoneadmd_door"
+
+
 def poststate_marker(name: str) -> str:
     """Return the path of the file that exists while the brand's poststate script runs.
 

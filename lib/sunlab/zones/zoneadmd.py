@@ -10,6 +10,7 @@ A zone's init is its own svc.startd in nested namespaces. The init dies of SIGHU
 
 from __future__ import annotations
 
+import _socket
 import os
 import select
 import signal
@@ -22,7 +23,6 @@ from sunlab.zones.boot import bootargs, console, links, on_demand_vnics, scratch
 from sunlab.zones.boot.bootargs import BootArguments
 from sunlab.zones.install import boot_environment, root
 from sunlab.zones.registry import RunningZone
-from sunlab.zones.zoneadmd_door import ZoneadmdDoor
 
 CONTRACTS = "/system/contract"
 DAEMON_CGROUP = f"{CONTRACTS}/zoneadmd"  # the daemons' control group, outside the contract of zoneadm's caller
@@ -109,6 +109,52 @@ def exec_alternative_init(program: str, root: str) -> None:
     if not os.access(program, os.X_OK):
         raise ZoneadmdError(f"{root}{program} is not executable")
     os.execve(program, [program], processes.ENVIRONMENT)
+
+
+class ZoneadmdDoor:
+    """The daemon's side of its door. zoneadmd_door.py has the callers' side."""
+
+    def __init__(self, zone: str) -> None:
+        self.path = registry.door_path(zone)
+        if os.path.exists(self.path):
+            os.unlink(self.path)
+        self.socket = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
+        self.socket.bind(self.path)
+        self.socket.listen(16)
+        self.listener = self.socket.fileno()
+        self.caller = -1
+
+    def has_pending_caller(self) -> bool:
+        """Return whether a connection is waiting to be accepted."""
+        return bool(select.select([self.socket], [], [], 0)[0])
+
+    def accept(self) -> list[str]:
+        """Accept a connection and return its command with the arguments, or [] if the caller only checked that the
+        daemon runs.
+        """
+        self.caller, _ = self.socket._accept()  # type: ignore[attr-defined]  # noqa: SLF001 (`socket` loads slowly)
+        request = b""
+        while not request.endswith(b"\n"):
+            try:
+                chunk = os.read(self.caller, 4096)
+            except OSError:
+                chunk = b""
+            if not chunk:
+                os.close(self.caller)
+                return []
+            request += chunk
+        return request.decode().rstrip("\n").split("\x1f")
+
+    def reply(self, status: int, text: str) -> None:
+        try:
+            os.write(self.caller, f"{status}\n{text}".encode())
+        except OSError:
+            pass  # The caller has gone. The command was carried out anyway.
+        os.close(self.caller)
+
+    def close(self) -> None:
+        os.unlink(self.path)
+        self.socket.close()
 
 
 class ZoneDaemon:

@@ -1,4 +1,4 @@
-"""The door through which zoneadm(8) sends commands to a zone's zoneadmd: /var/run/zones/NAME.zoneadmd_door."""
+"""Sends the commands of zoneadm(8) to a zone's zoneadmd, through the door /var/run/zones/NAME.zoneadmd_door."""
 
 from __future__ import annotations
 
@@ -6,61 +6,9 @@ import _socket
 import os
 
 from sunlab.platform import here
-from sunlab.zones.registry import RUN, ZoneLock, index
+from sunlab.zones.registry import ZoneLock, door_path, index
 
 ATTEMPTS = 20  # The daemon may exit between the connect and the request.
-
-
-def door_path(zone: str) -> str:
-    return f"{RUN}/{zone}.zoneadmd_door"
-
-
-class ZoneadmdDoor:
-    """The daemon's side of the door."""
-
-    def __init__(self, zone: str) -> None:
-        self.path = door_path(zone)
-        if os.path.exists(self.path):
-            os.unlink(self.path)
-        self.socket = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
-        self.socket.bind(self.path)
-        self.socket.listen(16)
-        self.listener = self.socket.fileno()
-        self.caller = -1
-
-    def has_pending_caller(self) -> bool:
-        """Return whether a connection is waiting to be accepted."""
-        import select
-
-        return bool(select.select([self.socket], [], [], 0)[0])
-
-    def accept(self) -> list[str]:
-        """Accept a connection and return its command with the arguments, or [] if the caller only checked that the
-        daemon runs.
-        """
-        self.caller, _ = self.socket._accept()  # type: ignore[attr-defined]  # noqa: SLF001 (`socket` loads slowly)
-        request = b""
-        while not request.endswith(b"\n"):
-            try:
-                chunk = os.read(self.caller, 4096)
-            except OSError:
-                chunk = b""
-            if not chunk:
-                os.close(self.caller)
-                return []
-            request += chunk
-        return request.decode().rstrip("\n").split("\x1f")
-
-    def reply(self, status: int, text: str) -> None:
-        try:
-            os.write(self.caller, f"{status}\n{text}".encode())
-        except OSError:
-            pass  # The caller has gone. The command was carried out anyway.
-        os.close(self.caller)
-
-    def close(self) -> None:
-        os.unlink(self.path)
-        self.socket.close()
 
 
 def connect(zone: str) -> "_socket.socket | None":

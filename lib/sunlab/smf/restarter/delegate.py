@@ -5,7 +5,7 @@ svc.startd still owns the graph, so it decides which dependencies are satisfied 
 state changes only when the restarter reports it.
 """
 
-from typing import TYPE_CHECKING
+from typing import Optional, Protocol
 
 from sunlab.smf.configd.fmri import MASTER
 from sunlab.smf.restarter.messages import (
@@ -13,15 +13,14 @@ from sunlab.smf.restarter.messages import (
     Enabled,
     Event,
     NotifyRestarter,
+    Order,
     RestarterBound,
     RestarterUnbound,
     StateReported,
     TakeStartSnapshot,
 )
+from sunlab.smf.restarter.propagation import Propagation
 from sunlab.smf.restarter.unit import Unit
-
-if TYPE_CHECKING:
-    from sunlab.smf.restarter.state_machine import StartdMachine
 
 #: The target state of a stop -> the event that requests it.
 STOP_EVENTS = {"disabled": "disable", "offline": "stop", "maintenance": "maintenance"}
@@ -31,10 +30,24 @@ def is_delegated(unit: Unit) -> bool:
     return unit.spec.restarter != MASTER
 
 
+class MasterRestarter(Protocol):
+    """The part of svc.startd's state machine that a delegated restarter's reports act on."""
+
+    units: dict[str, Unit]
+    orders: list[Order]
+    propagation: Propagation
+
+    def set_state(self, unit: Unit, state: str, next_state: str, aux: str, cause: Optional[str] = None) -> None: ...
+
+    def run_deferred(self, unit: Unit) -> None: ...
+
+    def start_if_ready(self, unit: Unit) -> None: ...
+
+
 class DelegatedRestarters:
     """The state machine's interface to delegated restarters."""
 
-    def __init__(self, machine: "StartdMachine") -> None:
+    def __init__(self, machine: MasterRestarter) -> None:
         self.machine = machine
         self.bound: set[str] = set()
 
