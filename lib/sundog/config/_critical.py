@@ -4,7 +4,7 @@ A resource that needs a non-critical one is not critical either, because it stay
 thus covers its address and the services in it. Storage is always critical.
 """
 
-from sundog.config.group_checks import all_dependencies
+from sundog.config._resource_values import all_dependencies
 from sundog.config.plugin_sections import find_resource_trait
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector
 from sundog.config.validation_errors import WARNING

@@ -2,7 +2,7 @@
 
 from typing import Mapping
 
-from sundog.config.group_checks import resource_values, zone_files
+from sundog.config._resource_values import resource_values, zone_files
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector
 from sundog.config.validation_errors import WARNING
 from sundog.messages import msg

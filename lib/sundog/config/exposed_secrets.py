@@ -5,8 +5,8 @@ distributed.
 import re
 from typing import Any, Iterator
 
+from sundog.config._resource_values import ResourceValue, resource_values, values_of_resource
 from sundog.config.fields import AbsPath, Assignment, Command, FileName, quoted
-from sundog.config.group_checks import ResourceValue, resource_values, values_of_resource
 from sundog.config.install import DIRECTORY
 from sundog.config.schema_shapes import LocatedValue, ParsedSection, ProblemCollector
 from sundog.config.validation_errors import WARNING

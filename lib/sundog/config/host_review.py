@@ -8,8 +8,8 @@ because a configuration must load in the same way on every node.
 import os
 from typing import Iterator, NamedTuple
 
+from sundog.config._resource_values import values_of_resource
 from sundog.config.fields import Assignment
-from sundog.config.group_checks import values_of_resource
 from sundog.config.model import Cluster
 from sundog.config.schema_shapes import ParsedSection
 from sundog.config.validation_errors import ERROR, Problem

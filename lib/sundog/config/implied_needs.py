@@ -7,9 +7,9 @@ group.
 
 from typing import Iterator, NamedTuple
 
+from sundog.config._resource_values import ResourceValue, all_dependencies, resource_values
 from sundog.config.application_fields import ApplicationPath, ApplicationValue, ApplicationZone, ZoneFmri
 from sundog.config.fields import Field, Fmri, Name, quoted
-from sundog.config.group_checks import ResourceValue, all_dependencies, resource_values
 from sundog.config.schema_shapes import LocatedValue, ParsedSection, ProblemCollector
 from sundog.config.validation_errors import WARNING
 from sundog.messages import msg

@@ -9,8 +9,8 @@ import re
 from dataclasses import replace
 from typing import Any, Mapping
 
+from sundog.config._resource_values import all_dependencies, has_dns_record, values_of_resource
 from sundog.config.fields import Address, Assignment, Cidr, Command, quoted
-from sundog.config.group_checks import all_dependencies, has_dns_record, values_of_resource
 from sundog.config.model import Group
 from sundog.config.rename_overlay import ADDRESS_PATTERN
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector, SiteValues

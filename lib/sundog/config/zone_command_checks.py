@@ -3,7 +3,7 @@
 import re
 from typing import Mapping
 
-from sundog.config.group_checks import resource_values, zone_files
+from sundog.config._resource_values import resource_values, zone_files
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector
 from sundog.config.script_files import is_script, script_of
 from sundog.config.validation_errors import WARNING
