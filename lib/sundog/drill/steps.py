@@ -23,7 +23,7 @@ from sundog.replication.planning.names import is_within
 from sundog.resource import exec as exec_type
 from sundog.resource import zone as zone_type
 from sundog.resource.parts import exec_shell
-from sundog.resource.parts._zone import zone_file
+from sundog.resource.parts._zone import host_config, zone_file
 from sundog.resource.parts.application.health import check_server
 from sundog.resource.parts.application.server import Application
 from sundog.resource.parts.application.shell import ServerShell
@@ -292,7 +292,7 @@ def _role(resource: Resource) -> str:
 
 
 def _zonepath(params: zone_type.Params) -> str:
-    return os.path.normpath(zone_file.zonepath(params.zone, zone_type.read_config(params) or ""))
+    return os.path.normpath(zone_file.zonepath(params.zone, host_config.read_config(params) or ""))
 
 
 def _in_copy(params: Any) -> Any:

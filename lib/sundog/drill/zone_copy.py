@@ -14,7 +14,7 @@ from sundog.messages import msg
 from sundog.replication.drill_site import DrillSite
 from sundog.replication.planning.names import is_within
 from sundog.resource import zone as zone_type
-from sundog.resource.parts._zone import zone_file
+from sundog.resource.parts._zone import host_config, zone_file
 from sundog.resource.parts._zone.zone_attach import attach_zone
 from sundog.solaris import smf
 from sundog.solaris.host import Host
@@ -97,7 +97,7 @@ def _isolate_resource(site: DrillSite, paths: ClonePaths, kind: str, body: list[
 def boot_copy(host: Host, site: DrillSite, paths: ClonePaths, params: zone_type.Params, zonepath: str) -> str:
     """Configure, attach and boot the copy at `zonepath`, which is in the clone. Raises NotTried, SundogError."""
     name = copy_name(params.zone)
-    text = zone_type.read_config(params) or ""
+    text = host_config.read_config(params) or ""
     existing = zones.list_zones(host.run)
     if name in existing:
         raise SundogError(msg("this host already has a zone {name}", name=name))

@@ -1,6 +1,6 @@
 """Resource type zone: a non-global zone that moves with its pool.
 
-The zone's zonecfg file is distributed with the cluster's configuration.
+The zone's zonecfg file is distributed with the cluster's configuration (parts/_zone/host_config.py).
 """
 
 import contextlib
@@ -9,15 +9,31 @@ import time
 from typing import Annotated, ContextManager, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog import fmris, polling
-from sundog.config._zone_file_meaning import has_same_meaning
 from sundog.config.fields import ZoneName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import BOOT_PREFIX, CARRIED, STOPPING_PREFIX, Activity, Condition, Permit, Problem, State
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import host_dependencies
-from sundog.resource.parts._zone import manual_zonecfg_edits, zone_file, zone_update, zone_vnic_cleanup
+from sundog.resource.parts._zone import zone_file, zone_update, zone_vnic_cleanup
 from sundog.resource.parts._zone.guest_files import list_guest_files
+from sundog.resource.parts._zone.host_config import CONFIG_COPIES_DIR as CONFIG_COPIES_DIR  # for daemons of 0.5.0
+from sundog.resource.parts._zone.host_config import (
+    accept_brand_changes,
+    adopt_config,
+    autoboot_error,
+    config_path,
+    config_versions,
+    configure_zone,
+    copy_path,
+    has_config_changed,
+    has_file_changed,
+    manual_edit_warning,
+    mismatch_problem,
+    read_config,
+    save_baseline,
+    try_file,
+)
 from sundog.resource.parts._zone.zone_attach import (
     ATTACH_TIMEOUT_S,
     MARK_TIMEOUT_S,
@@ -38,7 +54,6 @@ from sundog.system._zone_selector import select_zones
 from sundog.system.log import log
 from sundog.system.prefetch import Query
 from sundog.system.run import CommandFailed, CommandNotRun, CommandResult
-from sundog.text import clean
 
 TITLE = "zone"
 DRILL_ROLE = "zone"
@@ -54,7 +69,6 @@ LATE_IMPORTS = (
     "sundog.solaris.smf",
 )
 
-CONFIG_COPIES_DIR = "/var/sundog/zones"  # copies of the files from which this host's zones were configured
 LOCK_DIR = "/var/run/sundog"
 BRANDS_DIR = "/usr/lib/brand"
 DLADM_DIR = "/etc/dladm"  # illumos replaces a file there at each persistent change of a link
@@ -129,7 +143,7 @@ def bring_up(host: Host, params: Params, permit: Permit) -> None:
     if problem is not None:
         raise ConfigProblem(problem.what, problem.remedy)
     if existing is not None and state == "running":
-        _adopt_config(host, params)
+        adopt_config(host, params)
         _adopt_root(host, params, existing)
         return
     if existing is not None and state == "installed" and (has_config_changed(params) or needs_reattach(host, existing)):
@@ -144,7 +158,7 @@ def bring_up(host: Host, params: Params, permit: Permit) -> None:
         configure_zone(host, params, existing)
     if state not in (*INACTIVE_STATES, "ready"):
         raise ZoneFailed(msg("zone {zone} is {state}", zone=params.zone, state=state), state_remedy(params.zone, state))
-    with manual_zonecfg_edits.accept_brand_changes(host, params.zone, os.path.join(CONFIG_COPIES_DIR, params.zone)):
+    with accept_brand_changes(host, params.zone, copy_path(params.zone)):
         if state in ("configured", "unavailable"):
             _attach_and_update(host, params, permit, None if is_reconfigured else existing)
         zones.run_zoneadm(host.run, params.zone, "boot", timeout_s=BOOT_TIMEOUT_S)
@@ -168,19 +182,6 @@ def prepare_update(host: Host, params: Params) -> bool:
 
 def finish_update(host: Host, params: Params) -> None:
     zone_update.finish(params.zone)
-
-
-def _adopt_config(host: Host, params: Params) -> None:
-    """Treat a manual configuration as the cluster's if the zone's file means the same as its export.
-
-    Otherwise later changes of the file would reach every host but this one. An error must not stop the running zone.
-    """
-    copy = os.path.join(CONFIG_COPIES_DIR, params.zone)
-    with contextlib.suppress(SundogError, OSError):
-        text = read_config(params)
-        if text and has_same_meaning(zones.export_config(host.run, params.zone), text):
-            _save_copy(copy, text)
-            manual_zonecfg_edits.save_baseline(host, params.zone, copy)
 
 
 def _adopt_root(host: Host, params: Params, existing: zones.Zone) -> None:
@@ -218,119 +219,6 @@ def needs_reattach(host: Host, existing: zones.Zone) -> bool:
         rules.mark_args == get_brand("solaris").mark_args
         or rules.roots
         and bool(root_datasets.list_roots(host.run, existing.path))
-    )
-
-
-def config_path(params: Params) -> str:
-    """Return the path of the zone's file on this host."""
-    return os.path.join(CARRIED, params.config)
-
-
-def read_config(params: Params) -> Optional[str]:
-    """Return the text of the zone's file, normalised for zonecfg, or None if the file is not on this host."""
-    text = zone_file.read_text(config_path(params))
-    return None if text is None else zone_file.normalize(text)
-
-
-def config_versions(params: Params) -> list[str]:
-    """Return the text of the zone's file, and the text from which this host's zone was configured."""
-    return [
-        text
-        for text in (read_config(params), zone_file.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone)))
-        if text
-    ]
-
-
-def mismatch_problem(params: Params, existing: Optional[zones.Zone]) -> Optional[Problem]:
-    """Return a problem if this host's zone of that name is not the group's, unless it is about to be reconfigured."""
-    text = read_config(params)
-    if existing is None or text is None:
-        return None
-    if _has_file_changed(params) and _is_configured_by_cluster(params.zone, existing):
-        return None
-    return zone_file.mismatch_problem(params.zone, text, existing)
-
-
-def _is_configured_by_cluster(name: str, existing: zones.Zone) -> bool:
-    """Return whether this host's zone fits the recorded file. An operator may since have given its name to another."""
-    recorded = zone_file.read_text(os.path.join(CONFIG_COPIES_DIR, name))
-    return recorded is not None and zone_file.mismatch_problem(name, recorded, existing) is None
-
-
-def has_config_changed(params: Params) -> bool:
-    """Return whether the zone's file differs from the one from which this host's zone was configured."""
-    is_ours = os.path.exists(os.path.join(CONFIG_COPIES_DIR, params.zone))
-    return is_ours and (_has_file_changed(params) or _is_reverted(params))
-
-
-def _has_file_changed(params: Params) -> bool:
-    previous = zone_file.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone))
-    if previous is None:
-        return False
-    # An earlier release gave zonecfg the file as it was, and zonecfg drops a last line without a newline.
-    return not has_same_meaning(previous[: previous.rfind("\n") + 1], read_config(params) or "")
-
-
-def _is_reverted(params: Params) -> bool:
-    return manual_zonecfg_edits.is_reverted(params.zone, os.path.join(CONFIG_COPIES_DIR, params.zone))
-
-
-def configure_zone(host: Host, params: Params, existing: Optional[zones.Zone]) -> None:
-    """Configure the zone from the cluster's file, unless it was configured by hand on this host."""
-    path = config_path(params)
-    copy = os.path.join(CONFIG_COPIES_DIR, params.zone)
-    text = read_config(params)
-    previous = zone_file.read_text(copy)
-    if text is None:
-        raise ConfigProblem(
-            msg("zone {zone}: {path} does not exist", zone=params.zone, path=path), msg("run 'sundog apply' again")
-        )
-    by_hand = existing is not None and previous is None
-    if zone_file.sets_autoboot(text) or by_hand and zones.has_autoboot(host.run, params.zone):
-        raise autoboot_error(params.zone)
-    if existing is not None and not has_config_changed(params):
-        return
-    for what, remedy in zone_file.find_errors(text):
-        raise ConfigProblem(msg("zone {zone}: {what}", zone=params.zone, what=what), remedy)
-    if existing is not None:
-        zone_vnic_cleanup.delete_vnics(
-            host, params.zone, config_versions(params)
-        )  # the brand would reuse a VNIC of the old configuration unchanged
-        zones.delete_config(host.run, params.zone)
-    manual_zonecfg_edits.delete_baseline(copy)
-    try:
-        zones.configure(host.run, params.zone, ensure_file_with_text(text, path, f"{copy}~"))
-    except CommandFailed:
-        # zonecfg(8) keeps the subcommands before the error. That partial configuration would look like a manual one.
-        if params.zone in zones.list_zones(host.run):
-            zones.delete_config(host.run, params.zone)
-        raise
-    _save_copy(copy, text)
-
-
-def _save_copy(copy: str, text: str) -> None:
-    os.makedirs(CONFIG_COPIES_DIR, 0o700, exist_ok=True)
-    with open(copy, "w", encoding="utf-8") as file:
-        file.write(text)
-
-
-def ensure_file_with_text(text: str, path: str, fallback_path: str) -> str:
-    """Return a file with exactly this text: `path` if it matches, so that zonecfg's errors name it, or else
-    `fallback_path`.
-    """
-    with open(path, "rb") as file:
-        if file.read() == text.encode():
-            return path
-    os.makedirs(os.path.dirname(fallback_path), 0o700, exist_ok=True)
-    with open(os.open(fallback_path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as copy:
-        copy.write(text)
-    return fallback_path
-
-
-def autoboot_error(zone: str) -> ConfigProblem:
-    return ConfigProblem(
-        msg("zone {zone} has autoboot=true, so the host would boot it on its own", zone=zone),
-        msg("set autoboot=false in the zone's file, or: zonecfg -z {zone} set autoboot=false", zone=zone),
     )
 
 
@@ -459,7 +347,7 @@ def tidy(host: Host, params: Params) -> None:
     zonecfg(8) stores their authorisations on the host.
     """
     text = read_config(params)
-    previous = zone_file.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone))
+    previous = zone_file.read_text(copy_path(params.zone))
     new_admins = text is not None and previous is not None and zone_file.admins(text) != zone_file.admins(previous)
     if not new_admins and not zone_vnic_cleanup.find_vnics(host, params.zone, config_versions(params)):
         return
@@ -471,7 +359,7 @@ def tidy(host: Host, params: Params) -> None:
             zone_vnic_cleanup.delete_vnics(host, params.zone, config_versions(params))
         if new_admins and existing is not None and existing.state == "configured":
             configure_zone(host, params, existing)
-            manual_zonecfg_edits.save_baseline(host, params.zone, os.path.join(CONFIG_COPIES_DIR, params.zone))
+            save_baseline(host, params.zone, copy_path(params.zone))
 
 
 def prepare_standby(host: Host, params: Params, known: Mapping[str, str]) -> None:
@@ -481,13 +369,13 @@ def prepare_standby(host: Host, params: Params, known: Mapping[str, str]) -> Non
     """
     from sundog.resource.parts._zone import zone_requirements
 
-    copy = os.path.join(CONFIG_COPIES_DIR, params.zone)
+    copy = copy_path(params.zone)
     if zone_requirements.identity_key(params.zone) not in known or zones.read_config_xml(params.zone):
         return
     with zone_lock(params.zone, wait=False) as has_lock:
         if has_lock and not os.path.exists(copy) and params.zone not in zones.list_zones(host.run):
             configure_zone(host, params, None)
-            manual_zonecfg_edits.save_baseline(host, params.zone, copy)
+            save_baseline(host, params.zone, copy)
 
 
 def probe(host: Host, params: Params) -> State:
@@ -544,7 +432,7 @@ def probe(host: Host, params: Params) -> State:
 
 def _describe_waiting_change(host: Host, params: Params) -> str:
     """Return a warning if the zone runs with an earlier version of its file, or else ""."""
-    if not _has_file_changed(params):
+    if not has_file_changed(params):
         return ""
     _, group, resource = fmris.split_fmri(host.fmri)
     return msg(
@@ -552,26 +440,6 @@ def _describe_waiting_change(host: Host, params: Params) -> str:
         config=params.config.removeprefix(f"{CARRIED}/"),
         zone=params.zone,
         name=f"{group}.{resource}",
-    )
-
-
-def manual_edit_warning(host: Host, params: Params) -> str:
-    """Return a warning if the zone was changed by hand with zonecfg, or else ""."""
-    copy = os.path.join(CONFIG_COPIES_DIR, params.zone)
-    if not manual_zonecfg_edits.is_edited(host, params.zone, copy):
-        return ""
-    with contextlib.suppress(SundogError):  # the operator may have added the change, and left it for the next boot
-        text = read_config(params) or ""
-        if _has_file_changed(params) and has_same_meaning(zones.export_config(host.run, params.zone), text):
-            return ""
-    return msg(
-        "zone {zone} was changed with zonecfg on this host, and would move without the change: add it to "
-        "{config} and run 'sundog apply', or undo it; 'zonecfg -z {zone} export | diff "
-        "{copy}{export_suffix} -' shows it",
-        zone=params.zone,
-        config=params.config.removeprefix(f"{CARRIED}/"),
-        copy=copy,
-        export_suffix=manual_zonecfg_edits.EXPORT_SUFFIX,
     )
 
 
@@ -730,8 +598,8 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
     ]
     problems += zone_requirements.missing_link_problems(host, params.zone, links, known)
     if not problems and existing is not None and existing.state == "running" and has_comment(text):
-        problems += _try_file(host, params.zone, text)
-    if existing is not None and zone_file.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone)) is None:
+        problems += try_file(host, params.zone, text)
+    if existing is not None and zone_file.read_text(copy_path(params.zone)) is None:
         problems += filter(None, [zone_file.mismatch_problem(params.zone, text, existing)])
     if (
         not zone_file.zonepath(params.zone, text)
@@ -746,28 +614,6 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
             )
         )
     return problems
-
-
-def _try_file(host: Host, zone: str, text: str) -> list[Problem]:
-    """Let zonecfg judge a file that waits for the next boot, which may be a failover. Raises CommandFailed.
-
-    zonecfg has no dry run: even `exit -F` commits (zonecfg.c, cleanup). It therefore gets a zone that nothing uses.
-    """
-    name = f"sundog-check-{os.urandom(4).hex()}"
-    path = os.path.join(CONFIG_COPIES_DIR, f"{name}~")
-    try:
-        zones.configure(host.run, name, ensure_file_with_text(text, os.devnull, path))
-    except CommandFailed as failed:
-        if failed.done.timed_out:
-            raise
-        what = msg("zone {zone}: zonecfg refuses its file: {error}", zone=zone, error=clean(failed.done.said))
-        return [CodedProblem("settings-invalid", what, msg("correct the file, and apply it again"))]
-    finally:
-        with contextlib.suppress(CommandFailed):  # after an error, there may be no such zone
-            zones.delete_config(host.run, name)
-        with contextlib.suppress(OSError):
-            os.unlink(path)
-    return []
 
 
 def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:

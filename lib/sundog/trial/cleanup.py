@@ -10,14 +10,14 @@ from typing import Optional
 from sundog.atomic_files import TEMP_SUFFIX, write_atomically
 from sundog.errors import SundogError
 from sundog.messages import msg
-from sundog.resource import zone
+from sundog.resource.parts._zone import host_config
 from sundog.solaris.storage import pool_disk_cache
 
 TRIAL_DIRECTORY = "/var/sundog/trial"
 #: The name of the test pool and the test zone.
 NAME = "sundog-trial"
 #: Directories that the resource code creates on first use. They are removed afterwards if they are empty.
-REMOVE_IF_EMPTY = (pool_disk_cache.CACHE_DIRECTORY, zone.CONFIG_COPIES_DIR)
+REMOVE_IF_EMPTY = (pool_disk_cache.CACHE_DIRECTORY, host_config.CONFIG_COPIES_DIR)
 
 
 class TrialFailed(SundogError):

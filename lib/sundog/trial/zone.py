@@ -16,7 +16,7 @@ from sundog.errors import SundogError
 from sundog.kinds import Condition, Permit
 from sundog.messages import msg
 from sundog.resource import zone as resource
-from sundog.resource.parts._zone import manual_zonecfg_edits
+from sundog.resource.parts._zone import host_config
 from sundog.resource.parts._zone.zone_attach import release_zone
 from sundog.resource.parts._zone.zone_file import ZoneFile
 from sundog.resource.parts.preflight import run_hook
@@ -164,8 +164,8 @@ class TrialZone:
             zones.delete_config(self.host.run, NAME)
         patterns = [pattern.replace(NAME, name) for pattern in LOGS for name in (NAME, copy_name(NAME))]
         logs = [path for pattern in patterns for path in glob.glob(pattern) if is_own_file(path)]
-        manual_zonecfg_edits.delete_baseline(f"{resource.CONFIG_COPIES_DIR}/{NAME}")
-        for path in (FILE, f"{resource.CONFIG_COPIES_DIR}/{NAME}", *logs):
+        host_config.delete_baseline(host_config.copy_path(NAME))
+        for path in (FILE, host_config.copy_path(NAME), *logs):
             if os.path.lexists(path):
                 os.unlink(path)
         self.made.forget("zone")

@@ -10,7 +10,7 @@ from sundog.config.load import validate
 from sundog.daemon.groups.host_operations import LocalHostOperations
 from sundog.resource import exec as exec_
 from sundog.resource import parameters, zone, zpool
-from sundog.resource.parts._zone import zone_requirements
+from sundog.resource.parts._zone import host_config, zone_requirements
 from sundog.resource.parts.preflight import run_preflight
 from sundog.solaris.storage import comstar
 from sundog.support.host import system_checks
@@ -87,8 +87,8 @@ IP = "ip: {type: floating-ip, address: 10.7.0.100/24, zone: web1, needs: [zone]}
 
 @pytest.fixture
 def file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    monkeypatch.setattr(zone, "CARRIED", str(tmp_path))
-    monkeypatch.setattr(zone, "CONFIG_COPIES_DIR", str(tmp_path / "configured"))
+    monkeypatch.setattr(host_config, "CARRIED", str(tmp_path))
+    monkeypatch.setattr(host_config, "CONFIG_COPIES_DIR", str(tmp_path / "configured"))
     return tmp_path / "web1.cfg"
 
 
@@ -190,8 +190,8 @@ def test_former_owner_reconfigures_the_zone_when_its_administrators_change(
 ) -> None:
     file.write_text(now)
     if before is not None:
-        Path(zone.CONFIG_COPIES_DIR).mkdir()
-        Path(zone.CONFIG_COPIES_DIR, "web1").write_text(before)
+        Path(host_config.CONFIG_COPIES_DIR).mkdir()
+        Path(host_config.CONFIG_COPIES_DIR, "web1").write_text(before)
     this = LocalHostOperations()
     this._check_host = standby(zones=f"-:web1:{state}:/tank/web1::ipkg:excl\n")
     cluster = examine_config("", "").cluster

@@ -5,7 +5,7 @@ import pytest
 from sundog.errors import SundogError
 from sundog.kinds import Condition
 from sundog.resource import zone
-from sundog.resource.parts._zone import zone_address
+from sundog.resource.parts._zone import host_config, zone_address
 from sundog.solaris.zone import halt_detection, service_control, zones
 from unit.scripted import host
 
@@ -48,7 +48,7 @@ def test_zone_that_reboots_on_solaris_is_unknown():
 @pytest.mark.parametrize(("states", "condition"), [(["installed"], Condition.OFFLINE), (REBOOT[2:], Condition.UNKNOWN)])
 def test_second_check_finds_a_halted_guest(states, condition, tmp_path, monkeypatch):
     monkeypatch.setattr(halt_detection, "WATCH_S", 0.01 if condition is Condition.OFFLINE else 5.0)
-    monkeypatch.setattr(zone, "CARRIED", str(tmp_path))
+    monkeypatch.setattr(host_config, "CARRIED", str(tmp_path))
     (tmp_path / "web1.cfg").write_text("create -b\nset brand=bhyve\n")
     here, _ = host(zoneadm_list=listings(*states, brand="bhyve"))
     assert zone.second_look(here, ZONE).condition is condition

@@ -13,6 +13,7 @@ from sundog.resource import exec as exec_type
 from sundog.resource.parts._hand_back import HandBack
 from sundog.resource.parts._pool import pool_mounting, pool_next_start
 from sundog.resource.parts._pool.blocked_mounts import MARK
+from sundog.resource.parts._zone import host_config
 from sundog.resource.parts._zone.zone_file import ZoneFile
 from sundog.resource.parts.preflight import ON_OWNER, GroupCheck, cache_commands, run_check
 from sundog.solaris.host import Host
@@ -122,8 +123,8 @@ class Owner:
 @pytest.fixture
 def owner(tmp_path, monkeypatch):
     monkeypatch.setattr(pool_disk_cache, "CACHE_DIRECTORY", str(tmp_path / "cache"))
-    monkeypatch.setattr(zone, "CARRIED", str(tmp_path))
-    monkeypatch.setattr(zone, "CONFIG_COPIES_DIR", str(tmp_path / "copies"))
+    monkeypatch.setattr(host_config, "CARRIED", str(tmp_path))
+    monkeypatch.setattr(host_config, "CONFIG_COPIES_DIR", str(tmp_path / "copies"))
     monkeypatch.setattr(zones, "CONFIGURATIONS", str(tmp_path))
     monkeypatch.setattr(pool_next_start, "_verified", {})
     real_stat = os.stat

@@ -13,6 +13,7 @@ from sundog.kinds import RESET, RESTART, Condition, Permit
 from sundog.resource import exec as exec_
 from sundog.resource import floating_ip, service, zone, zpool
 from sundog.resource.parts._pool import pool_mount_check
+from sundog.resource.parts._zone import host_config
 from sundog.solaris.net import address_conflicts
 from sundog.solaris.storage import pool_disk_cache
 from unit.scripted import contract, host
@@ -356,7 +357,7 @@ def test_rebooting_zone_is_unknown(tmp_path: Path, monkeypatch: pytest.MonkeyPat
 
 
 def test_fallback_check_queries_the_zones_smf(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(zone, "CARRIED", str(tmp_path))
+    monkeypatch.setattr(host_config, "CARRIED", str(tmp_path))
     here, script = host(svcs=(0, "online\n", ""))
     assert zone.second_look(here, ZONE).condition is ONLINE
     script.answers["svcs"] = (1, "", "svcs: Could not bind to repository server for zone web1\n")

@@ -8,6 +8,7 @@ from sundog.config.fields import FileName, PoolName, ZoneName
 from sundog.errors import ConfigProblem
 from sundog.kinds import Permit
 from sundog.resource import zone, zpool
+from sundog.resource.parts._zone import host_config
 from sundog.solaris.zone.zones import ZoneFailed
 from unit.scripted import contract, host
 
@@ -84,8 +85,8 @@ def test_zone_on_full_pool_is_released_without_writing_to_the_pool(path: Path) -
 
 
 def test_zone_on_full_pool_restarts_on_the_same_host(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(zone, "CARRIED", str(path))
-    monkeypatch.setattr(zone, "CONFIG_COPIES_DIR", str(path))
+    monkeypatch.setattr(host_config, "CARRIED", str(path))
+    monkeypatch.setattr(host_config, "CONFIG_COPIES_DIR", str(path))
     (path / "web1.cfg").write_text("create -b\n")
     here, script = host(
         zoneadm_list=zone_listing("configured", path),
@@ -131,8 +132,8 @@ def test_busy_zone_is_retried_and_its_blocking_processes_are_reported(
 
 @pytest.fixture
 def carried(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    monkeypatch.setattr(zone, "CARRIED", str(tmp_path))
-    monkeypatch.setattr(zone, "CONFIG_COPIES_DIR", str(tmp_path / "zones"))
+    monkeypatch.setattr(host_config, "CARRIED", str(tmp_path))
+    monkeypatch.setattr(host_config, "CONFIG_COPIES_DIR", str(tmp_path / "zones"))
     (tmp_path / "web1.cfg").write_text(
         'create -b; set brand=sparse\nset zonepath="/shop/web1"\nadd fs\n'
         "set dir=/data\nset brand=other\nend\nset autoboot=false\n"

@@ -12,7 +12,7 @@ from sundog.config.fields import Cidr, FileName, Fmri, PoolName, ZoneName
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit
 from sundog.resource import floating_ip, service, zone, zpool
-from sundog.resource.parts._zone import zone_file
+from sundog.resource.parts._zone import host_config, zone_file
 from sundog.resource.parts._zone.zone_attach import ZoneNotInstalled
 from sundog.solaris.storage import label_reader
 from sundog.solaris.storage.zpool import PoolBusy, PoolInUse, PoolSuspended
@@ -271,8 +271,8 @@ def changes(script: Script) -> list[str]:
 
 @pytest.fixture
 def carried(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    monkeypatch.setattr(zone, "CARRIED", str(tmp_path / "files"))
-    monkeypatch.setattr(zone, "CONFIG_COPIES_DIR", str(tmp_path / "zones"))
+    monkeypatch.setattr(host_config, "CARRIED", str(tmp_path / "files"))
+    monkeypatch.setattr(host_config, "CONFIG_COPIES_DIR", str(tmp_path / "zones"))
     file = tmp_path / "files/zones/web1.cfg"
     file.parent.mkdir(parents=True)
     file.write_text("create -b\nset zonepath=/shop/web1\nset autoboot=false\n")
@@ -324,7 +324,7 @@ def test_partial_zone_configuration_is_deleted(carried: Path) -> None:
     with pytest.raises(CommandFailed, match="line 3"):
         zone.start(here, ZONE, PERMIT)
     assert script.asked[-1] == "zonecfg -z web1 delete -F"
-    assert not Path(zone.CONFIG_COPIES_DIR, "web1").exists()
+    assert not Path(host_config.CONFIG_COPIES_DIR, "web1").exists()
 
 
 @pytest.mark.parametrize(

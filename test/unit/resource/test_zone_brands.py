@@ -12,7 +12,7 @@ from sundog.daemon.groups.host_operations import LocalHostOperations
 from sundog.kinds import Permit
 from sundog.resource import exec as exec_
 from sundog.resource import zone
-from sundog.resource.parts._zone import zone_attach, zone_requirements
+from sundog.resource.parts._zone import host_config, zone_attach, zone_requirements
 from sundog.resource.parts._zone.zone_file import ZoneFile, host_paths
 from sundog.solaris.os_release import is_later
 from sundog.solaris.zone import zones
@@ -28,8 +28,8 @@ SAME = "attach -x attach-last-booted-zbe -x deny-zbe-clone"
 
 @pytest.fixture
 def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    monkeypatch.setattr(zone, "CARRIED", str(tmp_path))
-    monkeypatch.setattr(zone, "CONFIG_COPIES_DIR", str(tmp_path / "configured"))
+    monkeypatch.setattr(host_config, "CARRIED", str(tmp_path))
+    monkeypatch.setattr(host_config, "CONFIG_COPIES_DIR", str(tmp_path / "configured"))
     monkeypatch.setattr(zones, "ATTACH_LOGS", str(tmp_path))
     monkeypatch.setattr(zone, "POLL_INTERVAL_S", 0.0)
     (tmp_path / "web1/root").mkdir(parents=True)
@@ -170,16 +170,16 @@ def test_kernel_zone_is_forced_only_if_its_previous_host_is_fenced(path: Path, p
 def test_installed_zone_is_reconfigured_only_if_its_file_means_something_else(
     path: Path, previous: str, commands: list[str]
 ) -> None:
-    Path(zone.CONFIG_COPIES_DIR).mkdir()
-    Path(zone.CONFIG_COPIES_DIR, "web1").write_text(previous)
+    Path(host_config.CONFIG_COPIES_DIR).mkdir()
+    Path(host_config.CONFIG_COPIES_DIR, "web1").write_text(previous)
     here, script = host_with_zone("installed", path, "lx")
     zone.start(here, ZONE, FORCED)
     assert [line.split()[3] for line in script.asked if line.startswith("zonecfg")] == commands
 
 
 def test_zone_left_by_a_crash_is_reconfigured_if_its_file_has_changed(path: Path) -> None:
-    Path(zone.CONFIG_COPIES_DIR).mkdir()
-    Path(zone.CONFIG_COPIES_DIR, "web1").write_text("create -b; older\n")
+    Path(host_config.CONFIG_COPIES_DIR).mkdir()
+    Path(host_config.CONFIG_COPIES_DIR, "web1").write_text("create -b; older\n")
     here, script = host_with_zone("unavailable", path, "solaris")
     zone.start(here, ZONE, FORCED)
     assert zone_commands(script) == [SAME, "detach", SAME, "boot"]

@@ -14,6 +14,7 @@ from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit
 from sundog.resource import zone
 from sundog.resource.parts._hand_back import HandBack
+from sundog.resource.parts._zone import host_config
 from sundog.resource.parts._zone.zone_file import ZoneFile
 from sundog.solaris.host import Host
 from sundog.solaris.zone import zones
@@ -71,9 +72,9 @@ class Owner:
 
 @pytest.fixture
 def owner(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Owner:
-    for name in ("CARRIED", "LOCK_DIR"):
-        monkeypatch.setattr(zone, name, str(tmp_path))
-    monkeypatch.setattr(zone, "CONFIG_COPIES_DIR", str(tmp_path / "configured"))
+    monkeypatch.setattr(zone, "LOCK_DIR", str(tmp_path))
+    monkeypatch.setattr(host_config, "CARRIED", str(tmp_path))
+    monkeypatch.setattr(host_config, "CONFIG_COPIES_DIR", str(tmp_path / "configured"))
     monkeypatch.setattr(zones, "CONFIGURATIONS", str(tmp_path))
     (tmp_path / "web1.cfg").write_text(FILE)
     found = Owner(tmp_path)
@@ -90,7 +91,7 @@ def test_standby_configures_a_zone_that_has_run_elsewhere_once(owner: Owner) -> 
     forget_zone()
     zone.prepare_standby(Host(owner), ZONE, {"zone web1": "-"})
     assert owner.state == "", "an operator has deleted the configuration"
-    shutil.rmtree(zone.CONFIG_COPIES_DIR)
+    shutil.rmtree(host_config.CONFIG_COPIES_DIR)
     zone.prepare_standby(Host(owner), ZONE, {})
     assert owner.state == "", "the zone may not be installed yet"
     zone.prepare_standby(Host(owner), ZONE, {"zone web1": "-"})

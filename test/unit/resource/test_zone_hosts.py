@@ -11,7 +11,7 @@ from sundog.config.validation_errors import ERROR, RISK, WARNING
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit
 from sundog.resource import parameters, vnic, zone
-from sundog.resource.parts._zone import zone_address, zone_file
+from sundog.resource.parts._zone import host_config, zone_address, zone_file
 from sundog.resource.parts._zone.zone_attach import SHORT_PKG_TIMEOUTS
 from sundog.resource.parts._zone.zone_file import ZoneFile
 from sundog.solaris.zone import zones
@@ -30,9 +30,9 @@ ON_DEMAND = "create -t sparse\nadd net; set physical=web0; set global-nic=net0; 
 
 @pytest.fixture
 def file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    monkeypatch.setattr(zone, "CARRIED", str(tmp_path))
+    monkeypatch.setattr(host_config, "CARRIED", str(tmp_path))
     monkeypatch.setattr(zone, "LOCK_DIR", str(tmp_path))
-    monkeypatch.setattr(zone, "CONFIG_COPIES_DIR", str(tmp_path / "configured"))
+    monkeypatch.setattr(host_config, "CONFIG_COPIES_DIR", str(tmp_path / "configured"))
     for name in ("ATTACH_LOGS", "CONFIGURATIONS", "DOORS"):
         monkeypatch.setattr(zones, name, str(tmp_path))
     (tmp_path / "web1/root").mkdir(parents=True)
@@ -90,8 +90,8 @@ def test_zonecfg_gets_plain_lines_that_all_end_with_a_newline(file: Path, saved:
 
 
 def test_zone_configured_without_its_last_line_is_reconfigured(file: Path) -> None:
-    Path(zone.CONFIG_COPIES_DIR).mkdir()
-    for path in (file, Path(zone.CONFIG_COPIES_DIR, "web1")):
+    Path(host_config.CONFIG_COPIES_DIR).mkdir()
+    for path in (file, Path(host_config.CONFIG_COPIES_DIR, "web1")):
         path.write_text("create -b\nset ip-type=exclusive")
     here, script = host_with_zone("configured", file.parent / "web1")
     zone.start(here, ZONE, PERMIT)

@@ -5,6 +5,7 @@ import pytest
 from sundog.errors import SundogError
 from sundog.kinds import Permit
 from sundog.resource import zone
+from sundog.resource.parts._zone import host_config
 from sundog.solaris.host import Host
 from sundog.solaris.zone import root_datasets
 from sundog.solaris.zone._root_descendants import confine_descendants
@@ -113,7 +114,7 @@ def test_an_unfinished_listing_does_not_mean_that_the_zone_has_no_roots(step, st
 
 @pytest.mark.parametrize("status", [0, 1])
 def test_the_root_of_an_adopted_zone_is_recorded_and_an_error_does_not_fail_its_start(status, tmp_path, monkeypatch):
-    monkeypatch.setattr(zone, "CARRIED", str(tmp_path))
+    monkeypatch.setattr(host_config, "CARRIED", str(tmp_path))
     run = script(ABOVE + "shop/web1/ROOT/zbe\tlegacy\n", TOP + CLONED + USED)
     run.answers["zoneadm list"] = (0, "1:web1:running:/shop/web1:u:sparse:excl\n", "")
     run.answers["zfs set"] = (status, "", "")

@@ -39,7 +39,7 @@ resource/parts/_pool/mount_record.py:list_expected
 resource/parts/smb_server_state.py:load_start_time
 resource/parts/tsig_key.py:_read_text                      the operator's secret
 resource/parts/_zone/zone_file.py:read_text
-resource/zone.py:ensure_file_with_text
+resource/parts/_zone/host_config.py:ensure_file_with_text
 scripts/shell_line.py:_update_copy
 solaris/zone/zones.py:read_config_xml
 support/bundle.py:for_download

@@ -15,7 +15,7 @@ from sundog.config.model import Cluster, Group, Resource
 from sundog.config.sections import scsi_fencing
 from sundog.errors import SundogError
 from sundog.messages import msg
-from sundog.resource.parts._zone import manual_zonecfg_edits, zone_address, zone_file, zone_vnic_cleanup
+from sundog.resource.parts._zone import host_config, zone_address, zone_file, zone_vnic_cleanup
 from sundog.resource.parts._zone.unmanaged_zones import list_unmanaged
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
@@ -84,7 +84,7 @@ class HandBack:
 
     def _describe_dropped_change(self, one: Resource) -> list[str]:
         name = str(one.params.zone)
-        copy = zone_file.read_text(os.path.join(resource.module("zone").CONFIG_COPIES_DIR, name))
+        copy = zone_file.read_text(host_config.copy_path(name))
         if copy is None or has_same_meaning(copy, self._old.files[one.params.config]):
             return []
         text = msg("{file} has a change that zone {zone} has not booted with; if you need it, make it with zonecfg")
@@ -125,7 +125,7 @@ class HandBack:
         name = str(one.params.zone)
         with resource.module("zone").zone_lock(name, wait=True):
             existing = zones.list_zones(self._host.run).get(name)
-            recorded = zone_file.read_text(os.path.join(resource.module("zone").CONFIG_COPIES_DIR, name))
+            recorded = zone_file.read_text(host_config.copy_path(name))
             is_from_cluster = existing and recorded and not zone_file.mismatch_problem(name, recorded, existing)
             if existing is not None and not (is_from_cluster and existing.state == "configured"):
                 command = f"zonecfg -z {name} delete -F"
@@ -170,8 +170,8 @@ def _attempt(step: Callable[[Resource], list[str]], one: Resource) -> list[str]:
 
 def _delete_copies(name: str) -> None:
     """Without its copy, the zone counts as configured by hand, and a later group can adopt it as it is."""
-    copy = os.path.join(resource.module("zone").CONFIG_COPIES_DIR, name)
-    manual_zonecfg_edits.delete_baseline(copy)
+    copy = host_config.copy_path(name)
+    host_config.delete_baseline(copy)
     with contextlib.suppress(FileNotFoundError):
         os.unlink(copy)
 

@@ -21,6 +21,7 @@ from sundog.errors import SundogError
 from sundog.platforms import processes
 from sundog.resource import exec as exec_type
 from sundog.resource import floating_ip, zone, zpool
+from sundog.resource.parts._zone import host_config
 from sundog.resource.parts.preflight import GroupCheck
 from sundog.solaris.host import Host
 from sundog.system.run import CommandFailed, CommandNotRun, CommandResult
@@ -46,7 +47,7 @@ def test_direct_stop_that_cannot_create_a_process_is_reported(monkeypatch: pytes
 
 
 def test_preflight_with_a_read_error_makes_the_node_not_ready(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(zone, "CARRIED", str(tmp_path))
+    monkeypatch.setattr(host_config, "CARRIED", str(tmp_path))
     (tmp_path / "z.cfg").mkdir()
     host, cluster = host_with(Resource("z", "zone", (), zone.Params(zone="z", config="z.cfg")))
     assert host.find_unready_groups(cluster, "n1", ()) == {"web": f"z: {tmp_path}/z.cfg: Is a directory"}

@@ -1,0 +1,284 @@
+"""Keeps this host's configuration of a zone in line with the cluster's file.
+
+The host keeps a copy of the file from which it has configured the zone. A difference between the two shows that the
+cluster's file has changed. An export beside the copy shows manual changes, which would be lost when the zone moves.
+"""
+
+import contextlib
+import os
+from typing import Iterator, Optional, Protocol
+
+from sundog.config._zone_file_meaning import has_same_meaning
+from sundog.errors import ConfigProblem, SundogError
+from sundog.kinds import CARRIED, Problem
+from sundog.messages import msg
+from sundog.platforms.problems import CodedProblem
+from sundog.resource.parts._zone import zone_file, zone_vnic_cleanup
+from sundog.solaris.host import Host
+from sundog.solaris.zone import zones
+from sundog.system.run import CommandFailed
+from sundog.text import clean
+
+CONFIG_COPIES_DIR = "/var/sundog/zones"  # copies of the files from which this host's zones were configured
+#: Suffixes of two files beside the copy of the cluster's zone file. One has the export that the copy produced; the
+#: other has the XML file's time at the last comparison, and its result. A zone name cannot contain "+".
+EXPORT_SUFFIX = "+export"
+COMPARED_SUFFIX = "+compared"
+SAME = "same"
+EDITED = "edited"
+_IGNORED_ERRORS = (SundogError, OSError, UnicodeError)
+
+
+class ZoneParams(Protocol):
+    """The keys of a resource of type zone."""
+
+    @property
+    def zone(self) -> str: ...
+
+    @property
+    def config(self) -> str: ...
+
+
+def copy_path(zone: str) -> str:
+    """Return the path of the file from which this host's zone was configured."""
+    return os.path.join(CONFIG_COPIES_DIR, zone)
+
+
+def config_path(params: ZoneParams) -> str:
+    """Return the path of the zone's file on this host."""
+    return os.path.join(CARRIED, params.config)
+
+
+def read_config(params: ZoneParams) -> Optional[str]:
+    """Return the text of the zone's file, normalised for zonecfg, or None if the file is not on this host."""
+    text = zone_file.read_text(config_path(params))
+    return None if text is None else zone_file.normalize(text)
+
+
+def config_versions(params: ZoneParams) -> list[str]:
+    """Return the text of the zone's file, and the text from which this host's zone was configured."""
+    return [text for text in (read_config(params), zone_file.read_text(copy_path(params.zone))) if text]
+
+
+def mismatch_problem(params: ZoneParams, existing: Optional[zones.Zone]) -> Optional[Problem]:
+    """Return a problem if this host's zone of that name is not the group's, unless it is about to be reconfigured."""
+    text = read_config(params)
+    if existing is None or text is None:
+        return None
+    if has_file_changed(params) and _is_configured_by_cluster(params.zone, existing):
+        return None
+    return zone_file.mismatch_problem(params.zone, text, existing)
+
+
+def _is_configured_by_cluster(name: str, existing: zones.Zone) -> bool:
+    """Return whether this host's zone fits the recorded file. An operator may since have given its name to another."""
+    recorded = zone_file.read_text(copy_path(name))
+    return recorded is not None and zone_file.mismatch_problem(name, recorded, existing) is None
+
+
+def has_config_changed(params: ZoneParams) -> bool:
+    """Return whether the zone's file differs from the one from which this host's zone was configured."""
+    is_ours = os.path.exists(copy_path(params.zone))
+    return is_ours and (has_file_changed(params) or _is_reverted(params))
+
+
+def has_file_changed(params: ZoneParams) -> bool:
+    previous = zone_file.read_text(copy_path(params.zone))
+    if previous is None:
+        return False
+    # An earlier release gave zonecfg the file as it was, and zonecfg drops a last line without a newline.
+    return not has_same_meaning(previous[: previous.rfind("\n") + 1], read_config(params) or "")
+
+
+def _is_reverted(params: ZoneParams) -> bool:
+    return is_reverted(params.zone, copy_path(params.zone))
+
+
+def configure_zone(host: Host, params: ZoneParams, existing: Optional[zones.Zone]) -> None:
+    """Configure the zone from the cluster's file, unless it was configured by hand on this host."""
+    path = config_path(params)
+    copy = copy_path(params.zone)
+    text = read_config(params)
+    previous = zone_file.read_text(copy)
+    if text is None:
+        raise ConfigProblem(
+            msg("zone {zone}: {path} does not exist", zone=params.zone, path=path), msg("run 'sundog apply' again")
+        )
+    by_hand = existing is not None and previous is None
+    if zone_file.sets_autoboot(text) or by_hand and zones.has_autoboot(host.run, params.zone):
+        raise autoboot_error(params.zone)
+    if existing is not None and not has_config_changed(params):
+        return
+    for what, remedy in zone_file.find_errors(text):
+        raise ConfigProblem(msg("zone {zone}: {what}", zone=params.zone, what=what), remedy)
+    if existing is not None:
+        zone_vnic_cleanup.delete_vnics(
+            host, params.zone, config_versions(params)
+        )  # the brand would reuse a VNIC of the old configuration unchanged
+        zones.delete_config(host.run, params.zone)
+    delete_baseline(copy)
+    try:
+        zones.configure(host.run, params.zone, ensure_file_with_text(text, path, f"{copy}~"))
+    except CommandFailed:
+        # zonecfg(8) keeps the subcommands before the error. That partial configuration would look like a manual one.
+        if params.zone in zones.list_zones(host.run):
+            zones.delete_config(host.run, params.zone)
+        raise
+    _save_copy(copy, text)
+
+
+def adopt_config(host: Host, params: ZoneParams) -> None:
+    """Treat a manual configuration as the cluster's if the zone's file means the same as its export.
+
+    Otherwise later changes of the file would reach every host but this one. An error must not stop the running zone.
+    """
+    copy = copy_path(params.zone)
+    with contextlib.suppress(SundogError, OSError):
+        text = read_config(params)
+        if text and has_same_meaning(zones.export_config(host.run, params.zone), text):
+            _save_copy(copy, text)
+            save_baseline(host, params.zone, copy)
+
+
+def _save_copy(copy: str, text: str) -> None:
+    os.makedirs(CONFIG_COPIES_DIR, 0o700, exist_ok=True)
+    with open(copy, "w", encoding="utf-8") as file:
+        file.write(text)
+
+
+def ensure_file_with_text(text: str, path: str, fallback_path: str) -> str:
+    """Return a file with exactly this text: `path` if it matches, so that zonecfg's errors name it, or else
+    `fallback_path`.
+    """
+    with open(path, "rb") as file:
+        if file.read() == text.encode():
+            return path
+    os.makedirs(os.path.dirname(fallback_path), 0o700, exist_ok=True)
+    with open(os.open(fallback_path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as copy:
+        copy.write(text)
+    return fallback_path
+
+
+def autoboot_error(zone: str) -> ConfigProblem:
+    return ConfigProblem(
+        msg("zone {zone} has autoboot=true, so the host would boot it on its own", zone=zone),
+        msg("set autoboot=false in the zone's file, or: zonecfg -z {zone} set autoboot=false", zone=zone),
+    )
+
+
+def try_file(host: Host, zone: str, text: str) -> list[Problem]:
+    """Let zonecfg judge a file that waits for the next boot, which may be a failover. Raises CommandFailed.
+
+    zonecfg has no dry run: even `exit -F` commits (zonecfg.c, cleanup). It therefore gets a zone that nothing uses.
+    """
+    name = f"sundog-check-{os.urandom(4).hex()}"
+    path = os.path.join(CONFIG_COPIES_DIR, f"{name}~")
+    try:
+        zones.configure(host.run, name, ensure_file_with_text(text, os.devnull, path))
+    except CommandFailed as failed:
+        if failed.done.timed_out:
+            raise
+        what = msg("zone {zone}: zonecfg refuses its file: {error}", zone=zone, error=clean(failed.done.said))
+        return [CodedProblem("settings-invalid", what, msg("correct the file, and apply it again"))]
+    finally:
+        with contextlib.suppress(CommandFailed):  # after an error, there may be no such zone
+            zones.delete_config(host.run, name)
+        with contextlib.suppress(OSError):
+            os.unlink(path)
+    return []
+
+
+def manual_edit_warning(host: Host, params: ZoneParams) -> str:
+    """Return a warning if the zone was changed by hand with zonecfg, or else ""."""
+    copy = copy_path(params.zone)
+    if not is_edited(host, params.zone, copy):
+        return ""
+    with contextlib.suppress(SundogError):  # the operator may have added the change, and left it for the next boot
+        text = read_config(params) or ""
+        if has_file_changed(params) and has_same_meaning(zones.export_config(host.run, params.zone), text):
+            return ""
+    return msg(
+        "zone {zone} was changed with zonecfg on this host, and would move without the change: add it to "
+        "{config} and run 'sundog apply', or undo it; 'zonecfg -z {zone} export | diff "
+        "{copy}{export_suffix} -' shows it",
+        zone=params.zone,
+        config=params.config.removeprefix(f"{CARRIED}/"),
+        copy=copy,
+        export_suffix=EXPORT_SUFFIX,
+    )
+
+
+# ---- manual changes
+#
+# zonecfg is run only if the modification time of the zone's XML file has changed. The public functions below raise no
+# error, because this check must never fail a start.
+
+
+def is_edited(host: Host, zone: str, copy: str) -> bool:
+    """Return whether the zone was changed by hand, or False if that is unknown.
+
+    `copy` is the path of the file from which the zone was configured.
+    """
+    with contextlib.suppress(*_IGNORED_ERRORS):
+        return _compare(host, zone, copy) == EDITED
+    return False
+
+
+def is_reverted(zone: str, copy: str) -> bool:
+    """Return whether the zone's configuration is older than the one last seen, as in an earlier boot environment."""
+    with contextlib.suppress(*_IGNORED_ERRORS, ValueError):
+        compared_at = (zone_file.read_text(copy + COMPARED_SUFFIX) or "").partition(" ")[0]
+        return int(compared_at) > int(zones.config_mtime(zone))
+    return False
+
+
+def _compare(host: Host, zone: str, copy: str) -> str:
+    """Return SAME or EDITED. Without a saved export the result is SAME. Raises one of `_IGNORED_ERRORS`."""
+    baseline = zone_file.read_text(copy + EXPORT_SUFFIX)
+    if baseline is None:
+        return SAME
+    saved = zones.config_mtime(zone)
+    compared_at, _, result = (zone_file.read_text(copy + COMPARED_SUFFIX) or "").partition(" ")
+    if is_reverted(zone, copy):
+        return EDITED  # the record stays, so that the next start replaces the configuration
+    if compared_at != saved:
+        result = SAME if zones.export_config(host.run, zone) == baseline else EDITED
+        with contextlib.suppress(OSError):  # a full /var must not hide the result
+            _write_private(copy + COMPARED_SUFFIX, f"{saved} {result}")
+    return result
+
+
+@contextlib.contextmanager
+def accept_brand_changes(host: Host, zone: str, copy: str) -> Iterator[None]:
+    """Attribute changes within this block to the brand, such as the MAC address that OmniOS records at a boot."""
+    untouched = False
+    with contextlib.suppress(*_IGNORED_ERRORS):
+        untouched = os.path.exists(copy) and _compare(host, zone, copy) == SAME
+    try:
+        yield
+    finally:
+        if untouched:
+            save_baseline(host, zone, copy)
+
+
+def save_baseline(host: Host, zone: str, copy: str) -> None:
+    """Take the zone's present configuration as the one that `copy` produces."""
+    try:
+        compared = f"{zones.config_mtime(zone)} {SAME}"
+        if zone_file.read_text(copy + COMPARED_SUFFIX) != compared:
+            _write_private(copy + EXPORT_SUFFIX, zones.export_config(host.run, zone))
+            _write_private(copy + COMPARED_SUFFIX, compared)
+    except _IGNORED_ERRORS:
+        delete_baseline(copy)  # an older export would make the brand's change look like a manual one
+
+
+def delete_baseline(copy: str) -> None:
+    for ending in (EXPORT_SUFFIX, COMPARED_SUFFIX):
+        with contextlib.suppress(OSError):
+            os.unlink(copy + ending)
+
+
+def _write_private(path: str, text: str) -> None:
+    """Write a file that only root can read, because the export of a kernel zone contains its key."""
+    with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
+        file.write(text)
