@@ -1,4 +1,4 @@
-"""Schedules the health checks, and decides which results are reported to the coordinator.
+"""Schedules the health checks, and passes each result to the state of its check (_scheduled_check.py).
 
 The module uses no clock, thread or socket. Events come in with their time; checks to run and reports to send go out.
 Times and durations are monotonic seconds.
@@ -8,15 +8,14 @@ all. A check that has not returned is not started again, so a hung device delays
 """
 
 import heapq
-from binascii import crc32
 from typing import Any, Iterable, Mapping, NamedTuple, Optional
 
-from sundog.core.messages.check_result import CheckResult, to_request
 from sundog.kinds import MONITORS, RESTART
-from sundog.messages import join, msg
+from sundog.messages import msg
 from sundog.monitor import PATIENT
 from sundog.monitord import result_history
-from sundog.monitord.availability import Availability, confirm_timeout, next_availability
+from sundog.monitord._scheduled_check import STALL_S, ScheduledCheck, describe_finding
+from sundog.monitord.availability import confirm_timeout, next_availability
 from sundog.monitord.check_order import CheckOrder, CheckSpec, parse_spec
 from sundog.monitord.health_state import (
     BAD,
@@ -31,24 +30,18 @@ from sundog.monitord.health_state import (
     UNKNOWN_LIMIT,
     HealthState,
     ProbeResult,
-    SlowestCheck,
     as_unverified,
     clean_text,
     next_health_state,
-    slow_check_warning,
     update_slowest,
 )
 from sundog.resource import trait
 
 #: A check that is still running this long after its timeout is blocked by something other than its commands.
 GRACE_S = 3.0
-#: A timer that is this late shows that monitord has stalled, and with it the running checks.
-STALL_S = 1.0
 #: Delay before a failed check is confirmed, for failures that a restart would not fix and for a server's refusal. A
 #: datalink that is being reconfigured, or a server that is briefly out of connections, recovers within this time.
 CONFIRM_DELAY_S = 5.0
-#: A resource's identity and disks are read again after 50 to 100 % of this time, which spreads the reads out.
-IDENTITY_REFRESH_S = 1200.0
 #: A restarted server gets twice its previous startup time to come up, and at least this long.
 MIN_STARTUP_S = 5.0
 #: How often the startup time is renewed for a resource that does not come up. This covers two starts by SMF, each of
@@ -56,8 +49,6 @@ MIN_STARTUP_S = 5.0
 MAX_RENEWALS = 3
 #: After this many consecutive secondary checks have timed out, a stalled reply counts as a hang and no longer as load.
 OVERDUE_AFTER = 4
-#: An unknown result becomes a warning when it lasts this long.
-UNKNOWN_WARNING_S = 300.0
 #: A good result becomes unknown this long after the next one was due, if the host was too busy to trust any other.
 STALE_S = 60.0
 #: After a start, a monitor also runs between its regular checks, to time its first good result. So does any check
@@ -71,68 +62,6 @@ UNAVAILABLE_FRACTION = 0.25
 #: A check that takes twice as long as any of its passes, and at least this long, is slow.
 MIN_SLOW_S = 0.1
 _NO_RETURN = ProbeResult(UNKNOWN, msg("the health check does not return"), timed_out=True)
-
-
-class ScheduledCheck:
-    """The state of the check of one resource or monitor, since its group came online."""
-
-    def __init__(self, group: str, resource: str, spec: CheckSpec, since: float) -> None:
-        self.group = group
-        self.resource = resource
-        self.spec = spec
-        self.since = since
-        self.health = HealthState()
-        self.availability = Availability()
-        self.slowest = SlowestCheck(since)
-        self.longest_pass_s = 0.0  # `slowest` covers only monitors
-        self.identity: Optional[Mapping[str, str]] = None
-        self.identity_valid_until = float("-inf")
-        self.took_s: Optional[float] = None  # duration of the last check
-        self.has_been_good = False  # has had a good result since it was started
-        self.is_new_monitor = (
-            False  # a monitor added during this run, which may itself be wrong until its first good result
-        )
-        self.follows_start = False  # `since` is a start of the resource, and not of monitord
-        self.is_awaited = False  # an outage lasts until it passes
-        self.was_bad = False  # its last result, whether confirmed or not
-        self.restart_run = 0  # the run number of its last restart by SMF
-        self.renewals = 0  # preceding restarts that no good result followed
-        self.timeouts = 0  # consecutive secondary checks that timed out
-        self.unknown_warning = ""  # the warning about a lasting unknown result
-        self.reported: Optional[CheckResult] = None  # the result that the coordinator has
-        self.wake_at = 0.0
-        self.early_at = float("inf")  # time of an extra check, whose result counts only if it is good
-        self.urgent_at = since  # command results from before this time are stale
-        self.trouble_at = since  # start of the first check that was not good
-        self.bad_at = float("inf")  # time of the first bad result since the last good one
-        self.good_at = float("-inf")  # time of the last good result
-        self.confirm_at = float("inf")  # when the failure is to be confirmed
-        self.deadline_at = float("inf")  # when the running check counts as timed out, if `on_timeout` is set
-        self.checked_at = float("-inf")  # start of the last check
-        self.conclusive_at = float("-inf")  # start of the last conclusive check
-
-    @property
-    def usual_limit_s(self) -> float:
-        """A check that runs longer than this seems to hang, although it may not have timed out."""
-        return max(STALL_S, self.spec.every_s / 2, 2 * self.slowest.took_s)
-
-    def set_identity(self, now: float, known: Mapping[str, str]) -> None:
-        self.identity, self.identity_valid_until = (
-            known,
-            now + IDENTITY_REFRESH_S * (1 + _phase(f"{self.group}/{self.resource}")) / 2,
-        )
-
-    def next_at(self, now: float) -> float:
-        phase_s = (
-            _phase(f"{self.group}/{self.resource}" if self.spec.runs_alone else self.spec.type) * self.spec.every_s
-        )
-        gap_s = (phase_s - now) % self.spec.every_s
-        # do not repeat the slot that has just run
-        return now + gap_s + (self.spec.every_s if gap_s < 0.01 * self.spec.every_s else 0.0)
-
-
-def _phase(mark: str) -> float:
-    return crc32(mark.encode()) / 2**32
 
 
 class CheckedGroup(NamedTuple):
@@ -531,7 +460,7 @@ class CheckScheduler:
             text=clean_text(probe_result.text), warning=clean_text(probe_result.warning)
         )
         if self._is_blocked_by_start(item, now, probe_result):
-            text = msg("it is still starting: {text}", text=probe_result.warning or _describe_finding(probe_result))
+            text = msg("it is still starting: {text}", text=probe_result.warning or describe_finding(probe_result))
             probe_result = probe_result._replace(state=UNKNOWN, text=text, warning="")
         if probe_result.state == BAD:
             item.bad_at = min(item.bad_at, now)
@@ -658,84 +587,27 @@ class CheckScheduler:
         item: ScheduledCheck,
         order: CheckOrder,
         now: float,
-        probe_result: ProbeResult,
+        result: ProbeResult,
         served_at: Optional[float] = None,
     ) -> None:
-        """Report each result of a group's check that shows an outage, and the first other result after it."""
-        is_unverified = item.is_new_monitor and not item.has_been_good
-        if not item.group or is_unverified or probe_result.starved or item.good_at > order.at:
-            return
-        counts_timeouts = item.spec.confirms_timeouts or item.spec.is_timeout_a_failure
-        has_fallen_silent = probe_result.timed_out and item.has_been_good and counts_timeouts
-        is_bad = probe_result.state == BAD or probe_result.unavailable is not None or has_fallen_silent
-        if order.kind == SECONDARY and not is_bad:
-            return  # it may have looked only at the processes
-        if is_bad or item.was_bad:
-            if served_at is None:
-                served_at = min(item.good_at, item.availability.available_at)
-            self.evidence.append(
-                {
-                    "op": "check-evidence",
-                    "group": item.group,
-                    "epoch": self.groups[item.group].epoch,
-                    "resource": item.resource,
-                    "bad": is_bad,
-                    "has_passed": item.has_been_good and served_at >= item.since,
-                    "failing_s": round(now - max(served_at, item.since), 3),
-                    "message": clean_text(_describe_finding(probe_result)) if is_bad else "",
-                }
-            )
-        item.was_bad = is_bad
+        evidence = item.take_evidence(self.groups[item.group].epoch, order, now, result, served_at)
+        if evidence is not None:
+            self.evidence.append(evidence)
 
     def _report(self, item: ScheduledCheck, now: float) -> None:
-        health = item.health
-        if health.state == UNCHECKED:
-            return
-        availability = item.availability
-        is_in_doubt = health.next_check == CONFIRM or (availability.tries_used > 0 and availability.confirmed is None)
-        if health.state == GOOD and is_in_doubt and (item.reported is None or item.reported.state != GOOD):
-            return  # the coordinator would take a good result as the end of an outage
-        state = health.state
-        description = health.text
-        if state == BAD:
-            needed = list(self._dependencies(item))
-            unhealthy = next((one.resource for one in needed if one.health.state == BAD), "")
-            unchecked = "" if unhealthy else self._check_dependencies_first(item, needed, now)
-            if unhealthy or unchecked:
-                state = UNKNOWN
-                if unhealthy:
-                    description += msg("; {unhealthy}, which it needs, is unhealthy", unhealthy=unhealthy)
-                else:
-                    description += msg("; waiting for a check of {unchecked}, which it needs", unchecked=unchecked)
-        late = slow_check_warning(
-            item.slowest, item.spec.within_s, "within" if item.spec.is_monitor else "watch.within"
-        )
-        if health.state != UNKNOWN:
-            item.unknown_warning = ""
-        elif not item.unknown_warning and now >= max(
-            item.trouble_at + UNKNOWN_WARNING_S, item.since + (item.spec.start_wait_s or 0.0)
-        ):
-            item.unknown_warning = msg(
-                "health checks have been inconclusive for over {unknown_warning_s:g} minutes: {description}",
-                unknown_warning_s=UNKNOWN_WARNING_S / 60,
-                description=description,
-            )
-        warnings = [text for text in (health.warning or item.unknown_warning, late) if text]
-        unavailable = None if state == BAD else availability.confirmed
-        result = CheckResult(
-            state,
-            clean_text(description),
-            health.action,
-            clean_text(join("; ", warnings)),
-            dict(item.identity or {}),
-            item.spec.question,
-            unverified=item.is_new_monitor and not item.has_been_good,
-            unavailable=unavailable._replace(detail=clean_text(unavailable.detail)) if unavailable else None,
-        )
-        if result != item.reported:
-            item.reported = result
-            failing_s = now - max(availability.available_at if unavailable else item.good_at, item.since)
-            self.reports.append(to_request(result, item.group, self.groups[item.group].epoch, item.resource, failing_s))
+        excuse = self._blame_dependency(item, now) if item.health.state == BAD else ""
+        report = item.take_report(self.groups[item.group].epoch, now, excuse)
+        if report is not None:
+            self.reports.append(report)
+
+    def _blame_dependency(self, item: ScheduledCheck, now: float) -> str:
+        """Return a suffix for a failure's text if a dependency is unhealthy or must be checked first, or else ""."""
+        needed = list(self._dependencies(item))
+        unhealthy = next((dependency.resource for dependency in needed if dependency.health.state == BAD), "")
+        if unhealthy:
+            return msg("; {unhealthy}, which it needs, is unhealthy", unhealthy=unhealthy)
+        unchecked = self._check_dependencies_first(item, needed, now)
+        return msg("; waiting for a check of {unchecked}, which it needs", unchecked=unchecked) if unchecked else ""
 
     def _check_dependencies_first(self, item: ScheduledCheck, needed: Iterable[ScheduledCheck], now: float) -> str:
         """Return a dependency that must be checked before this item counts as unhealthy, or "", and begin those checks.
@@ -759,7 +631,3 @@ class CheckScheduler:
                 seen.add(name)
                 names += items[name].spec.needs
                 yield items[name]
-
-
-def _describe_finding(result: ProbeResult) -> str:
-    return result.unavailable.detail if result.unavailable else result.text
