@@ -18,7 +18,7 @@ from sundog.config.model import Cluster
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import NO_CAUSE, Cause
 from sundog.core.cause.truncation import truncate_details
-from sundog.core.group import dependencies, permits, pool_device_records
+from sundog.core.group import _agent_journal, dependencies, permits, pool_device_records
 from sundog.core.group.readiness import limit_hints
 from sundog.core.group.service_verdict import FAILED, SERVING
 from sundog.core.ledger import failure_causes, lease
@@ -33,7 +33,6 @@ from sundog.core.messages.effects import (
     AnswerRestart,
     Deactivate,
     Effect,
-    JournalMessage,
     Restart,
 )
 from sundog.core.messages.events import (
@@ -344,8 +343,7 @@ class GroupAgent:
             return []
         self._partly_started.remove(group)
         self._set_record(group, self.local[group])
-        text = msg("group {group} is online on {node}", group=group, node=self.name)
-        return [JournalMessage("GROUP-ONLINE", "notice", text, group, self.name)]
+        return [_agent_journal.group_online(group, self.name)]
 
     def handle_group_failed(self, now: float, event: GroupFailed, ledger: Ledger) -> list[Effect]:
         """Record that the service manager has given up on a resource.
@@ -364,7 +362,7 @@ class GroupAgent:
         ):
             self._recovery.record_unit_failure(now, event)
             online = [] if event.at_start else self._finish_start(event.group)
-            return [*online, self._log_unhealthy(event.group, finding)]
+            return [*online, _agent_journal.resource_unhealthy(event.group, self.name, finding)]
         return self._fail_group(event.group, record, finding)
 
     def handle_identities(self, event: IdentitiesFound) -> list[Effect]:
@@ -382,20 +380,7 @@ class GroupAgent:
             if key.startswith(BOOT_PREFIX) and record.identities.get(key, zone_id) != zone_id:
                 self._recovery.record_zone_boot(self._cluster.groups[event.group], key.removeprefix(BOOT_PREFIX))
         return [
-            JournalMessage(
-                "POOL-REGUID",
-                "notice",
-                msg(
-                    "{pool} of group {group} has a new GUID, {guid} instead of {old_guid} (zpool reguid); the "
-                    "new GUID now identifies it",
-                    pool=key,
-                    group=event.group,
-                    guid=guid,
-                    old_guid=record.identities[key],
-                ),
-                event.group,
-                self.name,
-            )
+            _agent_journal.pool_guid_changed(event.group, self.name, key, guid, record.identities[key])
             for key, guid in event.identities.items()
             if key.startswith("pool ") and record.identities.get(key, guid) != guid
         ]
@@ -413,16 +398,6 @@ class GroupAgent:
             configured.name == resource for configured in self._cluster.groups[group].resources
         )
 
-    def _log_unhealthy(self, group: str, finding: Cause) -> JournalMessage:
-        text = msg(
-            "{resource} of group {group} is unhealthy on {node}: {check_result}",
-            resource=finding.resource,
-            group=group,
-            node=self.name,
-            check_result=sentences.render_check_result(finding),
-        )
-        return JournalMessage("RESOURCE-ILL", "warning", text, group, self.name, finding)
-
     def handle_unhealthy(self, event: ResourceUnhealthy) -> list[Effect]:
         """Record a failed health check, and log it if the resource was healthy before."""
         is_local = event.group in self.local and self._has_resource(event.group, event.resource)
@@ -431,42 +406,19 @@ class GroupAgent:
         )
         if not (is_local and self._recovery.record_failure(event)):
             return []
-        return [*self._finish_start(event.group), self._log_unhealthy(event.group, finding)]
+        return [*self._finish_start(event.group), _agent_journal.resource_unhealthy(event.group, self.name, finding)]
 
     def handle_healthy(self, event: ResourceHealthy) -> list[Effect]:
         """Record a good health check, and log it if the resource was unhealthy before."""
         if not self._recovery.record_healthy(event):
             return []
-        text = msg(
-            "{resource} of group {group} is healthy again on {node}",
-            resource=event.resource,
-            group=event.group,
-            node=self.name,
-        )
-        cause = Cause(codes.RECOVERED, resource=event.resource)
-        return [JournalMessage("RESOURCE-WELL", "notice", text, event.group, self.name, cause)]
+        return [_agent_journal.resource_healthy(event.group, self.name, event.resource)]
 
     def handle_restarted(self, now: float, event: Restarted) -> list[Effect]:
         """Record the result of a local restart, and log a failure."""
         if not self._recovery.record_restart_result(now, event, self._cluster.groups.get(event.group)) or event.ok:
             return []
-        finding = Cause(codes.RESOURCE_FAILED, resource=event.resource, detail=event.reason)
-        return [
-            JournalMessage(
-                "RESTART-FAILED",
-                "error",
-                msg(
-                    "{resource} of group {group} could not be restarted on {node}: {reason}",
-                    resource=event.resource,
-                    group=event.group,
-                    node=self.name,
-                    reason=event.reason,
-                ),
-                event.group,
-                self.name,
-                finding,
-            )
-        ]
+        return [_agent_journal.restart_failed(event.group, self.name, event.resource, event.reason)]
 
     def handle_restart_request(self, now: float, event: RestartRequested, ledger: Ledger) -> AnswerRestart:
         """Decide whether the service manager may restart a resource on its own, by the rules of Sundog's restarts.
@@ -572,17 +524,9 @@ class GroupAgent:
         if not decision.restart:
             return []
         reason = sentences.render_check_result(decision.restart_cause)
-        text = msg(
-            "{resource} of group {group} is restarted on {node}: {reason}",
-            resource=decision.restart,
-            group=group,
-            node=self.name,
-            reason=reason,
-        )
-        if decision.group_resources:
-            text = msg("group {group} is restarted on {node}: {reason}", group=group, node=self.name, reason=reason)
+        restarted = "" if decision.group_resources else decision.restart
         return [
-            JournalMessage("RESTARTING", "notice", text, group, self.name, decision.restart_cause),
+            _agent_journal.restarting(group, self.name, restarted, reason, decision.restart_cause),
             Restart(
                 group, record.epoch, decision.restart, reason, decision.restart_cause.monitor, decision.group_resources
             ),
@@ -615,14 +559,7 @@ class GroupAgent:
         self._set_record(group, LocalGroup(record.epoch, "failed", finding))
         reason = sentences.render_cause(finding)
         return [
-            JournalMessage(
-                "GROUP-FAILED",
-                "error",
-                msg("group {group} failed on {node}: {reason}", group=group, node=self.name, reason=reason),
-                group,
-                self.name,
-                finding.with_code(codes.FAILED, self.name),
-            ),
+            _agent_journal.group_failed(group, self.name, reason, finding),
             Deactivate(group, record.epoch, msg("it failed: {reason}", reason=reason)),
         ]
 
@@ -636,48 +573,12 @@ class GroupAgent:
         finding = Cause(codes.OTHER, detail=event.reason)
         if event.aborted:
             self._set_record(event.group, replace(record, state=STOP_ABORTED, finding=finding, graceful=False))
-            return [
-                JournalMessage(
-                    "GROUP-KEPT",
-                    "warning",
-                    msg(
-                        "stop of group {group} aborted on {node}: {reason}",
-                        group=event.group,
-                        node=self.name,
-                        reason=event.reason,
-                    ),
-                    event.group,
-                    self.name,
-                    finding.with_code(codes.STOP_ABORTED),
-                )
-            ]
+            return [_agent_journal.stop_aborted(event.group, self.name, finding.with_code(codes.STOP_ABORTED))]
         if event.ok:
             self._set_record(event.group, replace(record, state="stopped", graceful=False))
-            return [
-                JournalMessage(
-                    "GROUP-STOPPED",
-                    "notice",
-                    msg("group {group} has stopped on {node}", group=event.group, node=self.name),
-                    event.group,
-                    self.name,
-                )
-            ]
+            return [_agent_journal.group_stopped(event.group, self.name)]
         self._set_record(event.group, LocalGroup(record.epoch, "stop-failed", finding))
-        return [
-            JournalMessage(
-                "STOP-FAILED",
-                "error",
-                msg(
-                    "group {group} failed to stop on {node}: {reason}",
-                    group=event.group,
-                    node=self.name,
-                    reason=event.reason,
-                ),
-                event.group,
-                self.name,
-                finding.with_code(codes.STOP_FAILED, self.name),
-            )
-        ]
+        return [_agent_journal.stop_failed(event.group, self.name, finding)]
 
     # ---- following the ledger
 
@@ -691,12 +592,7 @@ class GroupAgent:
         """Abort a graceful stop that has not begun. The leader learns of it as of a stop that was blocked."""
         finding = Cause(codes.OTHER, target, detail=reason)
         self._set_record(group, replace(self.local[group], state=STOP_ABORTED, finding=finding))
-        text = msg("stop of group {group} aborted on {node}: {reason}", group=group, node=self.name, reason=reason)
-        return [
-            JournalMessage(
-                "GROUP-KEPT", "warning", text, group, self.name, finding.with_code(codes.STOP_ABORTED, target)
-            )
-        ]
+        return [_agent_journal.stop_aborted(group, self.name, finding.with_code(codes.STOP_ABORTED, target))]
 
     def self_fence(self, reason: str) -> list[Effect]:
         """Reset this host at once if a group is active.
@@ -706,15 +602,7 @@ class GroupAgent:
         if self.fenced or not self.active:
             return []
         self.fenced = True
-        return [
-            JournalMessage(
-                "SELF-FENCING",
-                "error",
-                msg("{node} resets itself: {reason}", node=self.name, reason=reason),
-                "",
-                self.name,
-            )
-        ]
+        return [_agent_journal.self_fencing(self.name, reason)]
 
     def stop_all(self, reason: str, may_have_paused: bool) -> list[Effect]:
         """Stop all groups, because the cluster does not admit this node.
@@ -833,21 +721,7 @@ class GroupAgent:
             )
         self._set_record(group, LocalGroup(entry.epoch, "starting", identities=entry.identities))
         return [
-            JournalMessage(
-                "GROUP-STARTING",
-                "notice",
-                msg(
-                    "group {group} starts by force on {node}: {reason}",
-                    group=group,
-                    node=self.name,
-                    reason=entry.reason,
-                )
-                if entry.force
-                else msg("group {group} starts on {node}: {reason}", group=group, node=self.name, reason=entry.reason),
-                group,
-                self.name,
-                entry.cause,
-            ),
+            _agent_journal.group_starting(group, self.name, entry),
             Activate(
                 group,
                 permits.make_permit(group, self.name, entry),
@@ -860,9 +734,8 @@ class GroupAgent:
     ) -> list[Effect]:
         identities = self.local[group].identities if gentle else {}
         self._set_record(group, LocalGroup(epoch, "stopping", graceful=gentle, identities=identities))
-        text = msg("group {group} stops on {node}: {reason}", group=group, node=self.name, reason=reason)
         return [
-            JournalMessage("GROUP-STOPPING", "notice", text, group, self.name, cause),
+            _agent_journal.group_stopping(group, self.name, reason, cause),
             Deactivate(group, epoch, reason, gentle, cause),
         ]
 
@@ -878,12 +751,4 @@ class GroupAgent:
         if not state_transitions.should_self_fence(self._cluster.recovery.on_stop_failed):
             return []
         self.fenced = True
-        return [
-            JournalMessage(
-                "SELF-FENCING",
-                "error",
-                msg("group {group} failed to stop: {node} resets itself", group=group, node=self.name),
-                group,
-                self.name,
-            )
-        ]
+        return [_agent_journal.self_fencing_after_failed_stop(group, self.name)]
