@@ -86,6 +86,8 @@ class LocalGroup:
     cause: str = ""  # as in GroupReport
     outage: str = ""  # as in GroupReport
     has_served: bool = False  # as in GroupReport
+    # Online here, so that its applications are checked, but reported as starting (`Activated.is_partial`).
+    is_partly_started: bool = False
 
     def to_report(self, group: str) -> GroupReport:
         state: ReportedState = "starting" if self.state == "partial" else self.state
@@ -136,12 +138,11 @@ class GroupAgent:
         self._sent: Optional[tuple[Ledger, tuple[GroupReport, ...], tuple[GroupReport, ...]]] = None
         self.fenced = False  # rule 10: this host must reset itself
         self._recovery = LocalRecovery(cluster.timing.timeout_s)
-        # groups whose failures are explained by a host fault or by a failing dependency
+        # These three are no fields of `LocalGroup`: they may precede a group's record, or outlast a change of state.
+        # The groups whose failures are explained by a host fault or by a failing dependency.
         self._explained: dict[str, bool] = {}  # False if the only sign is that a dependency is in maintenance
         self._assessed: dict[str, ServiceAssessed] = {}
         self._interrupted: set[str] = set()  # their dependents wait
-        # Online here, so that their applications are checked, but reported as starting (`Activated.is_partial`).
-        self._partly_started: set[str] = set()
         self._devices = pool_device_records.DeviceObservations()
         self._held_stops: set[str] = set()  # groups whose graceful stop waits for a replica to catch up
 
@@ -153,8 +154,6 @@ class GroupAgent:
             self._assessed.pop(group, None)
         else:
             self.local[group] = record
-        if record is None or record.state != "online":
-            self._partly_started.discard(group)
         self.active = any(other.state != "stopped" for other in self.local.values())
         unchanged = {report.group: report for report in self.reports if report.group != group}
         self.reports = tuple(
@@ -162,11 +161,11 @@ class GroupAgent:
         )
 
     def is_partly_started(self, group: str) -> bool:
-        return group in self._partly_started
+        return group in self.local and self.local[group].is_partly_started
 
     def _build_report(self, group: str, record: LocalGroup) -> GroupReport:
         report = self._devices.attach(record.to_report(group))
-        if group in self._partly_started:
+        if record.is_partly_started:
             return replace(report, state="starting")
         return replace(report, is_interrupted=True) if group in self._interrupted else report
 
@@ -330,8 +329,7 @@ class GroupAgent:
         if record is None or record.epoch != event.epoch or record.state != "starting":
             return self._finish_start(event.group) if record is not None and record.epoch == event.epoch else []
         if event.ok:
-            self._partly_started.add(event.group)
-            self._set_record(event.group, replace(record, state="online"))
+            self._set_record(event.group, replace(record, state="online", is_partly_started=True))
             self._recovery.record_online(now, event.group)
             return [] if event.is_partial else self._finish_start(event.group)
         finding = Cause(codes.RESOURCE_FAILED, resource=event.resource, detail=event.detail or event.reason)
@@ -339,10 +337,9 @@ class GroupAgent:
 
     def _finish_start(self, group: str) -> list[Effect]:
         """Report the group as online. The failure of an application that has run does so too, to allow its recovery."""
-        if group not in self._partly_started:
+        if not self.is_partly_started(group):
             return []
-        self._partly_started.remove(group)
-        self._set_record(group, self.local[group])
+        self._set_record(group, replace(self.local[group], is_partly_started=False))
         return [_agent_journal.group_online(group, self.name)]
 
     def handle_group_failed(self, now: float, event: GroupFailed, ledger: Ledger) -> list[Effect]:
@@ -591,7 +588,9 @@ class GroupAgent:
     def abort_held_stop(self, group: str, target: str, reason: str) -> list[Effect]:
         """Abort a graceful stop that has not begun. The leader learns of it as of a stop that was blocked."""
         finding = Cause(codes.OTHER, target, detail=reason)
-        self._set_record(group, replace(self.local[group], state=STOP_ABORTED, finding=finding))
+        self._set_record(
+            group, replace(self.local[group], state=STOP_ABORTED, finding=finding, is_partly_started=False)
+        )
         return [_agent_journal.stop_aborted(group, self.name, finding.with_code(codes.STOP_ABORTED, target))]
 
     def self_fence(self, reason: str) -> list[Effect]:
