@@ -90,9 +90,7 @@ from sundog.peer_requests import PeerClient
 
 
 class Daemon(LocalNode):
-    """The coordinator of one node. daemon/main.py creates its components, and passes them to `attach`
-    before `start`.
-    """
+    """The coordinator of one node. daemon/_assembly.py passes its components to `attach` before `start`."""
 
     data_errors: DataErrorMonitor
     board: HealthAggregator

@@ -1,4 +1,4 @@
-"""sundogd: builds a node's coordinator from its configuration, and runs it until it is stopped or refused.
+"""sundogd: opens a node's configuration and stored state, and runs its coordinator until it is stopped or refused.
 
 svc.startd reads the exit status. 0 means that the coordinator ended on request. 96 means that the configuration is
 wrong or that the cluster refuses this node; this needs an operator, so the service manager gives it up. After any
@@ -22,15 +22,12 @@ from sundog.config.install import restrict_permissions
 from sundog.config.model import Cluster
 from sundog.config.shared_pools import has_own_pool
 from sundog.core.ledger import incarnation
-from sundog.core.ledger._features import Feature, supports
-from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STOPPING
 from sundog.core.member.join import is_member
 from sundog.core.messages.events import Boot
 from sundog.core.node import Node
+from sundog.daemon._assembly import DaemonPaths as DaemonPaths
+from sundog.daemon._assembly import attach_components
 from sundog.daemon._history.abandoned_records import set_aside_abandoned_records
-from sundog.daemon._history.history_store import HistoryStore
-from sundog.daemon._history_feeds.history_sync import HistorySync
-from sundog.daemon._patching.scheduler import PatchScheduler
 from sundog.daemon._readiness.standby_readiness import Readiness
 from sundog.daemon._vote_file.boot_identity import load_boot_id, load_stored_state, set_aside_cloned_vote_file
 from sundog.daemon._vote_file.vote_store import VoteStore
@@ -38,72 +35,25 @@ from sundog.daemon.components import Daemon
 from sundog.daemon.config import _earlier_timing, key_history, manual_edits
 from sundog.daemon.config.bundle_store_and_transfer import Bundle, BundleStore, ConfigStoreError
 from sundog.daemon.config.node_name_and_key import NodeIdentity
-from sundog.daemon.config.rollout import ConfigRollout
-from sundog.daemon.config.secret_replication import SecretReplicator
-from sundog.daemon.config.unit_setup_failures import LayoutReports
 from sundog.daemon.config_changes import preflight
-from sundog.daemon.config_changes._release import Releases
 from sundog.daemon.config_changes.startup_reconciliation import ConfigReplaced, StartupReconciler
-from sundog.daemon.config_changes.target_checks import TargetChecker
-from sundog.daemon.control_server import ControlServer
-from sundog.daemon.drills.controller import DrillController
 from sundog.daemon.effect_handlers import SplitBrainLost, VoteRestored
-from sundog.daemon.failure_output import FailureOutputRecorder
-from sundog.daemon.fence_devices.delegation import fence_through_neighbours
-from sundog.daemon.fence_devices.shared_findings import SharedFindings
-from sundog.daemon.fencing import Fencer
-from sundog.daemon.groups._collaborators import Collaborators
-from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.host_operations import HostOperations, LocalHostOperations
-from sundog.daemon.groups.pool_device_tracking import PoolDeviceRecorder
-from sundog.daemon.handover.host_shutdown import HostShutdown
-from sundog.daemon.health_reports.aggregator import HealthAggregator
-from sundog.daemon.health_reports.disk_space import DiskSpaceMonitor
-from sundog.daemon.health_reports.exchange import HealthExchange
-from sundog.daemon.health_reports.local_report import LocalReportBuilder
-from sundog.daemon.health_reports.pool_data_errors import DataErrorMonitor
-from sundog.daemon.methods.timeout_multipliers import TimeoutMultipliers
 from sundog.daemon.monitors import monitord_connection
-from sundog.daemon.offload.child_process import ChildRunner
-from sundog.daemon.offload.monitor_history_and_tests import MonitorQueries
 from sundog.daemon.protection.deadline_clock import DeadlineClockPolicy
-from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
-from sundog.daemon.protection.failfast_settings import FailfastSettings
-from sundog.daemon.protection.host_health import HostHealth
-from sundog.daemon.protection.log_transfer_before_reset import FinalLog
 from sundog.daemon.protection.reset_reason import ResetReasonRecorder
 from sundog.daemon.quorum._leader_contacts_file import ContactsFile, load_contacts
 from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
-from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
-from sundog.daemon.quorum.pinger import Pinger
-from sundog.daemon.quorum.worker_manager import QuorumDevices, worker_factory
-from sundog.daemon.reachability.network_watch import NetworkWatch
-from sundog.daemon.remote_events.service import RemoteEventService
-from sundog.daemon.replication.component import ReplicationComponent
-from sundog.daemon.reset_announcement import announce_and_reset
-from sundog.daemon.rpc.peer_relay import PeerRelay
-from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.daemon.shutdown import Shutdown
-from sundog.daemon.strays.cluster_scan import StraySurvey
-from sundog.daemon.strays.local_scan import StrayScanner
-from sundog.daemon.strays.probe_commands import StandbyProbes
-from sundog.daemon.strays.stop_confirmation import StopConfirmer
 from sundog.daemon.tasks import is_abandoned_error
-from sundog.directories import PRIVATE, make_directory, make_files_private, make_run_directory
+from sundog.directories import PRIVATE
 from sundog.errors import ConfigProblem, SundogError
-from sundog.failfast.server import read_lease_deadline
 from sundog.journal.audit_journal import AuditedJournal
 from sundog.messages import msg, strerror
-from sundog.monitord import check_fingerprints
 from sundog.net.codec import measure_ledger
-from sundog.net.heartbeat_links import HeartbeatLinks
 from sundog.net.tcp.connection_limits import is_accept_failure, raise_descriptor_limit
-from sundog.peer_requests import PeerClient
 from sundog.platforms.service_manager import UnitSetupFailed
-from sundog.records import dataclass
 from sundog.resource.parts.platform_limits import require_cluster_mode
-from sundog.scripts.variables import ScriptVariables
-from sundog.secret.store import SecretStore
 from sundog.solaris.global_zone_check import require_global_zone
 from sundog.solaris.storage._state_file_system import StateMove
 from sundog.system import host_speed, spawner
@@ -120,19 +70,6 @@ MISCONFIGURED = 96
 _MANAGER_THREADS = 4
 _ACCEPT_LOG_INTERVAL_S = 60.0
 _FIRST_STRAY_CHECK_TIMEOUT_S = 2.0
-
-
-@dataclass(frozen=True)
-class DaemonPaths:
-    etc: str = "/etc/sundog"
-    var: str = "/var/sundog"
-    run: str = "/var/run/sundog"
-
-    def create_directories(self) -> None:
-        os.makedirs(self.etc, 0o755, exist_ok=True)
-        make_directory(self.var, 0o700)
-        make_run_directory(self.run)
-        make_files_private(self.run)
 
 
 def log_line(text: str) -> None:
@@ -388,247 +325,20 @@ class DaemonRun:
         write_atomically(self._layout_digest_path, cluster.digest.encode())
         write_atomically(self._fingerprint_path, self.host.manager.fingerprint(cluster).encode())
 
-    def _layout_failures_changed(self) -> None:
-        if self.begun.is_set():
-            self.readiness.report()
-        else:
-            self.loop.call_soon(self.readiness.report)  # the core must first learn what runs here
-        self.daemon.layouts.notify_local_change()
-        self.daemon.control.notify_watchers()
-
     def _handle_replica_change(self) -> None:
         self.readiness.recheck_groups(set(self.daemon.replication.statuses()))
         self.daemon.control.notify_watchers()
 
     def _build_daemon(self) -> Daemon:
-        loop = self.loop
-        paths = self.paths
-        cluster = self.cluster
-        daemon = Daemon(loop, self.node, cluster, self.name, self.boot, self.store, self.journal, self._terminate)
+        daemon = Daemon(
+            self.loop, self.node, self.cluster, self.name, self.boot, self.store, self.journal, self._terminate
+        )
         daemon.event_loop.before_effects = lambda: self._contacts_file.save(self.node.voting.list_contacts())
         self.readiness = Readiness(daemon, self.host, self.identity, self.slow_pool)
         daemon.readiness = self.readiness
         self.shutdown = Shutdown(daemon, self.host, self.readiness, self.manager_pool, self.begun)
-        boot = (self.boot.boot_id, self.boot.incarnation)
-        lan = HeartbeatLinks(loop, cluster, self.name, boot, self.key, daemon.submit, daemon.log)
-        deadline = DeadlineKeeper(
-            loop,
-            os.path.join(paths.run, "coordinator"),
-            os.path.join(paths.run, "failfast"),
-            self.boot.incarnation * 1_000_000,
-            daemon.log,
-            lambda: reset_host(daemon.failfast_settings.expiry_action),
-        )
-        deadline.inherited = read_lease_deadline(os.path.join(paths.run, "deadline"))
-        failfast_settings = FailfastSettings(loop, self.name, deadline.send, daemon.log)
-        failfast_settings.configure(cluster.protection)
-        deadline.on_other_reply = failfast_settings.handle_reply
-        final_log = daemon.final_log = FinalLog(
-            lan, self.journal, lambda: supports(self.node.ledger.format, Feature.FINAL_LOG)
-        )
-        daemon.start_task(final_log.watch(lambda: deadline.enforced_at))
-        reset = functools.partial(announce_and_reset, daemon)
-        reset_if_unhealthy = final_log.with_announcement(reset, lambda: daemon.host_health.unready_reason)
-        reset_if_fenced = final_log.with_announcement(
-            reset, lambda: msg("its reservation key was removed from a shared disk")
-        )
-        host_health = HostHealth(
-            loop,
-            lambda: daemon.rollout.cluster.protection,
-            paths.var,
-            daemon.log,
-            lambda: deadline.at is not None,
-            reset_if_unhealthy,
-            self.readiness.report,
-        )
-        execution = self._create_group_runner(daemon, cluster)
-        rollout = ConfigRollout(
-            loop,
-            self.slow_pool,
-            cluster,
-            self.name,
-            self.key,
-            self.bundle_store,
-            self.types,
-            execution,
-            lambda: self.node.ledger,
-            daemon.request,
-            self._write_units,
-            daemon.submit,
-            daemon.log,
-        )
-        control = ControlServer(loop, os.path.join(paths.run, "control"), daemon, self.journal)
-        fencer = Fencer(
-            loop,
-            self.name,
-            lambda: rollout.cluster,
-            self.node.is_fence_wanted,
-            self.node.last_heard_by_link,
-            daemon.submit,
-            daemon.log,
-            daemon.start_task,
-            verification_of=self.node.fence_verification,
-            is_ordered=self.node.is_fence_ordered,
-            reports=lambda: daemon.board.current_reports(),
-            node_uuids=lambda: daemon.board.node_uuids(),
-            delegate=lambda order: fence_through_neighbours(daemon, order),
-            findings=SharedFindings(lambda: self.node.ledger, daemon.request),
-            has_quorum=lambda: self.node.leader is not None,
-        )
-        quorum_devices = QuorumDevices(
-            self.racks,
-            worker_factory(
-                loop,
-                cluster,
-                self.name,
-                self.key,
-                lambda: self.node.ledger,
-                DuplicateDeviceGuard(self.racks),
-                daemon.submit,
-                daemon.log,
-                lambda: self.node.cluster.timing,
-            ),
-        )
-        arbiter = self.node.voting.arbiter
-        pinger = Pinger(
-            loop,
-            cluster,
-            daemon.submit,
-            daemon.log,
-            lambda: arbiter.absent or loop.time() >= arbiter.silent_from(),
-            execution.active,
-            lambda: self.node.voting.roll.locator.arbiter,
-        )
-
-        def handle_disk_change() -> None:
-            fencer.test_soon()
-            self.readiness.report()
-
-        reservations = ScsiReservations(
-            loop,
-            self.name,
-            lambda: rollout.cluster,
-            daemon.lease,
-            lambda: self.node.leased_from,
-            lambda: {*daemon.members(), *self.node.ledger.detached},
-            execution.active,
-            reset_if_fenced,
-            handle_disk_change,
-            daemon.log,
-        )
-        daemon.attach(
-            lan,
-            deadline,
-            execution,
-            rollout,
-            control,
-            quorum_devices,
-            failfast_settings,
-            host_health,
-            fencer,
-            pinger,
-            reservations,
-        )
-        daemon.timeout_multipliers = TimeoutMultipliers(daemon, self.host.manager, self.slow_pool, paths.run, paths.var)
-        daemon.ledger_changed = self.readiness.ledger_changed
-        daemon.network_changed = self.readiness.network_changed
-        daemon.pools = PoolDeviceRecorder(
-            loop, self.host.pool_commands(), execution, lambda: self.node.ledger, daemon.submit, daemon.log
-        )
-        daemon.child_runner = ChildRunner(loop)
-        daemon.peers = PeerClient(
-            lambda: rollout.cluster, self.name, self.key, daemon.members, message_ids=True, is_down=daemon.is_down
-        )
-        daemon.peers.find_relayed_node = daemon.find_relayed_node
-        run_replication = functools.partial(self.host.manager.set_daemon_running, "replication")
-        daemon.replication = ReplicationComponent(daemon, daemon.peers, run_replication, paths.var)
-        daemon.network_watch = NetworkWatch(daemon, self.host.list_next_hops, paths.var, self.host.list_links_down)
-        daemon.drills = DrillController(daemon, self.host.has_drill_leftovers, paths.var)
-        daemon.host_shutdown = HostShutdown(daemon, daemon.peers, self.host.shut_down, paths.run, paths.var)
-        daemon.patching = PatchScheduler(daemon, daemon.control.path, self.host.get_update_host)
-        daemon.layouts = LayoutReports(rollout, daemon.peers, str(self.boot.incarnation), daemon.start_task)
-        rollout.on_groups_changed = self.readiness.recheck_groups
-        rollout.on_failures_changed = self._layout_failures_changed
-        daemon.secrets = SecretReplicator(
-            loop, SecretStore(paths.etc, paths.var), daemon.peers, lambda: self.node.ledger.members, daemon.log
-        )
-        daemon.secrets.on_changed = self.readiness.start_preflight
-        output = FailureOutputRecorder(daemon, daemon.execution.manager, daemon.history_recorder, daemon.defects)
-        daemon.journal.follow(output.on_journal_entry)
-        daemon.history = HistorySync(
-            loop,
-            HistoryStore(paths.var, cluster.name, self.node.former.is_abandoned),
-            daemon.history_recorder,
-            daemon.peers,
-            lambda: self.node.ledger,
-            lambda: self.node.leader,
-            daemon.defects,
-            lambda: daemon.cluster.timing.timeout_s,
-        )
-        daemon.cluster_links = RemoteEventService(daemon, daemon.peers, paths.var)
-        rollout.server.requests = PeerRelay(control.path).serve
-        daemon.monitor_queries = MonitorQueries(
-            loop, self.name, daemon.peers.ask_all, daemon.health_tracker.is_verified
-        )
-        daemon.health_tracker.attach_verified(cluster, os.path.join(paths.var, check_fingerprints.FILE), daemon.peers)
-        daemon.health_tracker.attach(cluster, daemon.monitor_queries.test_on_nodes, reset, self.journal.last(1000))
-        self._attach_strays(daemon)
-        self._attach_reports(daemon)
+        attach_components(self, daemon, self._write_units, reset_host)
         return daemon
-
-    def _attach_reports(self, daemon: Daemon) -> None:
-        space = DiskSpaceMonitor(self.loop, self.paths.var)
-        daemon.start_task(space.run())
-        daemon.data_errors = DataErrorMonitor(self.name, lambda: daemon.rollout.cluster, daemon.execution.active)
-        daemon.start_task(daemon.data_errors.watch(self.host.pool_commands()))
-        local_report = LocalReportBuilder(daemon, space, self.readiness.warnings)
-        if not daemon.cluster.single:
-            daemon.start_task(local_report.detect_hypervisor())
-        daemon.board = HealthAggregator(daemon, local_report, daemon.defects)
-        daemon.exchange = HealthExchange(
-            daemon, daemon.board, daemon.peers, daemon.control.notify_watchers, daemon.defects
-        )
-        daemon.journal.follow(lambda entry: daemon.exchange.assess_soon())
-
-    def _create_group_runner(self, daemon: Daemon, cluster: Cluster) -> GroupRunner:
-        variables = ScriptVariables(self.name, lambda: daemon.rollout.cluster, lambda: self.node.ledger)
-        # The components that answer are created later, because they need the runner.
-        collaborators = Collaborators(
-            has_leader=lambda: self.node.leader is not None,
-            is_wanted=lambda group: self.node.ledger.groups.get(group, NEW_ENTRY).wanted == ONLINE,
-            list_stopping=lambda: [name for name, entry in self.node.ledger.groups.items() if entry.state == STOPPING],
-            is_failing=lambda group: daemon.health_tracker.is_failing(group),
-            check_target=TargetChecker(daemon).find_objection,
-            confirm_stop=lambda group, is_graceful: daemon.confirmer.after_stop(group, is_graceful),
-            without_released=lambda group: daemon.releases.without_released(group),
-        )
-        runner = GroupRunner(
-            daemon.loop,
-            self.manager_pool,
-            self.host,
-            cluster,
-            daemon.submit,
-            daemon.log,
-            self._stop_resource_directly,
-            variables,
-            collaborators,
-        )
-        self.host.use_variables(runner.command_variables, variables.for_probe)
-        return runner
-
-    def _attach_strays(self, daemon: Daemon) -> None:
-        probes = StandbyProbes(daemon, self.host, daemon.peers, os.path.join(self.paths.var, "probe-trust"))
-        daemon.strays = StrayScanner(daemon, self.host, probes, os.path.join(self.paths.run, PRIVATE, "strays"))
-        daemon.strays.changed = self.readiness.start_preflight
-        daemon.survey = StraySurvey(daemon, daemon.strays, daemon.peers)
-        daemon.confirmer = StopConfirmer(daemon, daemon.strays)
-        daemon.releases = Releases(daemon, self.host, self.paths.run, self.paths.var)
-
-    # ---- in a thread
-
-    def _stop_resource_directly(self, group: str, name: str) -> None:
-        if not self.daemon.releases.is_released(group, name):
-            self.host.stop_directly(self.daemon.rollout.cluster.groups[group], name)
 
     # ---- shutdown
 

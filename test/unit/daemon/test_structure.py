@@ -13,7 +13,7 @@ from sundog.daemon.coordinator_interface import Coordinator
 
 SUNDOG = Path(__file__).parents[3] / "lib/sundog"
 #: The code that builds the daemon, and the handlers that pass requests on to its components.
-MAY_IMPORT_DAEMON = ("daemon/main.py", "daemon/control_server.py", "daemon/operations/")
+MAY_IMPORT_DAEMON = ("daemon/main.py", "daemon/_assembly.py", "daemon/control_server.py", "daemon/operations/")
 RELEASED_METHODS = {
     Daemon: """
         attach check_strays_before close explain fence lease links log members permit quorum record_devices
