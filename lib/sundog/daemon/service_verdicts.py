@@ -92,7 +92,7 @@ class ServiceVerdicts:
         """Record that a start method begins. In an active group, its resource is down until that has succeeded."""
         assignment = self._find_assignment(group)
         if assignment is not None:
-            assignment.meter.started.discard(resource)
+            assignment.meter.note_method(resource, has_started=False)
         if assignment is not None and self._is_expected_to_run(group, resource):
             self.record_restart(group, resource)
             assignment.units.stopped_at.setdefault(resource, self._daemon.loop.time())
@@ -116,11 +116,11 @@ class ServiceVerdicts:
             assignment.meter.stop_began_at = self._daemon.loop.time()
         if assignment is None or not resource:
             return
-        is_down = assignment.meter.findings.written
-        assignment.meter.started.discard(resource)
-        if method == "start" and ok:
+        is_down = assignment.meter.has_findings
+        has_started = method == "start" and ok
+        assignment.meter.note_method(resource, has_started)
+        if has_started:
             assignment.units.record_start(self._daemon.loop.time(), resource)
-            assignment.meter.started.add(resource)
             self.examine(group)
         elif method == "start" and is_down and not (refused and self._groups[group].phase == DEACTIVATING):
             known = assignment.assessment.stoppage

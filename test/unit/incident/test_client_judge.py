@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from sundog.daemon._downtime import metering
 from sundog.daemon._downtime.outage_findings import OutageFindings
 from sundog.daemon._downtime.service_meter import ServiceMeter
 from sundog.health import service_state
@@ -267,7 +268,7 @@ def test_client_notices_health_that_trusts_a_restart(tmp_path, monkeypatch):
 
 
 def test_client_notices_a_restart_that_is_not_recorded(tmp_path, monkeypatch):
-    monkeypatch.setattr(OutageFindings, "list_new", lambda *arguments: ())
+    monkeypatch.setattr(OutageFindings, "list_present", lambda *arguments: ())
     expect_violation(tmp_path, lambda sequence: run_command(sequence, "resource restart web.app"), "missing")
 
 
@@ -312,9 +313,16 @@ async def fail_only_without_monitord(sequence):
 
 
 def test_outage_that_no_check_has_seen_is_listed_as_unproven(tmp_path, monkeypatch):
+    accept_proof = metering._accept_proof
+
+    def prove_without_a_record(meter, sample, records):
+        if meter.state is metering.State.DOUBTED:
+            meter = meter._replace(state=metering.State.SERVING)
+        return accept_proof(meter, sample, records)
+
     (tmp_path / "sound").mkdir()
     JudgedSequence(TWO_NODES, fail_only_without_monitord).run(tmp_path / "sound")
-    monkeypatch.setattr(ServiceMeter, "_follow_return", lambda meter, now, *_: meter._prove(now))
+    monkeypatch.setattr(metering, "_accept_proof", prove_without_a_record)
     expect_violation(tmp_path, fail_only_without_monitord, "unnoticed")
 
 

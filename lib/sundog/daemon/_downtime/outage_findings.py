@@ -1,4 +1,4 @@
-"""Turns a group's verdicts into the entries that say why it does not serve. Each is written once for an outage."""
+"""Finds the reasons why a group does not serve, and words the meter's records as history entries."""
 
 from typing import Callable, Iterator, NamedTuple, Optional, Sequence
 
@@ -7,6 +7,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.group.service_verdict import CheckEvidence
 from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.core.recovery.failure_records import recheck_period_s
+from sundog.daemon._downtime.metering import Finding, Record
 from sundog.daemon._downtime.planned_waits import PlannedWait, find_planned_wait
 from sundog.daemon._history.cluster_history import HistoryRecorder
 from sundog.daemon.coordinator_interface import Coordinator
@@ -33,48 +34,34 @@ class OutageFindings:
         self._owner = owner
         self._group = group
         self._node = owner.daemon.name
-        #: The code, the check, the reason why clients cannot work, and the group whose planned work explains that.
-        self.written: set[tuple[str, str, str, str]] = set()
-        self._waits: dict[str, Optional[PlannedWait]] = {}
+        self._waits: dict[str, Optional[PlannedWait]] = {}  # by check, for the open outage
 
-    def close(self, checks: Sequence[CheckEvidence]) -> Entry:
-        """Return the entry that ends the outage. Earlier releases wait until it names each check that has failed."""
-        passed = {check for _, check, _, _ in self.written if check}.union(one.name for one in checks)
-        self.written = set()
-        self._waits = {}
-        text = msg("group {group} serves again on {node}", group=self._group, node=self._node)
-        fields = {"cause": Cause(codes.RECOVERED).as_json(), "checks": sorted(passed)}
-        return make_entry(SERVICE_UP, "notice", text, self._group, self._node, fields)
-
-    def describe_record(self) -> Entry:
-        text = msg("{node} records the downtime of group {group}", group=self._group, node=self._node)
-        return make_entry("SERVICE-RECORD", "notice", text, self._group, self._node)
-
-    def list_new(self, assessment: ServiceAssessment, checks: Sequence[CheckEvidence], served: bool) -> Iterator[Entry]:
-        """If the group has `served` since its start, one bad result is no finding, even from a new monitord."""
+    def list_present(self, assessment: ServiceAssessment, checks: Sequence[CheckEvidence]) -> Iterator[Finding]:
+        """Yield each reason that holds now. The meter chooses those that it writes."""
         for check in checks:
             run = self._owner.checks.bad_results.find(self._group, check.name)
             if check.name in assessment.failures and check.failure and not check.is_ignored:
                 cause = assessment.failures[check.name]
                 unavailable = check.result.unavailable.code if check.result and check.result.unavailable else ""
-                yield from self._describe(SERVICE_DOWN, cause, check.name, unavailable, self._find_wait(check, cause))
-            elif run and check.name in assessment.warming_up and check.was_last_bad and not served:
+                yield Finding(SERVICE_DOWN, check.name, unavailable, self._find_wait(check, cause), cause)
+            elif run and check.name in assessment.warming_up and check.was_last_bad:
                 reason = msg("health check {check} has not passed since it failed", check=check.name)
                 cause = Cause(codes.OTHER, detail=join(": ", filter(None, (reason, run.message))))
-                yield from self._describe(SERVICE_WAITS, cause, check.name)
+                yield Finding(SERVICE_WAITS, check.name, cause=cause)
         stoppage = assessment.stoppage or codes.NO_CAUSE
-        is_unplanned = any(code == SERVICE_DOWN and not waits_for for code, _, _, waits_for in self.written)
-        if stoppage.code == codes.RESOURCE_FAILED and not is_unplanned:
-            yield from self._describe(SERVICE_DOWN, stoppage)
-        elif stoppage.code == codes.RESOURCES_CHANGING and stoppage.resource and not self.written:
-            execution = self._owner.execution
-            if execution.snapshots.latest[self._group].phase == DEACTIVATING:  # the ledger has the cause
-                yield from self._describe(SERVICE_STOPS, Cause(codes.OTHER, detail=msg("its resources stop")))
-            elif execution.variables.return_cause(self._group) == RECONFIGURED:
-                cause = Cause(codes.OTHER, detail=msg("its resources are being changed"))
-                yield from self._describe(SERVICE_STOPS, cause, is_change=True)
-            else:
-                yield from self._describe(SERVICE_STOPS, Cause(codes.RESTART_REQUESTED))
+        if stoppage.code == codes.RESOURCE_FAILED:
+            yield Finding(SERVICE_DOWN, cause=stoppage)
+        elif stoppage.code == codes.RESOURCES_CHANGING and stoppage.resource:
+            yield self._explain_planned_stop()
+
+    def _explain_planned_stop(self) -> Finding:
+        execution = self._owner.execution
+        if execution.snapshots.latest[self._group].phase == DEACTIVATING:  # the ledger has the cause
+            return Finding(SERVICE_STOPS, cause=Cause(codes.OTHER, detail=msg("its resources stop")))
+        if execution.variables.return_cause(self._group) == RECONFIGURED:
+            cause = Cause(codes.OTHER, detail=msg("its resources are being changed"))
+            return Finding(SERVICE_STOPS, cause=cause, is_change=True)
+        return Finding(SERVICE_STOPS, cause=Cause(codes.RESTART_REQUESTED))
 
     def _find_wait(self, check: CheckEvidence, cause: Cause) -> str:
         """Return the group whose planned work explains the failure, until the check has had time to notice its end."""
@@ -83,25 +70,36 @@ class OutageFindings:
         if earlier is not None or check.name not in self._waits:
             wait = find_planned_wait(daemon, None, self._group, cause, earlier)
             group = self._owner.execution.snapshots.latest[self._group].group
-            periods = (recheck_period_s(group, one) for one in group.resources if one.name == cause.resource)
+            periods = (recheck_period_s(group, item) for item in group.resources if item.name == cause.resource)
             if wait or not earlier or daemon.loop.time() > earlier.seen_at + max(periods, default=0.0):
                 self._waits[check.name] = earlier = wait
         return "" if earlier is None else earlier.group
 
-    def _describe(
-        self, code: str, cause: Cause, check: str = "", unavailable: str = "", wait: str = "", is_change: bool = False
-    ) -> Iterator[Entry]:
-        if (code, check, unavailable, wait) in self.written:
-            return
-        self.written.add((code, check, unavailable, wait))
-        ledger = self._owner.daemon.node.ledger
-        is_change = is_change or ledger.groups[self._group].probation.endswith(f"/{ledger.config_version - 1}")
+    def forget_waits(self) -> None:
+        self._waits = {}
+
+    def describe(self, record: Record) -> Entry:
+        """Return the history entry for a record, without its figures."""
+        if record.finding is not None:
+            return self._describe_finding(record.finding)
+        if record.code == SERVICE_UP:
+            text = msg("group {group} serves again on {node}", group=self._group, node=self._node)
+            fields = {"cause": Cause(codes.RECOVERED).as_json(), "checks": sorted(record.passed_checks)}
+            return make_entry(SERVICE_UP, "notice", text, self._group, self._node, fields)
+        text = msg("{node} records the downtime of group {group}", group=self._group, node=self._node)
+        return make_entry(record.code, "notice", text, self._group, self._node)
+
+    def _describe_finding(self, finding: Finding) -> Entry:
+        code, cause = finding.code, finding.cause
         names = {"group": self._group, "node": self._node}
         reason = sentences.render_check_result(cause) if code == SERVICE_DOWN else cause.detail
         text = msg("group {group} does not serve on {node}: {reason}", reason=reason, **names)
         if code == SERVICE_STOPS:
             text = msg("group {group} stops serving on {node}", **names)
-        more = {"unavailable": unavailable, "waits_for": wait, "config_version": is_change * ledger.config_version}
-        fields: dict[str, object] = {"cause": cause.as_json(), "checks": [check] if check else []}
+        fields: dict[str, object] = {"cause": cause.as_json(), "checks": [finding.check] if finding.check else []}
+        ledger = self._owner.daemon.node.ledger
+        is_change = finding.is_change or ledger.groups[self._group].probation.endswith(f"/{ledger.config_version - 1}")
+        version = ledger.config_version if is_change else 0
+        more = {"unavailable": finding.unavailable, "waits_for": finding.waits_for, "config_version": version}
         fields.update({name: value for name, value in more.items() if value})
-        yield make_entry(code, "notice", text, self._group, self._node, fields)
+        return make_entry(code, "notice", text, self._group, self._node, fields)
