@@ -72,7 +72,7 @@ backup:        config control core daemon journal linux net peer_requests quorum
 cli:           alertd backup codes config control core health incident joining language monitor monitord net quorum
                linux pacemaker peer_requests procedures
                clusterpro console rehearsal resource scripts secret solaris support system terminal trial
-_compat:       config core daemon resource scripts solaris
+_compat:       config control core daemon procedures resource scripts solaris
 """
 LAYERS = {layer: [] for layer in f"{SHARED} {INDEPENDENT}".split()} | {
     layer: imported.split() for layer, imported in re.findall(r"(?m)^(\w+):(.*(?:\n .*)*)", DEPENDENCIES)

@@ -9,13 +9,13 @@ import click
 
 from sundog import runtime
 from sundog.cli.parts import dialogue
-from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
+from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.dry_run import warn_of_unverified_monitors
 from sundog.cli.parts.durations import parse_seconds
 from sundog.cli.parts.node_load import format_load
 from sundog.messages import join, msg
 from sundog.procedures.group_outcome import GroupGoal
-from sundog.procedures.group_wait import wait_for, wait_for_first_checks
+from sundog.procedures.group_wait import await_outcomes
 from sundog.procedures.session import continues_after_interrupt
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import move_blocking_maintenance_lines
@@ -79,7 +79,6 @@ def command(session: Session, yes: bool, dry_run: bool, timeout: float) -> None:
                     ),
                     None,
                 )
-        wait_for_first_checks(session, [name for move in planned["moves"] for name in moved_groups(move)])
         summary = msg("All moves are done.")
     session.print_result(summary, {"ok": True, **planned, "done": done})
 
@@ -109,15 +108,15 @@ def run_switchover(session: Session, move: ProposedMove, timeout: float) -> floa
     Return its duration in seconds. Raises Failed, TimedOut.
     """
     begin = runtime.current().monotonic()
-    with session.control.open(op="watch") as lines:
-        before = session.control.status()["groups"]
-        if not before.keys() >= set(moved_groups(move)) or before[move["group"]]["owner"] != move["from"]:
-            raise Failed(msg("{group} has changed since the moves were planned", group=move["group"]), _RETRY_HINT)
-        session.control.request("move", move["group"], move["to"])
-        session.record_change()
-        for name in moved_groups(move):
-            with continues_after_interrupt(msg("the switchover of {name} (but no later one)", name=name)):
-                end = wait_for(session, GroupGoal("move", name, move["to"], before[name]), lines, begin + timeout)
-            if not end.ok:
-                raise Failed(end.text, _RETRY_HINT)
-    return runtime.current().monotonic() - begin
+    before = session.control.status()["groups"]
+    if not before.keys() >= set(moved_groups(move)) or before[move["group"]]["owner"] != move["from"]:
+        raise Failed(msg("{group} has changed since the moves were planned", group=move["group"]), _RETRY_HINT)
+    session.control.request("move", move["group"], move["to"])
+    session.record_change()
+    # The groups are awaited in turn, because the others never move if the stop of the first is aborted.
+    for name in moved_groups(move):
+        with continues_after_interrupt(msg("the switchover of {name} (but no later one)", name=name)):
+            end = await_outcomes(session, [GroupGoal("move", name, move["to"], before[name])], begin + timeout)[name]
+        if not end.ok:
+            raise TimedOut(end.text, end.remedy) if end.is_late else Failed(end.text, _RETRY_HINT)
+    return end.ended_at - begin

@@ -14,8 +14,9 @@ from sundog.cli.parts.cause_codes import has_older_leader, require_supported
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut
 from sundog.control.client import Refused
 from sundog.messages import join, msg
-from sundog.procedures.group_outcome import GroupGoal, advise_after_aborted_stop, is_restarting
-from sundog.procedures.group_wait import wait_for, wait_for_first_checks
+from sundog.procedures.group_causes import STOP_ABORTED
+from sundog.procedures.group_outcome import GoalOutcome, GroupGoal, advise_after_aborted_stop, is_restarting
+from sundog.procedures.group_wait import await_outcomes
 from sundog.procedures.session import continues_after_interrupt
 from sundog.terminal import formatting
 
@@ -131,40 +132,29 @@ def run_request(session: Session, request: str, groups: Groups, timeout: "float 
     """Send the request and, unless `timeout` (seconds) is None, wait for each group. Raises Failed, TimedOut."""
     begin = runtime.current().monotonic()
     stops = request != "start-cluster"
-    with session.control.open(op="watch") as lines:
-        text = send_request(session, request)
-        session.record_change(changed)
-        if timeout is None:
-            session.print_result(text, {"ok": True, "text": text})
-            return
-        outcomes: dict[str, Any] = {}
-        errors: list[tuple[str, str]] = []
-        session.facts["groups"] = outcomes
-        timed_out = False
-        for name, before in groups.items():
-            try:
-                goal = GroupGoal("offline" if stops else "online", name, "", before)
-                with continues_after_interrupt(
-                    msg("the stop of the cluster") if stops else msg("the start of the cluster")
-                ):
-                    outcome = wait_for(session, goal, lines, begin + timeout)
-                ok = outcome.ok
-                message = outcome.text
-                remedy = outcome.remedy and _FORCE_HINT
-            except TimedOut as error:
-                ok = False
-                message = error.what
-                remedy = error.remedy
-                timed_out = True
-            took = round(runtime.current().monotonic() - begin, 3)
-            outcomes[name] = {"ok": ok, "text": message, "elapsed_s": took}
-            errors += [] if ok else [(message, remedy)]
-            session.report(msg("{text}, after {took:.1f} s", text=formatting.printable(message), took=took))
-    if errors:
-        remedy = join("; ", dict.fromkeys(remedy for _, remedy in errors if remedy)) or msg("see 'sundog status'")
-        raise (TimedOut if timed_out else Failed)(join("; ", (message for message, _ in errors)), remedy)
-    took = runtime.current().monotonic() - begin
-    wait_for_first_checks(session, groups)
+    text = send_request(session, request)
+    session.record_change(changed)
+    if timeout is None:
+        session.print_result(text, {"ok": True, "text": text})
+        return
+    rows: dict[str, Any] = {}
+    session.facts["groups"] = rows
+
+    def report(goal: GroupGoal, outcome: GoalOutcome) -> None:
+        took = round(outcome.ended_at - begin, 3)
+        rows[goal.group] = {"ok": outcome.ok, "text": outcome.text, "elapsed_s": took}
+        session.report(msg("{text}, after {took:.1f} s", text=formatting.printable(outcome.text), took=took))
+
+    goals = [GroupGoal("offline" if stops else "online", name, "", before) for name, before in groups.items()]
+    with continues_after_interrupt(msg("the stop of the cluster") if stops else msg("the start of the cluster")):
+        outcomes = await_outcomes(session, goals, begin + timeout, report).values()
+    if failures := [outcome for outcome in outcomes if not outcome.ok]:
+        remedies = [_FORCE_HINT if failure.code == STOP_ABORTED else failure.remedy for failure in failures]
+        raise (TimedOut if any(failure.is_late for failure in failures) else Failed)(
+            join("; ", (failure.text for failure in failures)),
+            join("; ", dict.fromkeys(filter(None, remedies))) or msg("see 'sundog status'"),
+        )
+    took = max((outcome.ended_at for outcome in outcomes), default=runtime.current().monotonic()) - begin
     state = "stopped" if stops else "started"
     session.print_result(
         msg(
@@ -172,7 +162,7 @@ def run_request(session: Session, request: str, groups: Groups, timeout: "float 
             text=msg("the cluster is stopped") if stops else msg("the cluster is started"),
             took=took,
         ),
-        {"ok": True, "state": state, "groups": outcomes, "elapsed_s": round(took, 3)},
+        {"ok": True, "state": state, "groups": rows, "elapsed_s": round(took, 3)},
     )
 
 

@@ -40,6 +40,11 @@ class GoalOutcome(NamedTuple):
     text: str
     remedy: str = ""
     code: str = ""  # the error code
+    ended_at: float = 0.0  # after a wait: when the group reached this state, or the time ran out (time.monotonic)
+
+    @property
+    def is_late(self) -> bool:
+        return self.code == "timeout"
 
 
 def is_restarting(entry: GroupStatus) -> bool:
@@ -123,6 +128,32 @@ def _describe_started(group: str, now: GroupStatus) -> str:
     if not has_service_state(now, "failed"):
         return text
     return msg("{text}, but unhealthy: {reason}", text=text, reason=describe_service_cause(now["service"]))
+
+
+def find_partial_start(goal: GroupGoal, now: Optional[GroupStatus]) -> Optional[GoalOutcome]:
+    """Return a failure if a resource has not started, else None.
+
+    A resource that was already down in the running group does not fail a move or restart.
+    """
+    if now is None or now["state"] != "online" or not has_service_state(now, "failed"):
+        return None
+    known = _list_stopped(goal.before) if goal.before["state"] == "online" else set()
+    if _list_stopped(now) <= known:
+        return None
+    why = describe_service_cause(now["service"])
+    return GoalOutcome(
+        False,
+        msg("{group} runs only in part on {owner}: {why}", group=goal.group, owner=now["owner"], why=why),
+        msg("see 'sundog explain {group}' and 'sundog log'", group=goal.group),
+        PARTLY_ACTIVE,
+    )
+
+
+def _list_stopped(group: GroupStatus) -> set[str]:
+    stopped = {name for name, state in group["resources"].items() if state != "online"}
+    # The ledger has the failure before the owner's report reaches other nodes.
+    failed = group["cause"].get("resource") if group["ill"] else None
+    return stopped | {failed} if failed else stopped
 
 
 def fencing_failure(goal: GroupGoal, now: GroupStatus) -> Optional[GoalOutcome]:

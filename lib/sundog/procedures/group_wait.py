@@ -1,9 +1,9 @@
-"""Follows a request for a group until it has an outcome, and then waits for the first health checks."""
+"""Waits for requests for groups. Commands and the console use `await_outcomes`, so that all judge a request alike."""
 
 from __future__ import annotations
 
 from contextlib import closing, suppress
-from typing import TYPE_CHECKING, Collection, Mapping, Optional
+from typing import TYPE_CHECKING, Callable, Collection, Mapping, Optional, Sequence
 
 from sundog import runtime
 from sundog.control.client import NoDaemon, ReplyStream
@@ -15,6 +15,7 @@ from sundog.procedures.group_outcome import (
     aborted_stop,
     awaits_replica_reports,
     find_outcome,
+    find_partial_start,
     has_lost_owner,
     has_progressed,
     placement_failure,
@@ -44,13 +45,54 @@ def require_group(status: ClusterStatus, group: str) -> GroupStatus:
     return status["groups"][group]
 
 
-def await_success(session: ProcedureSession, goal: GroupGoal, lines: ReplyStream, deadline: float) -> str:
-    """Like `wait_for`, but return the text of a success. Raises Failed, TimedOut."""
-    outcome = wait_for(session, goal, lines, deadline)
+def await_outcomes(
+    session: ProcedureSession,
+    goals: Sequence[GroupGoal],
+    deadline: float,
+    report: Callable[[GroupGoal, GoalOutcome], None] = lambda goal, outcome: None,
+    each_s: float = 0.0,
+) -> dict[str, GoalOutcome]:
+    """Wait for requests that the leader has accepted, and for the first health checks. Return each group's outcome.
+
+    The wait for a group ends at `deadline` (time.monotonic), but lasts at least `each_s`. `report` gets each outcome at
+    once, and a second one if the group turns out to run only in part.
+    """
+    clock = runtime.current()
+    outcomes: dict[str, GoalOutcome] = {}
+    status: Optional[ClusterStatus] = None
+    for goal in goals:
+        # Groups that are already done share one status. Following each would fetch the whole status twice.
+        status = status or session.control.status()
+        outcome = find_outcome(goal, find_group(status, goal))
+        if outcome is None or not outcome.ok:
+            status = None
+            try:
+                with session.control.open(op="watch") as lines:
+                    outcome = wait_for(session, goal, lines, max(deadline, clock.monotonic() + each_s))
+            except TimedOut as error:
+                outcome = GoalOutcome(False, error.what, error.remedy, error.code)
+        outcomes[goal.group] = outcome._replace(ended_at=clock.monotonic())
+        report(goal, outcomes[goal.group])
+    started = [goal for goal in goals if goal.request != "offline" and outcomes[goal.group].ok]
+    groups = wait_for_first_checks(session, {goal.group for goal in started})
+    for goal in started:
+        if failure := find_partial_start(goal, groups.get(goal.group)):
+            outcomes[goal.group] = failure._replace(ended_at=clock.monotonic())
+            report(goal, outcomes[goal.group])
+    return outcomes
+
+
+def await_goal(session: ProcedureSession, goal: GroupGoal, deadline: float) -> GoalOutcome:
+    """Like `await_outcomes` for a single group, but return only a success. Raises Failed, TimedOut."""
+    return require_success(goal, await_outcomes(session, [goal], deadline)[goal.group])
+
+
+def require_success(goal: GroupGoal, outcome: GoalOutcome) -> GoalOutcome:
+    """Return the outcome if it is a success. Raises Failed, TimedOut."""
     if not outcome.ok:
         remedy = outcome.remedy or msg("see 'sundog explain {group}' and 'sundog log'", group=goal.group)
-        raise Failed(outcome.text, remedy, code=outcome.code)
-    return outcome.text
+        raise (TimedOut if outcome.is_late else Failed)(outcome.text, remedy, code=outcome.code)
+    return outcome
 
 
 def wait_for(session: ProcedureSession, goal: GroupGoal, lines: ReplyStream, deadline: float) -> GoalOutcome:
@@ -130,7 +172,7 @@ def is_waiting_for_node(goal: GroupGoal, now: Optional[GroupStatus]) -> bool:
 def wait_for_first_checks(session: ProcedureSession, groups: Collection[str]) -> Mapping[str, GroupStatus]:
     """Wait while a check of these groups has yet to pass, and name the groups for which the wait is too short.
 
-    Return the last status of the groups. The request has succeeded, whatever happens here.
+    Return the last status of the groups. Neither Ctrl-C nor the loss of the coordinator is an error here.
     """
     clock = runtime.current()
     until = clock.monotonic() + _FIRST_CHECKS_S

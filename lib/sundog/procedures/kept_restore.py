@@ -9,8 +9,8 @@ from sundog.control.audit_user_name import current_user_label
 from sundog.core.cause.utc_times import format_iso_time
 from sundog.messages import join, msg
 from sundog.procedures.group_outcome import GroupGoal
-from sundog.procedures.group_wait import wait_for, wait_for_first_checks
-from sundog.procedures.session import Failed, ProcedureSession, continues_after_interrupt
+from sundog.procedures.group_wait import await_outcomes
+from sundog.procedures.session import Failed, ProcedureSession, TimedOut, continues_after_interrupt
 from sundog.terminal.replicas import restore_plan_lines
 
 if TYPE_CHECKING:
@@ -50,8 +50,9 @@ def carry_out(session: ProcedureSession, group: str, plan: ReplicaRestoreReply, 
 
 def _await_restore(session: ProcedureSession, goal: GroupGoal, begun: ReplicaRestoreReply, timeout_s: float) -> str:
     """A group that is online proves nothing, because it returns to its earlier data if the restore fails."""
-    with session.control.open(op="watch") as changes:
-        outcome = wait_for(session, goal, changes, runtime.current().monotonic() + timeout_s)
+    outcome = await_outcomes(session, [goal], runtime.current().monotonic() + timeout_s)[goal.group]
+    if outcome.is_late:
+        raise TimedOut(outcome.text, outcome.remedy)
     (replica,) = session.control.ask(op="replicas", group=goal.group)["replicas"]
     is_restored = replica.get("last_restore") == begun["restore"]
     session.facts["restored"] = is_restored
@@ -62,5 +63,4 @@ def _await_restore(session: ProcedureSession, goal: GroupGoal, begun: ReplicaRes
     text = join("; ", (outcome.text, data))
     if not (outcome.ok and is_restored):
         raise Failed(text, msg("see 'sundog explain {group}' and 'sundog log'", group=goal.group), code=outcome.code)
-    wait_for_first_checks(session, [goal.group])
     return text

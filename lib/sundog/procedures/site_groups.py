@@ -9,11 +9,12 @@ from sundog.control.client import typed_by_operation
 from sundog.core.cause.utc_times import format_iso_time
 from sundog.messages import msg
 from sundog.procedures.group_outcome import (
+    GoalOutcome,
     GroupGoal,
     is_online,
     with_owner,
 )
-from sundog.procedures.group_wait import wait_for, wait_for_first_checks
+from sundog.procedures.group_wait import await_outcomes
 from sundog.procedures.session import Failed, ProcedureSession, TimedOut
 
 if TYPE_CHECKING:
@@ -101,32 +102,34 @@ def await_groups(
 ) -> str:
     """Wait for each requested group, and return a summary. Raises Failed, TimedOut."""
     rows = rows_with(plan, "move", "start", "runs")
-    late = []
+    goals = []
     for row in rows:
-        if "ok" not in row and row["group"] not in before:
+        if "ok" in row:
+            session.report(row["text"])
+        elif row["group"] in before:
+            goals.append(GroupGoal("online", row["group"], row["target"] or "", before[row["group"]]))
+        else:
             row["text"] = msg("group {group} is not in the configuration any more", group=row["group"])
-        elif "ok" not in row:
-            goal = GroupGoal("online", row["group"], row["target"] or "", before[row["group"]])
-            try:
-                with session.control.open(op="watch") as lines:
-                    row["text"] = wait_for(session, goal, lines, runtime.current().monotonic() + timeout_s).text
-            except TimedOut as error:
-                row["text"] = error.what
-                late.append(row["group"])
-        session.report(row["text"])
+            session.report(row["text"])
+
+    def report(goal: GroupGoal, outcome: GoalOutcome) -> None:
+        next(row for row in rows if row["group"] == goal.group)["text"] = outcome.text
+        session.report(outcome.text)
+
+    outcomes = await_outcomes(session, goals, began_at, report, each_s=timeout_s)
+    late = [name for name, outcome in outcomes.items() if outcome.is_late]
     # Another node of the site is as good as the planned one, and a failing partner may have taken a group away again.
     status = session.control.status()
     for row in rows:
         row["ok"] = is_online_at(status, row["group"], plan["site"])
     failed = [row["group"] for row in plan["groups"] if row["action"] == "blocked" or row.get("ok") is False]
-    took_s = runtime.current().monotonic() - began_at
+    took_s = max((outcome.ended_at for outcome in outcomes.values()), default=runtime.current().monotonic()) - began_at
     session.facts["elapsed_s"] = round(took_s, 3)
     if failed:
         raise (TimedOut if set(failed) <= set(late) else Failed)(
             msg("these groups are not online at site {site}: {failed}", site=plan["site"], failed=", ".join(failed)),
             msg("see 'sundog explain {group}', and repeat the command if necessary", group=failed[0]),
         )
-    wait_for_first_checks(session, [row["group"] for row in rows])
     return msg(
         "site {site} runs {count} of {total} groups, after {took_s:.1f} s",
         site=plan["site"],

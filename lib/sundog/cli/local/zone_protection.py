@@ -23,7 +23,7 @@ from sundog.json_types import Plain
 from sundog.messages import join, msg
 from sundog.platforms import SOLARIS
 from sundog.procedures.group_outcome import GroupGoal
-from sundog.procedures.group_wait import await_success, require_group, wait_for_first_checks
+from sundog.procedures.group_wait import await_goal, require_group
 from sundog.procedures.session import continues_after_interrupt
 from sundog.terminal import formatting
 from sundog.terminal._status_notes import smf_setup_failure_lines
@@ -80,7 +80,8 @@ def protect_zone(session: Session, request: ZoneRequest, dry_run: bool, yes: boo
         _confirm(session, request, plan)
     _apply(session, plan, comment)
     with continues_after_interrupt(request.group):
-        text = _await_adoption(session, request.group, plan.node)
+        goal = GroupGoal("online", request.group, plan.node, require_group(session.control.status(), request.group))
+        text = await_goal(session, goal, runtime.current().monotonic() + _ADOPTION_TIMEOUT_S).text
     files = [keys["config"] for keys in plan.wizard["group"]["resources"].values() if "config" in keys]
     hint = msg("from now on, change the zone in {file} of 'sundog export DIR', not with zonecfg", file=files[0])
     if len(files) > 1:
@@ -246,14 +247,6 @@ def _apply(session: Session, plan: ZonePlan, comment: str) -> None:
     session.facts["version"] = reply["version"]
     for text in smf_setup_failure_lines(reply):
         session.warn(msg("warning: {text}", text=text))
-
-
-def _await_adoption(session: Session, group: str, node: str) -> str:
-    with session.control.open(op="watch") as changes:
-        goal = GroupGoal("online", group, node, require_group(session.control.status(), group))
-        text = await_success(session, goal, changes, runtime.current().monotonic() + _ADOPTION_TIMEOUT_S)
-    wait_for_first_checks(session, [group])
-    return text
 
 
 def _verify_standbys(session: Session, group: str) -> list[str]:

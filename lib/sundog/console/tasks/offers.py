@@ -84,12 +84,9 @@ def _propose_restart(session: ProcedureSession, group: str, resource: str) -> Pr
 
 def _restart_group(session: ProcedureSession, group: str) -> str:
     """The leader carries out the whole restart on one request."""
-    with session.control.open(op="watch") as lines:
-        goal = GroupGoal("restart", group, "", group_wait.require_group(session.control.status(), group))
-        session.control.request("restart", group, "")
-        text = group_wait.await_success(session, goal, lines, runtime.current().monotonic() + _STEP_TIMEOUT_S)
-    group_wait.wait_for_first_checks(session, [group])
-    return text
+    goal = GroupGoal("restart", group, "", group_wait.require_group(session.control.status(), group))
+    session.control.request("restart", group, "")
+    return group_wait.await_goal(session, goal, runtime.current().monotonic() + _STEP_TIMEOUT_S).text
 
 
 def _list_monitor_warnings(session: ProcedureSession, groups: Collection[str]) -> list[str]:

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from sundog.cli.group import submit_all
+from sundog.cli.parts._group_requests import submit_all
 from sundog.cli.parts.command_context import Failed, Session
 from sundog.cli.parts.config_change import submit_change
 from sundog.cli.parts.progress import CLEAR, Progress
