@@ -6,7 +6,7 @@ import shlex
 import subprocess
 import sys
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING, Any, Iterator, Optional, Sequence
+from typing import TYPE_CHECKING, Any, Iterator, Sequence
 
 import click
 from click.core import ParameterSource
@@ -17,14 +17,11 @@ from sundog.cli.parts._patching import print_progress
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.timeout_multiplier import FACTOR, find_multiplier, set_multiplier, timeouts_of
+from sundog.control._upgrade_conditions import find_upgrade_blockers
 from sundog.control.client import NoDaemon, Refused
 from sundog.messages import join, msg, strerror
-from sundog.procedures import group_causes
-from sundog.procedures.group_outcome import is_online
-from sundog.terminal.vocabulary import word
 
 if TYPE_CHECKING:
-    from sundog.control.replies.groups import GroupStatus
     from sundog.control.replies.status import ClusterStatus
 
 
@@ -226,35 +223,6 @@ def upgrade_order(status: ClusterStatus) -> list[str]:
     return sorted(status["nodes"], key=lambda node: (node == status["node"], owners.count(node), node))
 
 
-def find_upgrade_blockers(status: ClusterStatus, before: ClusterStatus) -> list[str]:
-    """Return the reasons why no further node may be upgraded."""
-    problems = [] if status["leader"] else [msg("there is no leader")]
-    for name, node in status["nodes"].items():
-        links = node.get("links", {}).values()
-        if node["state"] != "up" or node.get("detached") or (links and "up" not in links):
-            problems.append(msg("{name} is not up", name=name))
-    for name, group in status["groups"].items():
-        is_worse = _rank_service(group) < _rank_service(before["groups"].get(name))
-        if group["state"] not in ("online", "offline") or is_worse:
-            service = group.get("service")
-            state, why = (service["label"], service["reason"]) if service else (group["state"], group["why"])
-            problems.append(msg("group {name} is {state} ({why})", name=name, state=word(state), why=why))
-    # A daemon keeps a driver that it has loaded only until the upgrade restarts it.
-    for one in status.get("problems", ()):
-        if (one["code"], one["subject"]["name"]) == ("check-warning", "optional-parts"):
-            problems.append(one["message"])
-    return problems
-
-
-def _rank_service(group: Optional[GroupStatus]) -> int:
-    """Return 0 if the group is down, 2 if it serves, and 1 if it runs without a verdict."""
-    if group is None or not is_online(group):
-        return 0
-    if "service" in group:
-        return (False, None, True).index(group["serving"])
-    return int(group["cause"]["code"] != group_causes.UNHEALTHY)
-
-
 def _require_ready(status: ClusterStatus, order: Sequence[str]) -> None:
     timeouts_of(status)
     for node in order:
@@ -263,8 +231,6 @@ def _require_ready(status: ClusterStatus, order: Sequence[str]) -> None:
                 msg("there is no node {node}; there are {nodes}", node=node, nodes=", ".join(status["nodes"]))
             )
     problems = find_upgrade_blockers(status, status)
-    if "patch" in status and status["patch"]["state"] == "running":
-        problems.append(msg("the cluster is being patched"))
     if problems:
         raise Failed(
             msg("nothing is upgraded: {problems}", problems=join("; ", problems)),

@@ -1,13 +1,16 @@
 """`sundog upgrade --os` on whole coordinators in virtual time."""
 
 import asyncio
+from unittest.mock import patch
 
 import pytest
 
 from sundog import resource
+from sundog._missing_facet import MissingFacet
 from sundog.cli import main as cli
 from sundog.core.group.readiness import WARNING, Finding
 from sundog.core.ledger import formats
+from sundog.daemon._readiness import standby_readiness
 from sundog.errors import SundogError
 from sundog.monitord.health_state import BAD, ProbeResult
 from virtual.cluster import run_cluster
@@ -573,5 +576,18 @@ def test_standby_does_not_reboot_while_a_group_fails_its_checks(tmp_path):
         cluster["n1"].check_results["web.app"] = lambda: ProbeResult(BAD, "no reply")
         await asyncio.sleep(100)
         assert versions(cluster) == [1, 1] and "web" in read_run(cluster).problem
+
+    play(tmp_path, PAIR, scene)
+
+
+def test_both_upgrades_refuse_while_a_node_lacks_a_part(tmp_path):
+    async def scene(cluster):
+        with patch.object(standby_readiness, "list_missing_facets", return_value=[MissingFacet("sundog.driver.smb")]):
+            await asyncio.sleep(40)
+            package = await cluster["n1"].sundog("upgrade", "--dry-run")
+            system = await cluster["n1"].sundog("upgrade", "--os", "--no-wait")
+        assert (package.status, system.status) == (1, 1)
+        assert "sundog.driver.smb" in package.err and system.err == package.err
+        assert read_run(cluster) is None
 
     play(tmp_path, PAIR, scene)

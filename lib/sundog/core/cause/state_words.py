@@ -12,6 +12,14 @@ _WORDS = {
     "failed": msg("failed"),
     "partial": msg("partial"),
     "kept": msg("kept"),
+    # The labels of a group's service (health/service_state.py).
+    "verifying": msg("verifying"),
+    "unverified": msg("unverified"),
+    "restarting": msg("restarting"),
+    "unhealthy": msg("unhealthy"),
+    "unknown": msg("unknown"),
+    "down": msg("down"),
+    "off": msg("off"),
 }
 
 

@@ -14,6 +14,7 @@ from typing import Any, Callable, Iterable, Iterator, Protocol
 from sundog import resource, runtime
 from sundog.config.model import Group, Resource
 from sundog.config.start_stop_timeouts import restart_s
+from sundog.control._upgrade_conditions import find_upgrade_blockers
 from sundog.control.client import APPLY_TIMEOUT_S, Control, NoDaemon, Refused
 from sundog.control.operation_table import MAX_RESTART_WAIT_S
 from sundog.control.replies.nodes import SwitchOffHazard
@@ -27,7 +28,7 @@ from sundog.core.ledger.maintenance import find_drain
 from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.execution import GroupRunner
-from sundog.daemon.status._patch_progress import find_blockers, is_drained_by_run, list_updatable
+from sundog.daemon.status._patch_progress import is_drained_by_run, list_updatable
 from sundog.errors import SundogError
 from sundog.messages import join, msg
 from sundog.solaris import _system_update
@@ -59,7 +60,7 @@ class NodeUnfit(SundogError):
 def list_hazards(status: ClusterStatus, hazards: Iterable[SwitchOffHazard]) -> list[SwitchOffHazard]:
     """Return those reasons against cutting a node's power that also speak against its orderly reboot.
 
-    Other drained nodes are up, which `find_blockers` checks. One of only two voters hands its vote to the other.
+    `find_upgrade_blockers` checks that other drained nodes are up. One of only two voters hands its vote to the other.
     """
     voters = [name for name, node in status["nodes"].items() if node.get("votes")]
     is_pair = len(voters) == status["votes"]["present"] == status["votes"]["total"] == 2
@@ -209,7 +210,7 @@ class Turn:
     # ---- conditions
 
     def _find_blockers(self) -> Iterable[str]:
-        return find_blockers(self._control.status())
+        return find_upgrade_blockers(self._control.status())
 
     def _compare_packages(self) -> None:
         """Raise SundogError if another node may be behind this last one, so that no updated zone could start there."""
@@ -257,7 +258,7 @@ class Turn:
                 yield reason
         status = self._control.status()
         yield from (one["message"] for one in list_hazards(status, reply["hazards"]))
-        yield from find_blockers(status)
+        yield from find_upgrade_blockers(status)
 
     def _find_missing_prerequisites(self) -> Iterator[str]:
         for row in self._control.ask(op="preflight", here=True, skip_fencing=True)["preflight"]:

@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import Collection
 
 from sundog import runtime
+from sundog.control._upgrade_conditions import find_upgrade_blockers
 from sundog.control.operation_table import BadRequest
 from sundog.core.cause.truncation import truncate_reason
 from sundog.core.ledger import _patch_run
@@ -98,7 +99,7 @@ def _require_ready(call: ClientCall) -> None:
             msg("follow it with 'sundog status --watch', or stop it with 'sundog upgrade --os --cancel'"),
             code="patch-running",
         )
-    problems = list(progress.find_blockers(call.daemon.status()))
+    problems = find_upgrade_blockers(call.daemon.status())
     if not supports(ledger.format, Feature.PATCH_RUNS):
         problems.append(msg("not every node is known to run a version of Sundog that can patch"))
     if problems:

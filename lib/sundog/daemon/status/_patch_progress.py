@@ -1,10 +1,7 @@
 """Describes a patch run, and what keeps it from its next step. Pure."""
 
-from typing import Iterator
-
 from sundog.config.model import Group, Resource
 from sundog.control.replies._patching import PatchStatus
-from sundog.control.replies.status import ClusterStatus
 from sundog.core.ledger import _patch_run
 from sundog.core.ledger._patch_run import PatchRun
 from sundog.core.ledger.ledger import Ledger
@@ -30,20 +27,6 @@ def is_drained_by_run(ledger: Ledger, node: str) -> bool:
 def list_updatable(group: Group) -> list[Resource]:
     """Return the group's resources that have packages of their own."""
     return [one for one in group.resources if hook(one.type, "prepare_update") is not None]
-
-
-def find_blockers(status: ClusterStatus) -> Iterator[str]:
-    """Yield each reason why the cluster cannot spare a node now."""
-    if not status["leader"]:
-        yield msg("there is no leader")
-    for name, node in status["nodes"].items():
-        links = node["links"].values()
-        if node["state"] != "up" or node["detached"] or (links and "up" not in links):
-            yield msg("{name} is not up", name=name)
-    for name, group in status["groups"].items():
-        if not group["serving"] and (group["wanted"] == "online" or group["state"] != "offline"):
-            service = group["service"]
-            yield msg("group {name} is {state} ({why})", name=name, state=service["label"], why=service["reason"])
 
 
 def summarise(run: PatchRun) -> str:
