@@ -35,8 +35,6 @@ REPEAT_S = 60.0
 LONGEST_REPEAT_S = 3600.0
 #: Planned work that has no end is sent after this long, because it may have been forgotten.
 _FORGOTTEN_S = 86400.0
-#: A planned stop or start that lasts this long is sent as an outage.
-_OVERDUE_S = 300.0
 #: Further problems of one code are sent as one message.
 MAX_PER_CODE = 10
 #: `when: [warning]` selects the first of these, and the incident of the failure has reported the second.
@@ -237,7 +235,7 @@ class _StatusView:
         advised: Collection[str],
         flapping: Sequence[Problem],
     ) -> None:
-        problems = [_mark_overdue(one, status) for one in RootCauses(status).list_problems()]
+        problems = RootCauses(status).list_problems()
         self._advised = advised
         self._drained_without_end = {
             one["scope"]["node"] for one in status.get("maintenance") or () if "scope" in one and not one["until"]
@@ -318,16 +316,6 @@ def _describe_open(cluster: Cluster, opened: OpenProblem) -> DueMessage:
         state += " " + digest(" ".join(sorted(_find_down_groups(opened.problem))))
     message = problem_message(cluster.name, opened.problem, follow_ups=opened.follow_ups)
     return DueMessage(message, state, only=_audience(cluster, opened))
-
-
-def _mark_overdue(problem: Problem, status: Mapping[str, Any]) -> Problem:
-    """Turn a planned stop or start into an outage if it lasts. No incident reports it, because nothing has failed."""
-    if problem["code"] != "group-in-transition" or not problem["planned"]:
-        return problem
-    group = status.get("groups", {}).get(problem["group"], {})
-    if "service" not in group or group["service"]["state"] != "interrupted" or group["state"] == "offline":
-        return problem
-    return {**problem, "planned": False, "severity": "critical", "alert_after_s": _OVERDUE_S}
 
 
 def _prepare(problem: Problem, is_cause_sent: bool) -> Problem:

@@ -100,6 +100,7 @@ class Evidence(NamedTuple):
     #: The node and the command that show why something has failed (resource/parts/_inspections.py).
     find_inspection: Callable[[Cluster, str, Cause, str], Optional[tuple[str, str]]] = lambda *failure: None
     takeover: str = ""  # the state of the observer's last takeover, from _takeover_state.py; "" if there was none
+    interrupted_s: Mapping[str, float] = {}  # by group: for how long a planned stop or start has interrupted it
 
     def is_up(self, node: str) -> bool:
         """Return whether the node sends heartbeats and, if there is quorum to admit it, has joined the cluster."""

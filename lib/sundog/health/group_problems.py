@@ -22,6 +22,8 @@ from sundog.messages import msg
 _VERDICT_PROBLEMS = ("group-down", "group-unhealthy", "group-in-transition")
 #: An owner's report of these problems is valid only while the group is online on that node.
 _CHECK_PROBLEMS = ("check-failed", "check-warning", "check-unknown", "next-start-at-risk")
+#: A planned stop or start that lasts this long is an outage. No incident reports it, because nothing has failed.
+_OVERDUE_S = 300.0
 
 
 def is_current(problem: Problem, evidence: Evidence) -> bool:
@@ -58,10 +60,17 @@ def find_group_problems(evidence: Evidence) -> Iterator[Problem]:
         service = service_state.read_with_quorum(name, evidence)
         outage = None if service.state == SERVING else _describe_outage(name, entry, service, evidence)
         if outage is not None:
+            if is_planned_interruption(entry, service) and evidence.interrupted_s.get(name, 0.0) >= _OVERDUE_S:
+                outage = outage._replace(planned=False, is_critical=True, is_overdue=True)
             yield outage
             yield from _site_wait_problems(group, entry, evidence)
         yield from _placement_problems(group, entry, evidence, load)
         yield from _recorded_problems(name, entry, service, evidence)
+
+
+def is_planned_interruption(entry: GroupEntry, service: ServiceState) -> bool:
+    """Return whether a planned stop or start is under way. An offline group only waits, for example for another."""
+    return service.state == INTERRUPTED and service.is_planned and entry.state != OFFLINE
 
 
 def find_unexplained_doubts(evidence: Evidence, explained: Collection[Optional[str]]) -> Iterator[Problem]:

@@ -34,6 +34,7 @@ class Problem(NamedTuple):
     caused_by: Optional[str] = None  # the `id` of its root cause
     next_step: Optional[NextStep] = None
     commands: tuple[Mapping[str, Optional[str]], ...] = ()  # as in the status
+    is_overdue: bool = False  # its delay has passed while it was planned, so an alert is due at once
 
     @property
     def id(self) -> str:
@@ -65,7 +66,7 @@ class Problem(NamedTuple):
             "remedy": self.remedy,
             "planned": self.planned,
             "incident": kind.incident,
-            "alert_after_s": kind.alert_after_s,
+            "alert_after_s": 0 if self.is_overdue else kind.alert_after_s,
             "id": self.id,
             "caused_by": self.caused_by,
             "next_step": self.next_step,

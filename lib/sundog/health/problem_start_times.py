@@ -8,6 +8,9 @@ from typing import Iterable, Mapping, NamedTuple
 from sundog.health.problem import Key
 from sundog.health.problem_codes import OUTAGE_CODES
 
+#: In place of a problem's code, this marks the start of a group's planned interruption. Its problem can be older.
+INTERRUPTION = "planned-interruption"
+
 
 class Onset(NamedTuple):
     at: float  # on this node's monotonic clock
@@ -31,6 +34,10 @@ class Onsets:
 
     def adopt(self, onsets: Mapping[Key, Onset]) -> None:
         self.by_key.update(onsets)
+
+    def measure_interruptions(self, now: float) -> dict[str, float]:
+        """Return the age of each group's planned interruption, in seconds."""
+        return {name: now - onset.at for (code, name, _), onset in self.by_key.items() if code == INTERRUPTION}
 
 
 def _identify_trouble(key: Key) -> Key:

@@ -135,11 +135,12 @@ def health_lines(status: ClusterStatus, page: TerminalSize, every: bool) -> list
     """Return the health line, and the problems that no other section shows."""
     health = status["health"]
     moving = {name for name, group in status["groups"].items() if formatting.describe_progress(name, group)}
+    overdue = {problem["group"] for problem in status["problems"] if problem["severity"] == "critical"}
     shown = [
         problem
         for problem in status["problems"]
         if problem["code"] not in _SHOWN_IN_DETAIL
-        and not (problem["code"] == "group-in-transition" and problem["group"] in moving)
+        and not (problem["code"] == "group-in-transition" and problem["group"] in moving - overdue)
     ]
     stale = [line for name, group in status["groups"].items() for line in formatting.stale_pool_lines(name, group)]
     folds = fold_problems(shown)

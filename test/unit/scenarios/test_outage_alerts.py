@@ -224,8 +224,12 @@ def test_planned_work_that_keeps_a_group_down_for_five_minutes_is_sent(tmp_path,
         await service.owner.sundog("group", "move", "db", "--no-wait")
         await asyncio.sleep(290)
         assert not mailbox
+        assert (await service.machines[0].status())["health"] == "degraded"
         message = await await_mail(service.cluster)
         assert message.level == "critical" and "db" in message.subject
+        for machine in service.machines:
+            worst = (await machine.status())["problems"][0]
+            assert (worst["code"], worst["severity"], worst["planned"]) == ("group-in-transition", "critical", False)
         await await_all_resolved(service.cluster)
 
     run_with_alerts(tmp_path, "witness", scene)

@@ -26,8 +26,9 @@ from sundog.health import assessment, core_evidence, evidence_codec, redundancy,
 from sundog.health._takeover_state import find_takeover_state
 from sundog.health.assessment import Assessment
 from sundog.health.evidence import ClusterView, Evidence, NodeReport
+from sundog.health.group_problems import is_planned_interruption
 from sundog.health.problem import Notice, Problem, overall_health, sort_worst_first
-from sundog.health.problem_start_times import Onset, Onsets
+from sundog.health.problem_start_times import INTERRUPTION, Onset, Onsets
 from sundog.json_types import Plain
 from sundog.resource.parts._inspections import find_inspection
 
@@ -173,6 +174,7 @@ class HealthAggregator:
             relayed_node=relayed_node,
             find_inspection=find_inspection,
             takeover=find_takeover_state(node.ledger, node.former),
+            interrupted_s=self._onsets.measure_interruptions(now),
             has_listened=has_quorum or now - self._started_at >= node.links.patience_s,
             virtual_machines={
                 name: VirtualMachine(item.report.hypervisor, item.report.system_uuid)
@@ -199,7 +201,12 @@ class HealthAggregator:
             services = dict.fromkeys(evidence.cluster.groups, service_state.NOT_ASSESSED)
         is_complete = node.leader is not None and not any(item.code == "health-failed" for item in problems)
         moment = Onset(now, int(runtime.current().time()))
-        self._onsets.follow((item.key for item in problems), moment, is_complete)
+        interruptions = [
+            (INTERRUPTION, name, "")
+            for name, entry in node.ledger.groups.items()
+            if name in services and is_planned_interruption(entry, services[name])
+        ]
+        self._onsets.follow([*(item.key for item in problems), *interruptions], moment, is_complete)
         self.services.update(services, node.ledger, moment, {name: self._reports[name].at for name in reports})
         self._latest = Assessment(evidence, problems)
         return self._latest
