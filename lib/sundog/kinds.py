@@ -106,6 +106,7 @@ class State(NamedTuple):
     warning: str = ""
     code: str = ""
     unavailable: Optional[Unavailability] = None
+    failed_services: tuple[str, ...] = ()  # the FMRIs of the services that explain a monitor's failure
 
     def as_unavailable(self, code: UnavailableCode, detail: str) -> "State":
         """Return this online or unknown state with the finding that clients cannot work, and that no restart helps.

@@ -21,9 +21,23 @@ TEXT_TOOLS = (
 )
 #: These parse the output of other programs, so only their use of Sundog's messages and fields is checked.
 ADAPTERS = ("solaris/", "linux/", "fence/", "monitor/", "resource/", "drill/", "replication/zfs/", "support/")
+#: These reword, quote or censor a message by its arguments. What they find is only shown, as a text again.
+REWORDERS = (
+    "messages.py",
+    "message_codec.py",
+    "cli/parts/click_messages.py",
+    "codes/remedies.py",
+    "daemon/control_server.py:_name_caller",
+    "daemon/protection/reset_reason.py:_extract_reason",
+    "daemon/replication/replica_status.py:_without_node",
+    "incident/entry_messages.py:_is_quotation",
+    "support/anonymous/name_finder.py",
+    "system/_known_secrets.py",
+)
 
 MAKES_MESSAGE = re.compile(r"msg(_in|_plural)?|_?describe_\w+|render_(cause|reason)")
 HOLDS_MESSAGE = re.compile(r"(\w+_)?(what|why|reason|detail|remedy|warning|problem|verdict|refusal|error)")
+HOLDS_TEXT = re.compile(rf"text|message|advice|{HOLDS_MESSAGE.pattern}")
 MESSAGE_CONSTANT = re.compile(r"^(\w+)(?:: [^=\n]+)? = (?:Cause\(.*|[(\[{\s]*)msg(?:_in|_plural)?\(", re.MULTILINE)
 THREE_WORDS = re.compile(r"[a-z]+ [a-z]+ [a-z]+")
 TEXT_METHODS = re.compile(
@@ -69,7 +83,29 @@ def is_sentence_match(operands, constants, is_adapter):
     return not is_adapter and any(text == "; " or THREE_WORDS.search(text) for text in literals)
 
 
-def find_sentence_matches(source, shared_constants=frozenset(), is_adapter=False):
+def is_value_search(node):
+    """Return whether the expression looks for a variable's value in a message, or in several that it joins."""
+    if not (isinstance(node, ast.Compare) and isinstance(node.ops[0], (ast.In, ast.NotIn))):
+        return False
+    searched = node.comparators[0]
+    is_joined = isinstance(searched, ast.Call) and name_of(searched.func) == "join"
+    is_field = isinstance(searched, (ast.Attribute, ast.Subscript)) and HOLDS_TEXT.fullmatch(name_of(searched))
+    return bool(is_joined or is_field) and not isinstance(node.left, ast.Constant)
+
+
+def is_argument_lookup(node):
+    """Return whether the expression reads the arguments of a message. Those of a process are not a mapping."""
+    is_read = isinstance(node, ast.Attribute) and node.attr in ("get", "keys", "values", "items")
+    if is_read or (isinstance(node, ast.Subscript) and not isinstance(node.slice, ast.Slice)):
+        mapping = node.value
+    elif isinstance(node, ast.Compare) and isinstance(node.ops[0], (ast.In, ast.NotIn)):
+        mapping = node.comparators[0]
+    else:
+        return False
+    return isinstance(mapping, ast.Attribute) and mapping.attr == "arguments"
+
+
+def find_sentence_matches(source, shared_constants=frozenset(), is_adapter=False, path=""):
     """Yield the offending expressions. `shared_constants` are the messages of all modules, as MODULE.NAME."""
     tree = ast.parse(source)
     constants = {*shared_constants, *MESSAGE_CONSTANT.findall(source)}
@@ -80,11 +116,13 @@ def find_sentence_matches(source, shared_constants=frozenset(), is_adapter=False
     pending = [tree]
     while pending:
         node = pending.pop()
-        if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) and "legacy" in node.name:
+        is_function = isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef))
+        if is_function and ("legacy" in node.name or f"{path}:{node.name}" in REWORDERS):
             continue
         pending += ast.iter_child_nodes(node)
         operands = list_operands(node)
-        if operands and is_sentence_match(operands, constants, is_adapter):
+        is_search = is_value_search(node) or (is_argument_lookup(node) and path not in REWORDERS)
+        if is_search or (operands and is_sentence_match(operands, constants, is_adapter)):
             yield f"{node.lineno}: {ast.unparse(node)}"
 
 
@@ -96,7 +134,7 @@ def test_only_readers_of_earlier_releases_match_sentences():
         f"{path}:{match}"
         for path, source in sorted(sources.items())
         if "legacy" not in path.name and not str(path).startswith(TEXT_TOOLS)
-        for match in find_sentence_matches(source, constants, str(path).startswith(ADAPTERS))
+        for match in find_sentence_matches(source, constants, str(path).startswith(ADAPTERS), str(path))
     ]
     assert not found, "decide by a code or a field:\n" + "\n".join(found)
 
@@ -124,6 +162,10 @@ def test_the_console_matches_no_sentences():
         ('re.match("group (.*)", entry.reason)', True),
         ('text.split("; ")', True),
         ('text.template == "it has no lease"', True),
+        ('facet not in " ".join(reported)', True),
+        ("fmri in result.text", True),
+        ('cause.detail.arguments.get("service")', True),
+        ("fmri in result.failed_services", False),
         ('def read_legacy_reply(text): return text.split("; ")', False),
         ('error.reason == "unknown"', False),
         ("reason != last_logged_reason", False),

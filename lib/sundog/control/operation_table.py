@@ -916,11 +916,13 @@ OPERATIONS: dict[str, Operation] = {
             "clock": RequestField("real", 0),
             "unavailable": OPTIONAL_TEXT,
             "unavailable_detail": OPTIONAL_TEXT,
+            "failed_services": RequestField("list", []),
         },
         "Reports a confirmed health state; `resource` may be a monitor. `question`: the key of the health "
         "check, from `watched`; `unverified`: the monitor is new and has had no good result; `failing_s`: "
         "the seconds since it last found no fault, up to `clock` on the host's monotonic clock; "
-        "`unavailable`: the code of the reason why clients cannot work",
+        "`unavailable`: the code of the reason why clients cannot work; `failed_services`: the FMRIs that explain "
+        "a bad result",
     ),
     "check-evidence": Operation(
         MONITOR,

@@ -59,6 +59,7 @@ class NodeReport(NamedTuple):
     verdicts: Optional[Mapping[str, Verdict]] = None  # by group; None if an earlier release wrote or forwarded it
     last_rounds: Mapping[str, str] = {}  # group -> the time of this node's copy, while no source updates it
     kept_datasets: Mapping[str, str] = {}  # only earlier releases report it
+    failed_services: Mapping[str, Mapping[str, tuple[str, ...]]] = {}  # group -> check -> FMRIs in its last bad result
 
 
 class ClusterView(NamedTuple):
@@ -98,7 +99,7 @@ class Evidence(NamedTuple):
     missing_votes: tuple[str, ...] = ()  # as in the status
     relayed_node: Optional[str] = None  # the member that the observer reaches only through a quorum device
     #: The node and the command that show why something has failed (resource/parts/_inspections.py).
-    find_inspection: Callable[[Cluster, str, Cause, str], Optional[tuple[str, str]]] = lambda *failure: None
+    find_inspection: Callable[..., Optional[tuple[str, str]]] = lambda *failure: None
     takeover: str = ""  # the state of the observer's last takeover, from _takeover_state.py; "" if there was none
     interrupted_s: Mapping[str, float] = {}  # by group: for how long a planned stop or start has interrupted it
 

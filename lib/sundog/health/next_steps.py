@@ -102,7 +102,8 @@ def _add_inspection(root: Problem, evidence: Evidence) -> Problem:
         return root
     entry = evidence.ledger.groups.get(root.group or "", NEW_ENTRY)
     owner = (entry.target or entry.owner) if root.group else root.node
-    found = evidence.find_inspection(evidence.cluster, root.group or "", failure, owner or "")
+    services = evidence.reports.get(failure.node, NodeReport()).failed_services.get(root.group or "", {})
+    found = evidence.find_inspection(evidence.cluster, root.group or "", failure, owner or "", services)
     if found is None:
         return root
     node, command = found

@@ -99,7 +99,8 @@ def ask(
                 check, params, call, bool(MONITORS.hook(type_name, "BLOCKS_FAILED_HANDSHAKES"))
             )
     except CheckFailed as error:
-        return State(Condition.FAILED, error.what, warning=call.warning)
+        failed_services = tuple(error.fields.get("failed_services", ()))
+        return State(Condition.FAILED, error.what, warning=call.warning, failed_services=failed_services)
     except CheckInconclusive as error:
         if verified and isinstance(error, TargetMissing):
             return State(Condition.FAILED, error.what, warning=call.warning)

@@ -49,7 +49,8 @@ def ask(p: Params, call: CheckContext) -> str:
         raise CheckFailed(
             msg("{service} is not online, nor {count} others", service=failed[0], count=len(failed) - 1)
             if len(failed) > 1
-            else msg("{service} is not online", service=failed[0])
+            else msg("{service} is not online", service=failed[0]),
+            fields={"failed_services": failed[:1]},
         )
     if changing:
         raise CheckInconclusive(msg("{service} is starting or stopping", service=changing[0]))

@@ -153,6 +153,7 @@ class ScheduledCheck:
             self.spec.question,
             unverified=self.is_new_monitor and not self.has_been_good,
             unavailable=unavailable._replace(detail=clean_text(unavailable.detail)) if unavailable else None,
+            failed_services=health.failed_services,
         )
         if result == self.reported:
             return None

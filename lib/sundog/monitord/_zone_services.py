@@ -23,7 +23,7 @@ _BELOW_MULTI_USER = re.compile(r"^disabled +svc:/milestone/multi-user:default", 
 
 
 def name_failed_service(cache: CommandCache, order: CheckOrder, result: ProbeResult) -> ProbeResult:
-    """Return the result with a longer text, or as it is if no failed service is found.
+    """Return the result with the failed services, also in its text, or as it is if none is found.
 
     In single-user mode the result is unknown, so that it starts no recovery. The zone's own check reports that outage.
     """
@@ -48,10 +48,10 @@ def name_failed_service(cache: CommandCache, order: CheckOrder, result: ProbeRes
             return ProbeResult(UNKNOWN, msg("zone {zone} is in single-user mode", zone=zone))
     except (SundogError, OSError):
         return result
-    names = sorted(fmri for fmri in _FAILED.findall(output) if fmri not in result.text)[:_MAX_NAMES]
+    names = sorted(fmri for fmri in _FAILED.findall(output) if fmri not in result.failed_services)[:_MAX_NAMES]
     if not names or not spec.service_zone:
         return result
     text = msg(
         "{text}; in maintenance in zone {zone}: {services}", text=result.text, zone=zone, services=", ".join(names)
     )
-    return result._replace(text=text)
+    return result._replace(text=text, failed_services=(*result.failed_services, *names))

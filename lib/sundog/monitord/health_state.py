@@ -56,6 +56,7 @@ class ProbeResult(NamedTuple):
     is_load_independent: bool = False
     timed_out: bool = False
     unavailable: Optional[Unavailability] = None
+    failed_services: tuple[str, ...] = ()  # the FMRIs of the services that explain a bad result
 
 
 class HealthState(NamedTuple):
@@ -75,6 +76,7 @@ class HealthState(NamedTuple):
     # Only monitord/retry_rules.py uses these times.
     counted_at: float = float("-inf")  # of the last bad result that counted
     failing_since: float = float("inf")  # of the first bad result or timeout
+    failed_services: tuple[str, ...] = ()  # as in the bad result
 
 
 def clean_text(text: str) -> str:
@@ -93,7 +95,7 @@ def next_health_state(before: HealthState, kind: str, result: ProbeResult, tries
         bad_count = max(before.bad_count, 1) + (1 if kind == CONFIRM else 0)
         if kind != SECONDARY and before.state != BAD and bad_count < tries:
             return before._replace(next_check=CONFIRM, bad_count=bad_count)
-        return HealthState(BAD, result.text, result.action, result.warning)
+        return HealthState(BAD, result.text, result.action, result.warning, failed_services=result.failed_services)
     if kind == SECONDARY:
         return before._replace(next_check=WAIT)  # a secondary check can prove a failure, but not health
     if before.state == BAD:

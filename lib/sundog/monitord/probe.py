@@ -203,6 +203,7 @@ def _run_monitor(order: CheckOrder, reserve: Optional[ConnectionPool]) -> ProbeR
         may_hang=result.code == SILENT and spec.is_own_server(resolved[-1]),
         timed_out=result.code in (SILENT, TIMED_OUT),
         unavailable=result.unavailable,
+        failed_services=result.failed_services,
     )
 
 

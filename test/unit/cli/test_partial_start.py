@@ -6,7 +6,7 @@ import pytest
 
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401  (fixtures)
 
-OFFLINE = {"state": "offline", "wanted": "offline", "cause": {"code": "cluster-stopped"}}
+OFFLINE = {"state": "offline", "wanted": "stopped", "cause": {"code": "cluster-stopped"}}
 PARTIAL = {
     "state": "online",
     "wanted": "online",

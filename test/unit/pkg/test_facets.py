@@ -199,7 +199,8 @@ def test_one_command_adds_all_the_parts_that_a_node_needs(all_off: Path) -> None
 def test_apply_and_the_host_check_name_each_part_once(all_off: Path) -> None:
     cluster = read_cluster_that_needs_three_drivers(all_off)
     of_group = [str(one) for one in MONITORS.lacking("dns")]
-    text = " ".join([*of_group, *_list_prerequisite_warnings(cluster, "n1", of_group)])
+    checked = [monitor for group in cluster.groups.values() for monitor in group.monitors]
+    text = " ".join([*of_group, *_list_prerequisite_warnings(cluster, "n1", checked)])
     assert [text.count(f"{DRIVERS}{name}=true") for name in ("dns", "smb", "snmp")] == [1, 1, 1]
     assert " ".join(find_missing_prerequisites(cluster)).count(f"{DRIVERS}snmp=true") == 1
 

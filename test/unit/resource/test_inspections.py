@@ -6,7 +6,7 @@ from sundog import resource
 from sundog.config.load import parse
 from sundog.core.cause import codes
 from sundog.kinds import MONITORS
-from sundog.messages import join, msg
+from sundog.messages import msg
 from sundog.resource.parts._inspections import find_inspection
 
 SOURCE = """
@@ -39,7 +39,7 @@ LOG = 'tail -30 $(svcs -L "svc:/system/sundog/resource/*:erp[,.]%s")'
         (codes.FAILED, "box", "", "n2", ("n1", LOG % "box")),
         (codes.NONE, "box", "", "n1", None),
         (codes.UNHEALTHY, "vm", "", "n2", ("n2", "zlogin -C vm1")),
-        (codes.FAILED, "inner", "", "n2", ("n2", "zlogin erp1 svcs -xv")),
+        (codes.FAILED, "inner", "", "n2", ("n2", "zlogin erp1 svcs -xv svc:/site/inner:default")),
         (codes.FAILED, "outer", "", "n2", ("n1", "svcs -x svc:/site/outer:default")),
         (codes.UNHEALTHY, "ip", "", "n2", ("n1", "dladm show-link; ipadm show-addr")),
         (codes.UNHEALTHY, "data", "", "n2", ("n2", "zpool status -v tank; zfs list -r -o space tank")),
@@ -55,18 +55,17 @@ def test_the_command_for_a_failure_on_n1(monkeypatch, code, name, monitor, owner
 @pytest.mark.parametrize(
     ("services", "operands"),
     [
-        ("svc:/site/a:default, svc:/site/b,c:one", " svc:/site/a:default svc:/site/b,c:one"),
-        ("svc:/site/a:default, svc:/site/b:def...", " svc:/site/a:default"),  # a long result is shortened
-        ("svc:/site/a:default;reboot", ""),
+        (["svc:/site/a:default", "svc:/site/b,c:one"], " svc:/site/a:default svc:/site/b,c:one"),
+        (["svc:/site/a:default;reboot"], ""),
     ],
 )
 def test_the_command_for_a_zone_names_its_failed_services(monkeypatch, services, operands):
     monkeypatch.setenv("SUNDOG_PLATFORM", "solaris")
     cluster = parse(SOURCE, name="cluster.yaml", types=resource.parameters(), files=FILES)
-    result = msg("in maintenance: {services}", services=services)
-    detail = join("; ", ["no answer", msg("monitor: {result}", result=result)])
+    detail = msg("in maintenance: {services}", services="svc:/site/only-text:default")
     cause = codes.Cause(codes.UNHEALTHY, "n1", resource="box", monitor="smf", detail=detail)
-    assert find_inspection(cluster, "erp", cause, "n1") == ("n1", f"zlogin erp1 svcs -xv{operands}")
+    found = find_inspection(cluster, "erp", cause, "n1", {"smf": services, "other": ["svc:/site/other:default"]})
+    assert found == ("n1", f"zlogin erp1 svcs -xv{operands}")
 
 
 @pytest.mark.parametrize("family", [resource.RESOURCES, MONITORS])

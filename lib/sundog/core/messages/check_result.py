@@ -25,6 +25,7 @@ class CheckResult(NamedTuple):
     definition_key: str = ""  # the key of the monitor's definition (monitord/check_fingerprints.py)
     unverified: bool = False  # a new monitor that has had no good result, and so starts no recovery yet
     unavailable: Optional[Unavailability] = None  # clients cannot work, although the state is good or unknown
+    failed_services: tuple[str, ...] = ()  # the FMRIs of the services that explain a bad result
 
     @property
     def warning_key(self) -> str:
@@ -75,6 +76,8 @@ def to_request(result: CheckResult, group: str, epoch: int, resource: str, faili
         request["unverified"] = True
     if result.unavailable is not None:
         request["unavailable"], request["unavailable_detail"] = result.unavailable
+    if result.failed_services:
+        request["failed_services"] = list(result.failed_services)
     if result.state == BAD or result.unavailable is not None:
         request["failing_s"] = round(failing_s, 3)
     return request
@@ -93,4 +96,5 @@ def from_request(request: Mapping[str, Any]) -> CheckResult:
         request["question"],
         request["unverified"],
         Unavailability(request["unavailable"], request["unavailable_detail"]) if request.get("unavailable") else None,
+        tuple(request.get("failed_services", ())),
     )

@@ -12,7 +12,7 @@ from typing import Any, Awaitable, Mapping, Optional, Protocol, Sequence, TypeVa
 from sundog import alert
 from sundog.config.diff import resources_to_stop
 from sundog.config.fault_tolerance import missed_removal_warnings, no_redundancy_warnings
-from sundog.config.model import Cluster, Group, Resource, ZooKeeperHolder
+from sundog.config.model import Cluster, Group, Monitor, Resource, ZooKeeperHolder
 from sundog.core.cause import legacy
 from sundog.core.group import readiness
 from sundog.core.group.readiness import Finding
@@ -129,8 +129,8 @@ async def check_local_node(daemon: NodeCheckContext, source: str, files: Mapping
             _add_findings(result, group.name, readiness.without_repeats(findings), group.name in active)
     result["errors"] += copies
     result["unfit"].sort()
-    reported = result["errors"] + result["warnings"]
-    result["warnings"] += await in_thread(daemon.loop, partial(_list_prerequisite_warnings, new, daemon.name, reported))
+    checked = [monitor for group in groups for monitor in group.monitors]
+    result["warnings"] += await in_thread(daemon.loop, partial(_list_prerequisite_warnings, new, daemon.name, checked))
     result["warnings"] += await in_thread(daemon.loop, partial(check_fence_files, new, daemon.name))
     result["errors"] += await in_thread(daemon.loop, partial(_coordinator_start_errors, old, new))
     return result
@@ -365,8 +365,8 @@ def _leftovers(cluster: Cluster) -> dict[str, tuple[str, str]]:
     }
 
 
-def _list_prerequisite_warnings(new: Cluster, node: str, reported: Sequence[str]) -> list[str]:
-    """Return the missing prerequisites of the alerts, and the missing optional parts that are not reported yet.
+def _list_prerequisite_warnings(new: Cluster, node: str, checked: Sequence[Monitor]) -> list[str]:
+    """Return the missing prerequisites of the alerts, and the missing optional parts that no `checked` monitor names.
 
     They are only warnings, because no group needs an alert to run, and a resource reports its own needs.
     """
@@ -375,7 +375,7 @@ def _list_prerequisite_warnings(new: Cluster, node: str, reported: Sequence[str]
         for name, config in new.alerts.items()
         for text in alert.lacks(config.type, config.params)
     ]
-    return [*of_alerts, *map(str, list_missing_facets(new, node, [*reported, *of_alerts]))]
+    return [*of_alerts, *map(str, list_missing_facets(new, node, checked))]
 
 
 def _unchecked_result(reason: str) -> NodeCheckResult:

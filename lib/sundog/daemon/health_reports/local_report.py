@@ -129,6 +129,9 @@ class LocalReportBuilder:
             fence_tests=list_fence_tests(self._name, daemon.fencer.device_states()),
             system_uuid=daemon.fencer.guests.own_uuid,
             refused_accounts=daemon.fencer.refused_accounts(),
+            failed_services={
+                group: dict(by_check) for group, by_check in daemon.health_tracker.failed_services.items() if by_check
+            },
             drill_results=dict(daemon.drills.stored.results),
             running_drill=daemon.drills.running.group if daemon.drills.running else "",
         )

@@ -27,6 +27,8 @@ class CheckResults:
         self.revision = 0  # grows whenever a result changes
         self.bad_results = BadResults()
         self.good_at: dict[Key, float] = {}  # when each check was last good, as far as reported
+        #: The services that each check's last bad result has named. They outlast the run, as a recorded failure does.
+        self.failed_services: dict[str, dict[str, tuple[str, ...]]] = {}  # by group and check
         self._results: dict[Key, tuple[int, CheckResult, float]] = {}  # run, result, and when its state began
         self._network_faults: Mapping[Key, NetworkFault] = {}
         self._last_pass: dict[Key, tuple[int, float]] = {}  # the epoch and time of the last good result
@@ -42,6 +44,10 @@ class CheckResults:
         self._results[key] = online.run, result, since if is_same else self._clock()
         self.revision += 1
         self._warn(key, result)
+        if result.state == BAD and result.failed_services:
+            self.failed_services.setdefault(online.group.name, {})[name] = result.failed_services
+        elif result.state in (GOOD, BAD):
+            self.failed_services.get(online.group.name, {}).pop(name, None)
         if result.unavailable is not None and (before is None or before.unavailable is None):
             self._log_unavailable(key, result.unavailable.detail)
         if result.state == GOOD:

@@ -113,6 +113,7 @@ class HealthTracker:
         self._results = CheckResults(loop.time, log)
         self.bad_results = self._results.bad_results
         self.good_at = self._results.good_at
+        self.failed_services = self._results.failed_services
         self._connection = MonitordConnection(loop, log, lambda: bool(self._online))
         self.liveness = self._connection.liveness
         self._first_results = FirstResultTimer(node, loop.time, log)

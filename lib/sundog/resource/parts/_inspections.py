@@ -6,26 +6,26 @@ Any other is about the host on which the failure happened.
 
 import re
 import shlex
-from typing import Iterator, Optional, Union
+from typing import Mapping, Optional, Sequence, Union
 
 from sundog import platforms
 from sundog.config.model import Cluster, Monitor, Resource
 from sundog.core.cause import codes
 from sundog.errors import ConfigProblem
 from sundog.kinds import MONITORS
-from sundog.messages import Message
 from sundog.resource import RESOURCES, by_hook
 
-#: The arguments in which a check's result names the services that have failed.
-_SERVICE_ARGUMENTS = ("service", "services")
-#: A zone chooses its services' names, so a command takes only those that mean nothing to a shell, and are not cut.
+#: A zone chooses its services' names, so a command takes only those that mean nothing to a shell.
 _PLAIN_FMRI = re.compile(r"svc:/[\w/.,:-]{0,99}\w", re.ASCII)
 
 
-def find_inspection(cluster: Cluster, group: str, cause: codes.Cause, owner: str) -> Optional[tuple[str, str]]:
+def find_inspection(
+    cluster: Cluster, group: str, cause: codes.Cause, owner: str, failed_services: Mapping[str, Sequence[str]] = {}
+) -> Optional[tuple[str, str]]:
     """Return the node and the command, or None if none is known. `group` is "" for a host monitor.
 
     The code of `cause` is FAILED if the resource does not run, and NONE for a mere warning. `owner` may be "".
+    `failed_services` has the services that each check of the group has found to have failed.
     """
     definition = cluster.groups.get(group)
     monitors = definition.monitors if definition and cause.resource else cluster.monitors
@@ -49,19 +49,13 @@ def find_inspection(cluster: Cluster, group: str, cause: codes.Cause, owner: str
         text = cluster.files.get(getattr(resource.params, "config", ""), "")
         if text and not _has_smf(text):
             return owner, f"zlogin -C {zone}"
-        return owner, " ".join([f"zlogin {zone} svcs -xv", *dict.fromkeys(_list_failed_services(cause.detail))])
+        checks = (monitor.members or [monitor.name]) if monitor else ()
+        fmris = [fmri for check in checks for fmri in failed_services.get(check, ())]
+        if service == "":
+            fmris.insert(0, getattr(resource.params, "service", ""))
+        return owner, " ".join([f"zlogin {zone} svcs -xv", *filter(_PLAIN_FMRI.fullmatch, dict.fromkeys(fmris))])
     commands = platforms.current().commands
     return cause.node, commands.explain(service) if service else commands.show_resource_log(group, resource.name)
-
-
-def _list_failed_services(result: object) -> Iterator[str]:
-    """Yield the FMRIs among the arguments of a message. A plain text, as from an earlier release, has none."""
-    if not isinstance(result, Message):
-        return
-    for part in (*result.parts, *result.arguments.values()):
-        yield from _list_failed_services(part)
-    for name in _SERVICE_ARGUMENTS:
-        yield from filter(_PLAIN_FMRI.fullmatch, str(result.arguments.get(name, "")).split(", "))
 
 
 def _has_smf(zone_text: str) -> bool:

@@ -1,20 +1,26 @@
 """Finds the optional parts of the package that a configuration needs, and that this host lacks."""
 
-from typing import Any, Iterator, Sequence
+from typing import Any, Iterator, Optional, Sequence
 
 from sundog import _facets
 from sundog._missing_facet import MissingFacet
-from sundog.config.model import Cluster, SerialLink, ZooKeeperHolder
+from sundog.config.model import Cluster, Monitor, SerialLink, ZooKeeperHolder
 from sundog.kinds import ALERTS, FENCES, MONITORS, Family
 from sundog.resource import RESOURCES
 
 
-def list_missing_facets(cluster: Cluster, node: str = "", reported: Sequence[str] = ()) -> list[MissingFacet]:
+def list_missing_facets(
+    cluster: Cluster, node: str = "", checked: Optional[Sequence[Monitor]] = None
+) -> list[MissingFacet]:
     """Return one error for all of them, or none. This reads the root disk.
 
-    Omit the groups that cannot run on `node`, if one is given, and the parts that a text in `reported` names.
+    Omit the groups that cannot run on `node`, if one is given. A caller that has run `lacks` for the alerts and for
+    some monitors passes those as `checked`. The drivers of their types are then omitted, because `lacks` names them.
     """
-    off = {facet for facet in _facets.FACETS if _facets.is_off(facet) and facet not in " ".join(reported)}
+    off = set(filter(_facets.is_off, _facets.FACETS))
+    if off and checked is not None:
+        off.difference_update(*(_list_for_type(MONITORS, monitor.type) for monitor in checked))
+        off.difference_update(*(_list_for_type(ALERTS, alert.type) for alert in cluster.alerts.values()))
     missing = sorted(off.intersection(_list_needed(cluster, node))) if off else []
     return [MissingFacet(*missing)] if missing else []
 

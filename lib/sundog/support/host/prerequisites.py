@@ -39,7 +39,9 @@ def find_missing_prerequisites(cluster: Cluster) -> list[str]:
     if cluster.protection.watchdog:
         problems += missing_prerequisites(cluster.protection.watchdog)
     problems += check_fence_devices(cluster, name) + check_alerts_and_remote_clusters(cluster)
-    return [*problems, *map(str, list_missing_facets(cluster, name, problems))]
+    checked = [monitor for group in cluster.groups.values() if name in group.nodes for monitor in group.monitors]
+    checked += cluster.monitors if name in cluster.nodes else ()
+    return [*problems, *map(str, list_missing_facets(cluster, name, checked))]
 
 
 def check_alerts_and_remote_clusters(cluster: Cluster) -> list[str]:
