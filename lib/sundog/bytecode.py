@@ -7,28 +7,20 @@ compiles there before it restarts the daemons, and removes that byte code again 
 Every file holds the hash of its source (PEP 552), which Python checks on import. Stale byte code is therefore never
 used, whatever the times of the files are. Standard library only: this file runs as a script, also on the build host.
 
-The daemons keep their byte code in memory, so it omits the docstrings and annotations that no code reads. Unlike with
--OO, assertions and the commands' help remain. The -X option omits the columns of tracebacks, but not their lines.
+The -X option omits the columns of tracebacks, but not their lines.
 """
 
-import ast
 import importlib.util
 import marshal
 import os
 import sys
-from itertools import groupby
 from pathlib import Path
-from types import CodeType
-from typing import Any, Collection, Optional, Union
+from typing import Collection
 
 INSTALLED = Path("/usr/lib/sundog/lib")
 #: Compiled last: /usr/lib/sundog/python prefers a Python that has byte code for this file.
 MARKER = "sundog/launch.py"
 _CHECKED_HASH = (0b11).to_bytes(4, "little")
-#: The first byte of an entry of a line table, without its length.
-_NO_COLUMNS = 0x80 | 13 << 3
-_NO_LOCATION = 0x80 | 15 << 3
-_COMPREHENSIONS = ("<genexpr>", "<listcomp>", "<setcomp>", "<dictcomp>")
 USAGE = "usage: bytecode.py compile|remove LIBRARY [DELIVERED_TAG…]"
 
 
@@ -36,80 +28,10 @@ def _build_header(text: bytes) -> bytes:
     return importlib.util.MAGIC_NUMBER + _CHECKED_HASH + importlib.util.source_hash(text)
 
 
-def _is_plain(decorator: ast.expr) -> bool:
-    return isinstance(decorator, ast.Name) and decorator.id in ("property", "classmethod", "staticmethod")
-
-
-def _remove_documentation(node: ast.AST) -> None:
-    """Remove the docstrings and annotations of modules and of functions with only plain decorators.
-
-    Another decorator may read them, as click does. Those of classes define the schemas and the message formats.
-    """
-    if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) and all(map(_is_plain, node.decorator_list)):
-        _remove_docstring(node)
-        node.returns = None
-        for parameter in ast.iter_child_nodes(node.args):
-            if isinstance(parameter, ast.arg):
-                parameter.annotation = None
-    elif isinstance(node, ast.Module):
-        _remove_docstring(node)
-    for statement in getattr(node, "body", ()):
-        _remove_documentation(statement)
-
-
-def _remove_docstring(node: Union[ast.Module, ast.FunctionDef, ast.AsyncFunctionDef]) -> None:
-    if ast.get_docstring(node, clean=False) is not None:
-        node.body = node.body[1:] or [ast.copy_location(ast.Pass(), node.body[0])]
-
-
-def _list_line_runs(code: Any) -> list[tuple[Optional[int], int]]:
-    """Return the line and the number of code units of each run of instructions that share a line."""
-    runs = groupby(code.co_lines(), key=lambda entry: entry[2])
-    return [(line, sum(end - start for start, end, _ in entries) // 2) for line, entries in runs]
-
-
-def _merge_line_entries(code: Any) -> Any:
-    """Return the code with one entry of its line table for up to eight code units, where Python 3.11 writes one for
-    each instruction. That saves a tenth of the byte code. The format is that of CPython's Objects/locations.md.
-
-    Comprehensions also lose their qualified names, which no traceback shows.
-    """
-    runs = _list_line_runs(code)
-    table = bytearray()
-    previous = code.co_firstlineno
-    for line, units in runs:
-        for left in range(units, 0, -8):
-            table.append((_NO_LOCATION if line is None else _NO_COLUMNS) | min(left, 8) - 1)
-            if line is not None:
-                delta = abs(line - previous) << 1 | (line < previous)
-                while delta >= 64:
-                    table.append(64 | delta & 63)
-                    delta >>= 6
-                table.append(delta)
-                previous = line
-    constants = tuple(_merge_line_entries(one) if isinstance(one, CodeType) else one for one in code.co_consts)
-    is_leaf = not any(isinstance(one, CodeType) for one in constants)  # its tuple may be shared with other functions
-    merged = code.replace(
-        co_linetable=bytes(table),
-        co_consts=code.co_consts if is_leaf else constants,
-        co_qualname=code.co_name if code.co_name in _COMPREHENSIONS else code.co_qualname,
-    )
-    return merged if _list_line_runs(merged) == runs else code
-
-
 def _compile_file(library: Path, name: Path) -> bytes:
-    """Return the content of the compiled file. Bundled libraries keep their docstrings. Raises SyntaxError."""
+    """Return the content of the compiled file. Raises SyntaxError."""
     text = (library / name).read_bytes()
-    path = str(INSTALLED / name)
-    if name.parts[0] == "sundog":
-        tree = ast.parse(text, path)
-        _remove_documentation(tree)
-        code = compile(tree, path, "exec", dont_inherit=True)
-    else:
-        code = compile(text, path, "exec", dont_inherit=True)
-    if sys.version_info >= (3, 11):
-        code = _merge_line_entries(code)
-    return _build_header(text) + marshal.dumps(code)
+    return _build_header(text) + marshal.dumps(compile(text, str(INSTALLED / name), "exec", dont_inherit=True))
 
 
 def is_current(source: Path, compiled: Path) -> bool:

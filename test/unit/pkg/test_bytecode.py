@@ -1,5 +1,6 @@
 """Byte code of the installed library is never stale, is compiled only if missing, and is removed completely."""
 
+import marshal
 import os
 import re
 import subprocess
@@ -38,48 +39,12 @@ def test_a_file_for_a_later_python_does_not_stop_the_rest(library: Path) -> None
     assert sorted(path.name for path in library.rglob("*.pyc")) == [f"launch.{TAG}.pyc", f"thing.{TAG}.pyc"]
 
 
-DOCUMENTED = """"Module."
-from __future__ import annotations
-class Params:
-    "Class."
-    port: int
-    async def method(self, *values: int) -> None:
-        "Method."
-@(lambda function: function)
-def command(name: str):
-    "Help."
-def check(value: int = 0):
-    "Function."
-    assert value
-print(__doc__, Params.__doc__, Params.method.__doc__, command.__doc__, check.__doc__)
-print(*Params.__annotations__, *Params.method.__annotations__, *command.__annotations__, *check.__annotations__)
-check()
-"""
-
-
-@pytest.mark.parametrize(
-    ("module", "kept"),
-    [
-        ("sundog.sample", "None Class. None Help. None port name"),
-        ("bundled", "Module. Class. Method. Help. Function. port values return name value"),
-    ],
-)
-def test_only_unread_documentation_is_omitted(library: Path, module: str, kept: str) -> None:
-    (library / f"{module.replace('.', '/')}.py").write_text(DOCUMENTED)
-    bytecode.compile_library(library)
-    command = [sys.executable, "-ESB", "-c", f"import {module}"]
-    done = subprocess.run(command, cwd=library, capture_output=True, text=True, check=False)
-    assert done.stdout.split() == kept.split()
-    assert "line 13, in check" in done.stderr and "AssertionError" in done.stderr
-
-
-def test_a_property_loses_its_documentation_and_a_comprehension_its_qualified_name(library: Path) -> None:
-    source = "class A:\n @property\n def b(self) -> object:\n  'B.'\n  return (c for c in ())\n"
+def test_the_installed_code_is_what_python_compiles_from_the_source(library: Path) -> None:
+    source = '"Module."\ndef check(value: int) -> list:\n    "Function."\n    assert value\n'
     (library / "sundog/sample.py").write_text(source)
     bytecode.compile_library(library)
-    program = "from sundog.sample import A; print(A.b.__doc__, A.b.fget.__annotations__, A().b.__qualname__)"
-    output = subprocess.check_output([sys.executable, "-ESB", "-c", program], cwd=library, text=True)
-    assert output.split() == ["None", "{}", "A.b.<locals>." * (sys.version_info < (3, 11)) + "<genexpr>"]
+    compiled = (library / f"sundog/__pycache__/sample.{TAG}.pyc").read_bytes()
+    assert marshal.loads(compiled[16:]) == compile(source, "sample.py", "exec")
 
 
 def test_only_byte_code_that_belongs_to_no_package_is_removed(library: Path) -> None:
@@ -134,12 +99,3 @@ def test_the_byte_code_of_a_former_python_is_removed(tmp_path: Path, seen: str, 
     subprocess.run(["/bin/sh", "-c", script, "sundog-upgrade", "start"], check=True)
     tags = {path.name.split(".")[1] for path in cache.iterdir()}
     assert tags == {"cpython-37", *[TAG] * is_working, *["cpython-38"] * is_kept}
-
-
-@pytest.mark.skipif(sys.version_info < (3, 11), reason="earlier Pythons write one entry for each line")
-def test_a_merged_line_table_is_shorter_and_keeps_every_line() -> None:
-    text = "def f(a):\n    with a:\n        return g(\n" + "\n" * 5000 + "a" + " + a.b" * 40 + ")\n"
-    code = compile(text, "f.py", "exec")
-    before, after = code.co_consts[0], bytecode._merge_line_entries(code).co_consts[0]
-    assert [place[0] for place in after.co_positions()] == [place[0] for place in before.co_positions()]
-    assert len(after.co_linetable) < len(before.co_linetable) / 2
