@@ -9,9 +9,10 @@ Every SMF method loads this module, so larger modules are imported at their firs
 
 from __future__ import annotations
 
-import _socket
-import _thread
 import os
+import select
+import socket
+import threading
 import time
 
 TYPE_CHECKING = False
@@ -19,8 +20,6 @@ if TYPE_CHECKING:
     from concurrent.futures import Executor
     from datetime import datetime
     from queue import SimpleQueue
-    from socket import socket
-    from threading import Thread
     from typing import Any, Callable, Coroutine, TypeVar
 
     Result = TypeVar("Result")
@@ -58,11 +57,9 @@ class Runtime:
 
         return asyncio.run(work)
 
-    def start_thread(self, work: Callable[[], object], name: str) -> Thread:
+    def start_thread(self, work: Callable[[], object], name: str) -> threading.Thread:
         """Start a thread that does not keep the process from exiting. Raises RuntimeError if the host refuses."""
-        from threading import Thread
-
-        thread = Thread(target=work, name=name, daemon=True)
+        thread = threading.Thread(target=work, name=name, daemon=True)
         thread.start()
         return thread
 
@@ -82,19 +79,15 @@ class Runtime:
 
     # ---- connections
 
-    def create_socket(self, family: int, kind: int, protocol: int = 0) -> socket:
-        from socket import socket
+    def create_socket(self, family: int, kind: int, protocol: int = 0) -> socket.socket:
+        return socket.socket(family, kind, protocol)
 
-        return socket(family, kind, protocol)
+    def create_control_socket(self) -> socket.socket:
+        """Return a Unix stream socket."""
+        return socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
 
-    def create_control_socket(self) -> _socket.socket:
-        """Return a Unix stream socket, without the cost of importing `socket`."""
-        return _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
-
-    def wait_readable(self, sock: _socket.socket, within_s: float) -> bool:
+    def wait_readable(self, sock: socket.socket, within_s: float) -> bool:
         """Block until the socket has data or the time has passed. Return whether it has data."""
-        import select
-
         poller = select.poll()
         poller.register(sock, select.POLLIN)
         return bool(poller.poll(max(0.0, within_s) * 1000))
@@ -108,7 +101,7 @@ class Runtime:
         return low + (high - low) * int.from_bytes(self.random_bytes(4), "big") / 2**32
 
 
-class _Selection(_thread._local):  # noqa: SLF001 (this is threading.local)
+class _Selection(threading.local):
     runtime = Runtime()
 
 
@@ -127,9 +120,7 @@ def use(runtime: Runtime) -> Runtime:
 
 
 def start_pool_threads(pool: Executor, count: int) -> None:
-    from threading import Barrier
-
-    barrier = Barrier(count)
+    barrier = threading.Barrier(count)
     try:
         for _ in range(count):
             pool.submit(barrier.wait)

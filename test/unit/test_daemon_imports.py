@@ -27,7 +27,7 @@ print(*(
 #: For the modules of each process, the large modules that it must not load.
 UNWANTED = {
     "sundog.failfast.main": "typing re threading enum collections sundog.kinds",
-    "sundog.monitord.main": "typing re threading socket enum",
+    "sundog.monitord.main": "typing re threading socket",
     "sundog.monitord.loop sundog.resource.exec sundog.resource.floating_ip sundog.monitor.tcp": (
         "_hashlib ssl yaml asyncio subprocess dataclasses inspect sundog.config.model"
     ),
@@ -38,8 +38,7 @@ UNWANTED = {
     "sundog.service_managers.smf": "sundog.resource.service",
     "sundog.daemon.operations.alert_list_and_test": "sundog.alertd.messages sundog.incident.render",
     "sundog.alertd.main sundog.alert.mail": (
-        "_hashlib ssl smtplib email asyncio subprocess sundog.core.node sundog.config.schema sundog.resource "
-        "sundog.codes"
+        "ssl smtplib email asyncio subprocess sundog.core.node sundog.config.schema sundog.resource sundog.codes"
     ),
     "sundog.daemon.main": (
         "click difflib email http.client sundog.resource.zone sundog.monitor.http sundog.fence.redfish "
@@ -85,15 +84,6 @@ def test_process_does_not_load_what_it_does_not_use(modules):
 def test_idle_process_loads_no_more_source_than_its_limit(modules):
     (size,) = run_python(SOURCE_PROGRAM, *modules.split())
     assert int(size) // 1000 <= SOURCE_LIMITS_KB[modules]
-
-
-def test_coordinator_loads_no_compression_library_for_shutil():
-    program = (
-        "from sundog.daemon import start; start.enter_realtime_class = str; "
-        "sys.modules['sundog.daemon.main'] = fake = type(sys)('fake'); fake.main = len; "
-        "start.main([]); import tempfile; print(*sys.modules)"
-    )
-    assert {"bz2", "lzma"}.isdisjoint(run_python(program))
 
 
 def test_spawner_is_imported_and_so_runs_from_byte_code():

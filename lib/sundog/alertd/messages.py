@@ -1,7 +1,6 @@
 """Builds the messages about incidents and problems, and decides which alerts get them. Pure."""
 
-import contextlib
-import importlib
+import hashlib
 from typing import Any, Mapping, NamedTuple, Optional, Sequence
 
 from sundog import alert
@@ -29,19 +28,8 @@ class DueMessage(NamedTuple):
     news: str = ""  # the incident's signature, for nodes of an earlier version (legacy_receipts.py)
 
 
-def _find_sha256() -> Any:
-    """Return Python's own SHA-256, if it has one. That of hashlib loads OpenSSL, which takes 3.5 MB."""
-    for name in ("_sha2", "_sha256"):  # the first since Python 3.12
-        with contextlib.suppress(ImportError):
-            return importlib.import_module(name).sha256
-    return importlib.import_module("hashlib").sha256
-
-
-_sha256 = _find_sha256()
-
-
 def digest(text: str) -> str:
-    return str(_sha256(text.encode("utf-8", "replace")).hexdigest()[:12])
+    return hashlib.sha256(text.encode("utf-8", "replace")).hexdigest()[:12]
 
 
 def incident_message(

@@ -6,8 +6,8 @@ A `Control` holds only the socket's path. Every request opens its own connection
 from __future__ import annotations
 
 import os
-from _socket import timeout
 from contextlib import contextmanager
+from socket import timeout
 from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, NoReturn, Optional
 
 from sundog import message_codec, platforms, runtime

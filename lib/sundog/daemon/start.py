@@ -3,7 +3,7 @@
 import gc
 import os
 import sys
-from typing import Any, Optional
+from typing import Optional
 
 from sundog.system.realtime import enter_realtime_class
 
@@ -32,15 +32,6 @@ exit status:
 """
 
 
-def _import_shutil_without_archives() -> None:
-    """shutil loads these libraries, if they exist, only for its archives. The coordinator uses none of those."""
-    hidden: dict[str, Any] = {name: None for name in ("bz2", "lzma", "compression.zstd") if name not in sys.modules}
-    sys.modules.update(hidden)
-    __import__("shutil")
-    for name in hidden:
-        del sys.modules[name]
-
-
 def main(arguments: Optional[list[str]] = None) -> int:
     args = sys.argv[1:] if arguments is None else arguments
     if "--witness" in args:
@@ -53,7 +44,6 @@ def main(arguments: Optional[list[str]] = None) -> int:
     if os.path.exists(STARTED_BEFORE):
         enter_realtime_class()  # the lease runs during a restart, and imports take seconds on a busy host
     gc.disable()  # imports create many objects and no garbage
-    _import_shutil_without_archives()
     from sundog.daemon.main import main as coordinator
 
     sys.path_importer_cache.clear()  # the listings of about a hundred directories

@@ -8,9 +8,9 @@ necessary.
 
 from __future__ import annotations
 
-import _signal  # type: ignore[import-not-found]  # `signal` would load enum and collections, which take 0.8 MB
 import os
 import select
+import signal
 import sys
 import time
 
@@ -76,7 +76,7 @@ def supervise() -> int:
         while wait_for_keepalive(read_end):
             pass
         os.close(read_end)
-        os.kill(pid, _signal.SIGKILL)
+        os.kill(pid, signal.SIGKILL)
         hung.append(pid)
         time.sleep(RESTART_DELAY_S)
         hung = reap_workers(hung)

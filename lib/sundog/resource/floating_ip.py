@@ -5,7 +5,7 @@ the address, so start, stop and probe find the object without any stored state.
 """
 
 import time
-from _socket import AF_INET
+from socket import AF_INET
 from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import DIGITS, LETTERS, Cidr, Field, ZoneName, strangers

@@ -3,11 +3,11 @@
 Any user who can read a file can hold a lock on it, so lock files are accessible only to their owner.
 """
 
-import _thread
 import contextlib
 import errno
 import fcntl
 import os
+import threading
 from typing import BinaryIO, Iterator
 
 from sundog.errors import ConfigProblem
@@ -16,9 +16,9 @@ _LOCK_BUSY_ERRNOS = (errno.EACCES, errno.EAGAIN)
 #: On Solaris, flock is implemented with fcntl locks. These belong to the process: they do not exclude its threads from
 #: each other, and closing any descriptor of the file releases them. So a thread must hold the file's entry in this
 #: table before it opens the file.
-_thread_locks: dict[str, "_thread.LockType"] = {}
+_thread_locks: dict[str, threading.Lock] = {}
 #: Held while `is_locked` has a file open.
-_probe_lock = _thread.allocate_lock()
+_probe_lock = threading.Lock()
 
 
 class SingleInstanceLock:
@@ -78,7 +78,7 @@ def exclusive_lock(path: str, wait: bool) -> Iterator[bool]:
     The lock is not acquired if it is held and `wait` is false, or if the file cannot be created, as in a full /var/run.
     """
     with _probe_lock:
-        thread_lock = _thread_locks.setdefault(path, _thread.allocate_lock())
+        thread_lock = _thread_locks.setdefault(path, threading.Lock())
     if not thread_lock.acquire(wait):
         yield False
         return

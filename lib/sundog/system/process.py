@@ -5,9 +5,9 @@ not a child of the daemon: use `wait`, never os.waitpid. SMF methods and the com
 directly, except in a worker of the method server, for which the method's shell starts them.
 """
 
-import _thread
 import os
 import signal
+import threading
 import time
 from typing import Any, Mapping, Optional, Protocol, Sequence
 
@@ -83,7 +83,7 @@ def start(argv: Sequence[str], environment: Mapping[str, str], streams: Optional
     """
     if spawner is not None:
         return spawner.start(argv, environment, streams or (0, 1, 2), None, None)
-    if streams and _thread._count():  # noqa: SLF001 (`threading` knows only its own threads)
+    if streams and threading.active_count() > 1:
         # An SMF method has no threads, and should not pay for importing ctypes.
         from sundog.system.spawn import posix_spawn
 

@@ -12,14 +12,15 @@ with five descriptors: a setup socket, a status socket, and the command's input,
 Numbers are four bytes. The spawner itself never waits for a child or a disk: fork(2) returns before exec(2) begins.
 
 After a package upgrade a running daemon of the previous release may start this file: the protocol may only be extended.
-It runs outside the package and imports only built-in modules, which keeps the process small and its forks cheap.
+It runs outside the package. A node has up to three spawners, and each command is a fork of one, so this file imports
+`_signal` and `_socket`: their wrappers would load enum and collections.
 """
 
 import _signal  # type: ignore[import-not-found]
 import _socket
 import errno
 import marshal
-import posix
+import os
 import select
 import sys
 
@@ -34,7 +35,7 @@ _IGNORED = (_signal.SIGTERM, _signal.SIGINT, _signal.SIGHUP, _signal.SIGPIPE, _s
 
 def send_number(fd: int, number: int) -> None:
     try:
-        posix.write(fd, number.to_bytes(NUMBER_BYTES, "big", signed=True))
+        os.write(fd, number.to_bytes(NUMBER_BYTES, "big", signed=True))
     except OSError:
         return  # the daemon no longer waits for the number
 
@@ -42,26 +43,26 @@ def send_number(fd: int, number: int) -> None:
 def execute(kind: bytes, setup: int, streams: "list[int]") -> None:
     """Execute the command in the child. Raises OSError, and EOFError if the daemon has abandoned the request."""
     if kind == SESSION:
-        posix.setsid()
+        os.setsid()
     else:
-        posix.setpgid(0, 0)
-    send_number(setup, posix.getpid())
-    command = marshal.loads(b"".join(iter(lambda: posix.read(setup, 65536), b"")))
+        os.setpgid(0, 0)
+    send_number(setup, os.getpid())
+    command = marshal.loads(b"".join(iter(lambda: os.read(setup, 65536), b"")))
     for number, fd in enumerate(streams):
-        posix.dup2(fd, number)
-        posix.close(fd)
+        os.dup2(fd, number)
+        os.close(fd)
     if command["policy"] is not None:
-        posix.sched_setscheduler(0, command["policy"], posix.sched_param(0))
+        os.sched_setscheduler(0, command["policy"], os.sched_param(0))
     if command["folder"] is not None:
-        posix.chdir(command["folder"])
+        os.chdir(command["folder"])
     if command["user"] is not None:
         name, uid, gid = command["user"]
-        posix.initgroups(name, gid)
-        posix.setgid(gid)
-        posix.setuid(uid)
+        os.initgroups(name, gid)
+        os.setgid(gid)
+        os.setuid(uid)
     for number in _IGNORED:
         _signal.signal(number, _signal.SIG_DFL)
-    posix.execve(command["argv"][0], command["argv"], command["environment"])
+    os.execve(command["argv"][0], command["argv"], command["environment"])
 
 
 class SpawnServer:
@@ -71,8 +72,8 @@ class SpawnServer:
         self._control = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM, 0, 0)
         self._running: "dict[int, int]" = {}  # pid -> its status socket
         self._reported: "dict[int, int]" = {}  # status socket -> pid of a child that has exited
-        self._wakeup, wake = posix.pipe()
-        posix.set_blocking(wake, False)
+        self._wakeup, wake = os.pipe()
+        os.set_blocking(wake, False)
         _signal.set_wakeup_fd(wake, warn_on_full_buffer=False)
         _signal.signal(_signal.SIGCHLD, lambda *_: None)
         self._poll = select.poll()
@@ -84,7 +85,7 @@ class SpawnServer:
         while True:
             for fd, _ in self._poll.poll():
                 if fd == self._wakeup:
-                    posix.read(fd, 4096)
+                    os.read(fd, 4096)
                     self._report_exits()
                 elif fd in self._reported:
                     self._reap(fd)
@@ -102,12 +103,12 @@ class SpawnServer:
         if len(fds) == _DESCRIPTORS and self._fork(kind, fds[0], fds[1], fds[2:]):
             del fds[1]
         for fd in fds:
-            posix.close(fd)
+            os.close(fd)
         return bool(kind)
 
     def _fork(self, kind: bytes, setup: int, status: int, streams: "list[int]") -> bool:
         try:
-            pid = posix.fork()
+            pid = os.fork()
         except OSError as error:
             send_number(setup, -(error.errno or errno.EAGAIN))
             return False
@@ -118,8 +119,8 @@ class SpawnServer:
             # Close these now instead of at exec(2), which may hang. The daemon detects the spawner's death through
             # them.
             for fd in (status, *self._running.values(), *self._reported):
-                posix.close(fd)
-            posix.set_inheritable(setup, False)
+                os.close(fd)
+            os.set_inheritable(setup, False)
             execute(kind, setup, streams)
         except OSError as error:
             _signal.signal(_signal.SIGPIPE, _signal.SIG_IGN)  # after a slow exec(2) the daemon has closed the socket
@@ -127,27 +128,27 @@ class SpawnServer:
         except ValueError:
             send_number(setup, errno.EINVAL)  # a null byte in an argument
         finally:
-            posix._exit(_CANNOT_EXECUTE)  # noqa: SLF001 (this is os._exit)
+            os._exit(_CANNOT_EXECUTE)
 
     def _report_exits(self) -> None:
         for pid in list(self._running):
-            ended = posix.waitid(posix.P_PID, pid, posix.WEXITED | posix.WNOHANG | posix.WNOWAIT)
+            ended = os.waitid(os.P_PID, pid, os.WEXITED | os.WNOHANG | os.WNOWAIT)
             if ended is not None:
                 status = self._running.pop(pid)
-                send_number(status, ended.si_status if ended.si_code == posix.CLD_EXITED else -ended.si_status)
+                send_number(status, ended.si_status if ended.si_code == os.CLD_EXITED else -ended.si_status)
                 self._reported[status] = pid
                 self._poll.register(status, select.POLLIN)
 
     def _reap(self, status: int) -> None:
         self._poll.unregister(status)
-        posix.close(status)
-        posix.waitpid(self._reported.pop(status), 0)
+        os.close(status)
+        os.waitpid(self._reported.pop(status), 0)
 
 
 def main() -> int:
     for number in _IGNORED:
         _signal.signal(number, _signal.SIG_IGN)
-    posix.closerange(3, posix.sysconf("SC_OPEN_MAX"))  # commands must not get the descriptors that the daemon inherited
+    os.closerange(3, os.sysconf("SC_OPEN_MAX"))  # commands must not get the descriptors that the daemon inherited
     SpawnServer().serve()
     return 0
 

@@ -464,7 +464,6 @@ def test_a_command_that_only_asks_the_coordinator_imports_little(coordinator: Co
         "yaml",
         "asyncio",
         "ipaddress",
-        "socket",
         "shutil",
         "textwrap",
         "difflib",

@@ -1,7 +1,6 @@
 """An SMTP client with limits on the time and size of the server's replies."""
 
 import smtplib
-import socket
 import ssl
 from typing import Callable, Optional, Sequence
 
@@ -29,14 +28,11 @@ class SmtpClient(smtplib.SMTP):
         self.reply_s = alert.ANSWER_S
         self._peer = msg("mail server {host}", host=host)
         self._confirmation_s = confirmation_s
+        self._server = host
         self._context = context
         self._last_code = 0
         # Without a local name smtplib would ask the name servers for one.
         super().__init__(host, port, "localhost", timeout=alert.ANSWER_S)
-
-    def _get_socket(self, host: str, port: int, timeout: float) -> socket.socket:
-        connection = socket.create_connection((host, port), timeout)
-        return self._context.wrap_socket(connection, server_hostname=host) if self._context else connection
 
     def getreply(self) -> tuple[int, bytes]:
         is_confirmation = self._last_code == _START_MAIL_INPUT
@@ -44,6 +40,8 @@ class SmtpClient(smtplib.SMTP):
         if self.file is None:  # a new connection, or TLS has just begun
             if self.sock is None:
                 raise smtplib.SMTPServerDisconnected("the connection is closed")
+            if self._context and not isinstance(self.sock, ssl.SSLSocket):
+                self.sock = self._context.wrap_socket(self.sock, server_hostname=self._server)
             self._limited = LimitedSocket(self.sock, self._peer, timeout_s)
             self.file = self._limited.makefile()
         self._limited.restart(timeout_s)

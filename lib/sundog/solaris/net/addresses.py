@@ -1,6 +1,6 @@
-"""Compares IP addresses as numbers, which avoids the import time of the modules ipaddress and socket."""
+"""Compares IP addresses as numbers, which avoids the import time of the module ipaddress."""
 
-from _socket import AF_INET, AF_INET6, inet_pton
+from socket import AF_INET, AF_INET6, inet_pton
 
 
 def to_number(address: str) -> tuple[int, int]:

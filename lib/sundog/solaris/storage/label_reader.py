@@ -5,22 +5,15 @@ cannot be interrupted. It opens devices read-only.
 
 Solaris 11.4 has no `zpool status -g`, and `zpool import` shows no GUID for a device that is present. The label format
 is the same on both systems (sys/vdev_impl.h, sys/uberblock_impl.h, and the XDR encoding in nvpair.c).
-
-The start of a mirrored pool waits for this process twice, so it imports none of json, re, threading and typing.
 """
 
-from __future__ import annotations
-
-import _thread
+import json
 import os
 import struct
 import sys
-from _json import encode_basestring_ascii
+import threading
 from binascii import crc32
-
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from typing import Any, Iterator, Optional, Sequence
+from typing import Any, Iterator, Optional, Sequence
 
 LABEL_SIZE = 256 * 1024
 CONFIG_OFFSET = 16 * 1024
@@ -40,7 +33,7 @@ THREADS = 32
 MAX_VDEVS = 4096  # a damaged label may have any number
 _ROOT_POINTER = slice(40, 168)  # of an uberblock
 
-Pairs = dict[str, "Any"]
+Pairs = dict[str, Any]
 
 
 def unpack_string(data: bytes, offset: int) -> tuple[str, int]:
@@ -163,11 +156,7 @@ def without_slice(device: str) -> str:
 
 def to_json(value: Any) -> str:
     """Encode a value that consists of dictionaries, sequences, strings and integers."""
-    if isinstance(value, dict):
-        return "{" + ", ".join(f"{to_json(key)}: {to_json(item)}" for key, item in value.items()) + "}"
-    if isinstance(value, (list, tuple)):
-        return "[" + ", ".join(map(to_json, value)) + "]"
-    return encode_basestring_ascii(value) if isinstance(value, str) else str(value)
+    return json.dumps(value)
 
 
 def group_by_disk(paths: Sequence[str]) -> list[list[str]]:
@@ -182,7 +171,7 @@ def group_by_disk(paths: Sequence[str]) -> list[list[str]]:
 def main(paths: Sequence[str]) -> None:
     disks = group_by_disk(paths)
     waiting = iter(disks)
-    lock = _thread.allocate_lock()
+    lock = threading.Lock()
 
     def work() -> None:
         while True:
@@ -195,18 +184,11 @@ def main(paths: Sequence[str]) -> None:
                     sys.stdout.write(to_json(label) + "\n")
                     sys.stdout.flush()
 
-    def run_thread(running: _thread.LockType) -> None:
-        try:
-            work()
-        finally:
-            running.release()
-
-    threads = [_thread.allocate_lock() for _ in range(min(THREADS, len(disks)))]
-    for running in threads:
-        running.acquire()
-        _thread.start_new_thread(run_thread, (running,))
-    for running in threads:
-        running.acquire()
+    threads = [threading.Thread(target=work) for _ in range(min(THREADS, len(disks)))]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join()
 
 
 if __name__ == "__main__":
