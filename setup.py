@@ -10,6 +10,7 @@ from setuptools.command.build_py import build_py
 
 HERE = Path(__file__).parent
 VERSION = runpy.run_path(str(HERE / "lib/sundog/version.py"))["VERSION"]
+PYTHON_VERSIONS = runpy.run_path(str(HERE / "pkg/interpreter.py"))["PYTHON_VERSIONS"]
 CLUSTERPRO_COMMANDS = sorted(path.stem for path in (HERE / "lib/sundog/clusterpro/commands").glob("clp*.py"))
 
 
@@ -51,7 +52,8 @@ setup(
     long_description=(HERE / "README.md").read_text(encoding="utf-8"),
     long_description_content_type="text/markdown",
     license="MPL-2.0",
-    python_requires=">=3.9",
+    python_requires=f">={PYTHON_VERSIONS[0]}",
+    classifiers=[f"Programming Language :: Python :: {version}" for version in PYTHON_VERSIONS],
     package_dir={"": "lib"},
     packages=find_packages("lib"),
     cmdclass={"build_py": Build},

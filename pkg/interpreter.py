@@ -8,7 +8,8 @@ import shutil
 import subprocess
 import sys
 
-PYTHON_VERSIONS = ("3.9", "3.10", "3.11", "3.12", "3.13", "3.14")
+#: The supported versions. test/unit/pkg/test_python_versions.py compares the shell scripts and the manual with them.
+PYTHON_VERSIONS = ("3.9", "3.10", "3.11", "3.12", "3.13", "3.14", "3.15")
 _IS_SUPPORTED = "import sys; sys.exit(sys.version_info < (3, 9))"
 _ADVICE = """ needs Python 3.9 or later, and found only an older one on the PATH.
 On Solaris 11.4, run 'pkg install runtime/python-39', which needs SRU 30 or CBE 11.4.42, or a later one.

@@ -102,7 +102,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.9", "3.13"]  # the oldest and the newest that Solaris and illumos ship
+        python: ["3.9", "3.13", "3.15"]  # the oldest, the newest that Solaris and illumos ship, and the newest
     steps:
       - uses: actions/checkout@v5
         with:

@@ -34,7 +34,7 @@ def install_launchers(top: Path) -> Path:
         ("smf/sundog-resource", "sundog-resource"),
     ):
         text = (TOP / source).read_text(encoding="utf-8").replace("/usr/lib/sundog", f"{top}/usr/lib/sundog")
-        text = text.replace("#!/sbin/sh", "#!/bin/sh").replace("/usr/bin/python3.14", str(python))
+        text = text.replace("#!/sbin/sh", "#!/bin/sh").replace("/usr/bin/python3.$minor", str(python))
         (top / target).write_text(text, encoding="utf-8")
         (top / target).chmod(0o755)
     return top
