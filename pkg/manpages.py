@@ -19,7 +19,7 @@ that does not help or if its node is lost.
 The command `sundog` operates the whole cluster from any node. To create a cluster, run `sundog init` on the first host.
 The groups are defined in /etc/sundog/cluster.yaml; see sundog-cluster.yaml(5).
 
-On Solaris and illumos, the console, the drivers and some commands are optional parts of the package, which
+On Solaris and illumos, the console and some drivers and commands are optional parts of the package, which
 `pkg change-facet` turns on and off. `sundog check` lists those that a host lacks, and the command that adds one.
 
 # Daily commands

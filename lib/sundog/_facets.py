@@ -5,15 +5,15 @@ program loads this file, so it imports only what Python has already loaded.
 
 All names begin with "sundog.". pkg omits `optional.*` and `debug.*` by default, and many images turn off `doc.*` and
 `locale.*`, so with those names an installation or an update would lose parts without being asked to.
+
+Nothing is optional that quorum, a heartbeat link, a fence device or the start of a resource needs.
 """
 
 import os
 
 MANUAL = "sundog.manual"
 JAPANESE = "sundog.japanese"
-SERIAL = "sundog.driver.serial"
 SMB = "sundog.driver.smb"
-ZOOKEEPER = "sundog.driver.zookeeper"
 
 #: Each facet, its purpose, and its modules or directories in dotted form. The longest name that matches a file decides.
 #: A file that several facets list is installed while any of them is on.
@@ -24,25 +24,11 @@ FACETS = {
         "The web console, the HTTP API, the metrics, `sundog builder` and `sundog schema`",
         """sundog.console sundog.console.builder.wizards.clusterpro_upload sundog.console.builder.wizards.new_cluster
         sundog.console.builder.wizards.survival sundog.cli.builder sundog.cli.schema sundog.config.json_schema
-        sundog.config.references anyio asn1crypto exceptiongroup h11 idna jinja2 markdown markupsafe prometheus_client
+        sundog.config.references anyio asn1crypto exceptiongroup h11 jinja2 markdown markupsafe prometheus_client
         starlette typing_extensions uvicorn""",
     ),
     "sundog.importer": ("`sundog import`, and the commands of CLUSTERPRO", "sundog.clusterpro sundog.cli.import"),
-    "sundog.self-test": (
-        "`sundog trial`",
-        "sundog.trial sundog.trial.__init__ sundog.trial.anonymise sundog.cli.trial",
-    ),
-    "sundog.rehearsal": ("`sundog rehearse`", "sundog.rehearsal sundog.cli.rehearse"),
-    "sundog.support-bundle": (
-        "`sundog collect`",
-        "sundog.support.anonymous sundog.support.bundle sundog.support.message_id_removal sundog.trial.__init__ "
-        "sundog.trial.anonymise sundog.cli.collect",
-    ),
-    "sundog.backup": (
-        "`sundog backup` and `sundog restore`",
-        """sundog.backup.clear_quorum_devices sundog.backup.create sundog.backup.restore sundog.backup.restore_staging
-        sundog.cli.parts.backup_common sundog.cli.backup sundog.cli.restore""",
-    ),
+    "sundog.self-test": ("`sundog trial`", "sundog.trial sundog.cli.trial"),
     "sundog.linux": (
         "The modules for systemd and Pacemaker, which a Solaris or illumos node never runs",
         """sundog.cli.parts.pacemaker_setup sundog.linux.accounts sundog.linux.addresses sundog.linux.console_setup
@@ -55,10 +41,6 @@ FACETS = {
         "The check of a certificate's expiry date, for monitors that use TLS",
         "asn1crypto sundog.monitor.parts.certificate_expiry",
     ),
-    "sundog.driver.dns": (
-        "The resource type `hostname`, and the monitor type `dns`",
-        "dns idna sundog.dns_messages sundog.resource.parts.tsig_key",
-    ),
     "sundog.driver.mysql": ("The monitor type `mysql`", "pymysql asn1crypto sundog.monitor.parts.certificate_expiry"),
     "sundog.driver.pexpect": ("The monitor type `console`", "pexpect ptyprocess"),
     "sundog.driver.postgresql": (
@@ -66,18 +48,19 @@ FACETS = {
         """pg8000 asn1crypto dateutil scramp six sundog.monitor.parts.certificate_expiry
         sundog.monitor.parts.sql.pg_connection""",
     ),
-    SERIAL: ("Serial heartbeat links", "serial"),
     SMB: (
         "The monitor type `smb`, if it logs in",
         """smb nmb pyasn1 smbclient smbprotocol spnego tqdm sundog.monitor.parts.smb2_session
         sundog.monitor.parts.smb3_session""",
     ),
     "sundog.driver.snmp": ("The alert type `snmp`", "pysnmp pyasn1 sundog.alert.parts.mibs"),
-    ZOOKEEPER: ("A ledger in ZooKeeper", "kazoo"),
 }
-#: These lie inside a facet's directory, but every node has them. `sundog group add` uses them.
+#: These lie inside a facet's directory, but every node has them. `sundog group add` or `collect` uses them.
 ALWAYS = """sundog.console.__init__ sundog.console.builder.__init__ sundog.console.builder.drafts
-sundog.console.builder.wizards"""
+sundog.console.builder.wizards sundog.trial.__init__ sundog.trial.anonymise"""
+#: These were facets in 0.5.0. Every node gets their links, because a running daemon of that release asks for them.
+FORMER_FACETS = """sundog.backup sundog.rehearsal sundog.support-bundle sundog.driver.dns sundog.driver.serial
+sundog.driver.zookeeper"""
 
 #: /usr/lib/sundog, if this is the IPS package. Each facet delivers a link of its name into facets/ there.
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))

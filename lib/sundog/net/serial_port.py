@@ -10,7 +10,6 @@ import os
 import termios
 from typing import Any
 
-from sundog import _facets
 from sundog.messages import msg
 
 PORTS = ("/dev/term/", "/dev/cua/")
@@ -39,7 +38,6 @@ def open_port(device: str, speed: int) -> int:
 
 
 def _open_with_pyserial(device: str, speed: int) -> Any:
-    _facets.require(_facets.SERIAL)  # a link retries while pkg is still adding the files
     import serial
 
     class HeartbeatPort(serial.Serial):  # type: ignore[misc]

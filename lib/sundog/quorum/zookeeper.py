@@ -16,7 +16,6 @@ import time
 from dataclasses import replace
 from typing import Any, Optional
 
-from sundog import _facets
 from sundog.config.model import ZooKeeperHolder
 from sundog.core.messages.frames import Block
 from sundog.core.vote import paxos
@@ -46,7 +45,6 @@ class PathGone(QuorumDeviceRefused):
 
 def require_kazoo() -> None:
     """Raise ConfigProblem if kazoo is not installed for this Python."""
-    _facets.require(_facets.ZOOKEEPER)
     try:
         import kazoo.client  # noqa: F401
     except ImportError:

@@ -13,9 +13,8 @@ import pytest
 from sundog import _facets
 from sundog.config.load import validate_file
 from sundog.daemon.config_changes.node_checks import _list_prerequisite_warnings
-from sundog.kinds import ALERTS, MONITORS
-from sundog.net.serial_port import open_port
-from sundog.resource import parameters
+from sundog.kinds import FENCES, MONITORS
+from sundog.resource import RESOURCES, parameters
 from sundog.resource.parts._needed_facets import list_missing_facets
 from sundog.support.host.prerequisites import find_missing_prerequisites
 from sunlab.ips.installation import Installation
@@ -30,20 +29,23 @@ ADD = "pkg change-facet -I -g /path/to/sundog-VERSION.p5p"
 LATE_IMPORTS = {
     "alert.snmp": "driver.snmp",  # NEEDS
     "monitor.console": "driver.pexpect",  # NEEDS
-    "monitor.dns": "driver.dns",  # NEEDS
     "monitor.mysql": "driver.mysql",  # NEEDS
     "monitor.postgresql": "driver.postgresql",  # NEEDS
-    "resource.hostname": "driver.dns",  # NEEDS
     "monitor.parts.connection": "driver.certificates",  # list_missing_facets
     "monitor.smb": "driver.smb",  # list_missing_facets
-    "net.serial_port": "driver.serial",  # list_missing_facets
-    "quorum.zookeeper": "driver.zookeeper",  # list_missing_facets
-    "quorum.zookeeper_sessions": "driver.zookeeper",  # list_missing_facets
     "cli.check": "linux",  # only with Pacemaker, or on Linux
     "cli.init": "linux",
     "support.host_check": "linux",
 }
-ZOOKEEPER = "ledger: zookeeper\nzookeeper: {servers: ['10.0.0.5:2181'], path: /sundog}"
+#: The facets of 0.5.0 that every node now has, and a file of each.
+FACETS_OF_0_5 = {
+    "sundog.backup": "sundog/backup/create.py",
+    "sundog.rehearsal": "sundog/rehearsal/__init__.py",
+    "sundog.support-bundle": "sundog/trial/anonymise.py",
+    "sundog.driver.dns": "dns/name.py",
+    "sundog.driver.serial": "serial/__init__.py",
+    "sundog.driver.zookeeper": "kazoo/client.py",
+}
 CLUSTER = """
 cluster: shop
 nodes: {n1: {addresses: [10.0.0.1]}, n2: {addresses: [10.0.0.2]}}
@@ -57,7 +59,7 @@ groups:
     monitors:
       check: %s
 """
-SECOND_MONITOR = "      names: {type: dns, host: 10.0.0.9, name: www.example.com}\n"
+SECOND_MONITOR = f"      data: {MONITORS.module('mysql').EXAMPLE}\n"
 
 
 def list_imports(node: ast.AST, is_late: bool = False) -> Iterator[tuple[str, bool]]:
@@ -129,7 +131,15 @@ def test_the_table_names_only_files_of_the_package_and_places_every_library(monk
         assert any(name.startswith(f"{entry}.") for name in names), entry
     carried = (action for wheel in wheels.fetch() for action, _ in layout.from_wheel(wheel) if action.kind == "file")
     libraries = {layout.dotted_name(action).partition(".")[0] for action in carried}
-    assert libraries == {"click", "yaml", *(entry for entry in listed if "." not in entry)}
+    assert libraries == {
+        "click",
+        "dns",
+        "idna",
+        "kazoo",
+        "serial",
+        "yaml",
+        *(entry for entry in listed if "." not in entry),
+    }
     compiled = layout.dotted_name(layout.file_action(f"{layout.LIBRARY}/__pycache__/six.cpython-39.pyc"))
     assert _facets.find_facets(compiled) == ["sundog.driver.postgresql"]
 
@@ -169,19 +179,9 @@ def test_a_node_misses_only_the_parts_that_its_groups_need(all_off: Path, monito
     assert list_missing_facets(reading.cluster, "n2") == []
 
 
-@pytest.mark.parametrize(
-    ("old", "new", "facet"),
-    [
-        ("groups:", f"alerts: {{traps: {ALERTS.module('snmp').EXAMPLE}}}\ngroups:", "snmp"),
-        ("links: {", "links: {tty: {type: serial, nodes: [n1, n2], device: /dev/cua/a}, ", "serial"),
-        ("quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}", ZOOKEEPER, "zookeeper"),
-    ],
-)
-def test_every_node_needs_the_drivers_of_the_cluster(all_off: Path, old: str, new: str, facet: str) -> None:
-    (all_off / "cluster.yaml").write_text(CLUSTER.replace(old, new) % "{type: smb, host: 10.0.0.9}")
-    reading = validate_file(str(all_off / "cluster.yaml"), parameters())
-    assert reading.cluster, list(map(str, reading.problems))
-    assert [one.fields["facet"] for one in list_missing_facets(reading.cluster, "n2")] == [DRIVERS + facet]
+def test_every_node_needs_the_drivers_of_the_alerts(all_off: Path) -> None:
+    cluster = read_cluster_that_needs_three_drivers(all_off)
+    assert [missing.fields["facet"] for missing in list_missing_facets(cluster, "n2")] == [f"{DRIVERS}snmp"]
 
 
 def read_cluster_that_needs_three_drivers(folder: Path) -> Any:
@@ -193,24 +193,24 @@ def read_cluster_that_needs_three_drivers(folder: Path) -> Any:
 def test_one_command_adds_all_the_parts_that_a_node_needs(all_off: Path) -> None:
     """The status shows only five problems of a kind, so one problem for each part would hide some."""
     (missing,) = list_missing_facets(read_cluster_that_needs_three_drivers(all_off), "n1")
-    assert f"'{ADD} sundog.driver.dns=true sundog.driver.smb=true sundog.driver.snmp=true'" in missing.remedy
+    assert f"'{ADD} sundog.driver.mysql=true sundog.driver.smb=true sundog.driver.snmp=true'" in missing.remedy
 
 
 def test_apply_and_the_host_check_name_each_part_once(all_off: Path) -> None:
     cluster = read_cluster_that_needs_three_drivers(all_off)
-    of_group = [str(one) for one in MONITORS.lacking("dns")]
+    of_group = [str(one) for one in MONITORS.lacking("mysql")]
     checked = [monitor for group in cluster.groups.values() for monitor in group.monitors]
     text = " ".join([*of_group, *_list_prerequisite_warnings(cluster, "n1", checked)])
-    assert [text.count(f"{DRIVERS}{name}=true") for name in ("dns", "smb", "snmp")] == [1, 1, 1]
+    assert [text.count(f"{DRIVERS}{name}=true") for name in ("mysql", "smb", "snmp")] == [1, 1, 1]
     assert " ".join(find_missing_prerequisites(cluster)).count(f"{DRIVERS}snmp=true") == 1
 
 
 def test_a_driver_is_missing_although_this_process_has_loaded_it(all_off: Path) -> None:
-    __import__("dns")
-    (problem,) = MONITORS.lacking("dns")
-    assert f"{ADD} sundog.driver.dns=true" in problem.remedy
-    (all_off / "facets/sundog.driver.dns").touch()
-    assert MONITORS.lacking("dns") == []
+    __import__("pymysql")
+    (problem,) = MONITORS.lacking("mysql")
+    assert f"{ADD} sundog.driver.mysql=true" in problem.remedy
+    (all_off / "facets/sundog.driver.mysql").touch()
+    assert MONITORS.lacking("mysql") == []
 
 
 def test_a_part_is_off_until_pkg_has_installed_all_its_files(all_off: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -222,21 +222,53 @@ def test_a_part_is_off_until_pkg_has_installed_all_its_files(all_off: Path, monk
     monkeypatch.setattr(_facets, "TOP", str(all_off / "usr/lib/sundog"))
     (all_off / "usr/lib/sundog").mkdir(parents=True)
     (all_off / "usr/lib/sundog/release").touch()
-    actions = [action for action, _ in layout.facet_files([_facets.SERIAL])]
-    actions.append(layout.file_action(f"{layout.LIBRARY}/serial/__init__.py"))
+    actions = [action for action, _ in layout.facet_files([_facets.SMB])]
+    actions.append(layout.file_action(f"{layout.LIBRARY}/smb/__init__.py"))
     manifest = Manifest.parse("\n".join(["set name=pkg.fmri value=pkg:/thing@1.0", *map(pkgfmt.line, actions)]))
 
     def fetch(_: str) -> bytes:
-        assert _facets.is_off(_facets.SERIAL)
+        assert _facets.is_off(_facets.SMB)
         return b""
 
     Installation(all_off).change([manifest], [], fetch)
-    assert not _facets.is_off(_facets.SERIAL)
+    assert not _facets.is_off(_facets.SMB)
 
 
-def test_a_serial_link_does_not_use_a_library_whose_part_is_off(all_off: Path) -> None:
-    with pytest.raises(ImportError, match=f"{_facets.SERIAL}=true"):
-        open_port(str(all_off / "tty"), 9600)
+@pytest.mark.parametrize("settings", [["sundog.*"], list(FACETS_OF_0_5)], ids=["by a pattern", "by their names"])
+def test_an_update_installs_the_former_facets_that_a_host_has_turned_off(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, settings: list[str]
+) -> None:
+    """pkg ignores a setting that no action names. A daemon of 0.5.0 takes a part as missing without its link."""
+    monkeypatch.syspath_prepend(TOP / "pkg")
+    import layout
+    import pkgfmt
+
+    def build(version: str, actions: list[Any]) -> Manifest:
+        lines = [f"set name=pkg.fmri value=pkg:/thing@{version}", *map(pkgfmt.line, actions)]
+        return Manifest.parse("\n".join(lines))
+
+    files = {facet: layout.file_action(f"{layout.LIBRARY}/{path}") for facet, path in FACETS_OF_0_5.items()}
+    old = [layout.with_facets(action, [facet]) for facet, action in files.items()]
+    old += [link for link, _ in layout.facet_files(files)]
+    new = [layout.with_facets(action, _facets.find_facets(layout.dotted_name(action))) for action in files.values()]
+    new += [link for link, _ in layout.facet_files(_facets.FACETS, _facets.FORMER_FACETS.split())]
+    release = layout.file_action("usr/lib/sundog/release")
+    monkeypatch.setattr(_facets, "TOP", str(tmp_path / "usr/lib/sundog"))
+    host = Installation(tmp_path)
+    host.planned_facets = {f"facet.{name}": False for name in settings}
+
+    host.change([build("0.5.0", [release, *old])], [], lambda _: b"")
+    assert all(map(_facets.is_off, files))
+    host.change([build("0.6.0", [release, *new])], [], lambda _: b"")
+    assert not any(map(_facets.is_off, files))
+    assert all((tmp_path / action.payload).exists() for action in files.values())
+
+
+def test_no_resource_type_or_fence_device_needs_an_optional_part() -> None:
+    for family in (RESOURCES, FENCES):
+        for name in family.names():
+            needed = [family.module(name).__name__, *(family.hook(name, "NEEDS") or ())]
+            assert not any(map(_facets.find_facets, needed)), name
 
 
 @pytest.fixture(scope="module")
@@ -264,7 +296,7 @@ def launch(launcher: Path, line: str, **variables: str) -> Any:
     ("line", "facet", "status"),
     [
         ("cli.main trial --peer n2", "self-test", 2),
-        ("cli.main restore --json x", "backup", 2),
+        ("cli.main schema --json", "console", 2),
         ("cli.main import --help", "importer", 2),
         ("console.main --background", "console", 96),
         ("clusterpro.commands.clpstat", "importer", 96),

@@ -5,9 +5,10 @@ from unittest.mock import patch
 
 import pytest
 
-from sundog import _facets, runtime
+from sundog import runtime
 from sundog.cli.upgrade import find_upgrade_blockers
 from sundog.daemon.quorum import worker_manager
+from sundog.errors import ConfigProblem
 from sundog.service_managers.smf import SmfServiceManager
 from unit.daemon import test_patching
 from unit.scripted import Script
@@ -109,25 +110,22 @@ def test_restart_of_a_service_passes_through_offline_but_may_not_stay_there(tmp_
 
 
 @pytest.mark.parametrize("name", ["n1", "n2"])
-def test_owner_restarts_without_its_zookeeper_driver_and_the_upgrade_stops(tmp_path, name):
-    def is_off(facet):
-        return facet == _facets.ZOOKEEPER and runtime.current().host.name == name
-
+def test_owner_restarts_without_its_zookeeper_password(tmp_path, name):
     async def scene(cluster):
         create_client = worker_manager.create_client
 
-        def create_with_driver(*arguments):
-            _facets.require(_facets.ZOOKEEPER)
+        def create_or_refuse(*arguments):
+            if runtime.current().host.name == name:
+                raise ConfigProblem("the password file is missing")
             return create_client(*arguments)
 
-        with patch.object(_facets, "is_off", is_off), patch.object(worker_manager, "create_client", create_with_driver):
+        with patch.object(worker_manager, "create_client", create_or_refuse):
             cluster[name].terminate()
             await sleep(90)
             assert not cluster[name].punishments
             status = await cluster["n1"].status()
             test_patching.assert_unharmed(cluster, status)
             assert [test_patching.count_moves(cluster, group) for group in ("a", "b")] == [0, 0]
-            assert _facets.ZOOKEEPER in "".join(find_upgrade_blockers(status, status))
 
     ledger = "ledger: zookeeper\nzookeeper: {servers: ['192.0.2.9:2181']}"
     test_patching.play(tmp_path, test_patching.build_source(2, ledger, a="[n1, n2]", b="[n2, n1]"), scene)

@@ -78,7 +78,6 @@ class Feature:
 
     # Version 0.5.0
     LIVE_QUOTAS = 6  # the quota of a dataset changes without a restart
-    MISSING_DRIVERS = 6  # an upgrade stops at a node that lacks a driver, so its coordinator need not refuse to start
     NOTE_TIMEOUTS = 6  # a note on a quorum device names its writer's timeout
     OWNER_CHECKS = 6  # an owner reports what would harm the next start of its groups
     HOST_LOSSES = 6  # the ledger records that a group has cost a host, so that it costs no more

@@ -6,7 +6,6 @@ from functools import partial
 from typing import Callable, Collection, Optional
 
 from sundog.config.model import Cluster, PassiveHolder, Timing, WitnessHolder, ZooKeeperHolder
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.effects import WriteDisk
 from sundog.core.messages.frames import Block
@@ -96,8 +95,8 @@ def worker_factory(
         )
 
     for holder in cluster.holders.values():
-        if isinstance(holder, ZooKeeperHolder) and not supports(ledger().format, Feature.MISSING_DRIVERS):
-            # A new node has nothing to lose. And an earlier release's upgrade would go on until no node could lead.
+        if isinstance(holder, ZooKeeperHolder) and ledger().version == 0:
+            # A new node has no group to lose, so it refuses to start without kazoo or the password.
             create_client(holder, cluster, name, key, False).close()
     return make
 

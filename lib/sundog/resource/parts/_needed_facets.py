@@ -4,9 +4,8 @@ from typing import Any, Iterator, Optional, Sequence
 
 from sundog import _facets
 from sundog._missing_facet import MissingFacet
-from sundog.config.model import Cluster, Monitor, SerialLink, ZooKeeperHolder
-from sundog.kinds import ALERTS, FENCES, MONITORS, Family
-from sundog.resource import RESOURCES
+from sundog.config.model import Cluster, Monitor
+from sundog.kinds import ALERTS, MONITORS, Family
 
 
 def list_missing_facets(
@@ -27,8 +26,6 @@ def list_missing_facets(
 
 def _list_needed(cluster: Cluster, node: str) -> Iterator[str]:
     groups = [group for group in cluster.groups.values() if not node or node in group.nodes]
-    for resource in (one for group in groups for one in group.resources):
-        yield from _list_for_type(RESOURCES, resource.type)
     for monitor in (*cluster.monitors, *(one for group in groups for one in group.monitors)):
         yield from _list_for_type(MONITORS, monitor.type)
         for params in (monitor.params, *monitor.site_params.values()):
@@ -38,12 +35,6 @@ def _list_needed(cluster: Cluster, node: str) -> Iterator[str]:
                 yield from list_for_keys(params)
     for alert in cluster.alerts.values():
         yield from _list_for_type(ALERTS, alert.type)
-    for level in (one for levels in cluster.fence.values() for one in levels):
-        yield from _list_for_type(FENCES, level.type)
-    if any(isinstance(link, SerialLink) and (not node or node in link.devices) for link in cluster.links.values()):
-        yield _facets.SERIAL
-    if any(isinstance(holder, ZooKeeperHolder) for holder in cluster.holders.values()):
-        yield _facets.ZOOKEEPER
 
 
 def _list_for_type(family: Family, name: str) -> Iterator[str]:
