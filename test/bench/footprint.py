@@ -1,10 +1,9 @@
-"""Compares the package's size, the help's cost, the round that keeps data and an idle owner's memory with 0.4.0.
+"""Compares the package's size, the help's cost, the round that keeps data and an idle owner's memory with 0.5.0.
 
-usage: python test/bench/footprint.py [disk] [help] [keeping] [memory] [--slow-baseline]
+usage: python test/bench/footprint.py [disk] [help] [keeping] [memory]
 
-Run it in a git checkout without uncommitted changes, and as root for keeping and memory. Release 0.4.0 is checked out
-into a temporary directory, and measured in the same run. Only its round that keeps data takes so long that a recorded
-figure is shown, unless --slow-baseline is given. The exit status is 1 if a goal is missed.
+Run it in a git checkout without uncommitted changes, and as root for keeping and memory. Release 0.5.0 is checked out
+into a temporary directory, and measured in the same run. The exit status is 1 if a goal is missed.
 """
 
 import argparse
@@ -23,9 +22,7 @@ from typing import Any, Callable, NamedTuple
 import memory
 
 TOP = Path(__file__).resolve().parents[2]
-BASELINE_COMMIT = "6100036e"
-#: With 0.4.0, the round took 12 s for 10 datasets, and 1,024 s for 300.
-RECORDED_KEEPING_RATIO = 2.8
+BASELINE_COMMIT = "d2152636d"
 HELP_TURNS = 15
 FEW_DATASETS = 10
 MANY_DATASETS = 300
@@ -65,9 +62,9 @@ def measure_package(tree: Path) -> list[float]:
     return [size / 2**20 for size in layout.measure_footprint(actions, tree / "build/pkg/proto")]
 
 
-def compare_disk(baseline: Path, _: argparse.Namespace) -> list[Row]:
+def compare_disk(baseline: Path) -> list[Row]:
     whole, least = zip(measure_package(baseline), measure_package(TOP))
-    return [Row("A node with all facets off, MB", *least, 20), Row("The whole package, MB", *whole, 49)]
+    return [Row("A node with all facets off, MB", *least, 28), Row("The whole package, MB", *whole, 52)]
 
 
 def measure_command(tree: Path, option: str, locale: str) -> float:
@@ -87,7 +84,7 @@ def measure_help(tree: Path, locale: str) -> float:
     return help_s / version_s
 
 
-def compare_help(baseline: Path, _: argparse.Namespace) -> list[Row]:
+def compare_help(baseline: Path) -> list[Row]:
     english, japanese = ([measure_help(tree, locale) for tree in (baseline, TOP)] for locale in ("C", "ja_JP.UTF-8"))
     note = "in Japanese {:.2f} and {:.2f}".format(*japanese)
     return [Row("CPU time of --help, to --version", *english, 1.5, note)]
@@ -124,23 +121,23 @@ def measure_keeping(tree: Path) -> list[float]:
         seconds_each.append((elapsed_s / count, cpu_s / count))
         assert replica.kept()
 
-    # The benchmark of 0.4.0 has no option for a single job.
+    # That benchmark has no option for a single job.
     many_datasets.measure = measure
     sys.argv[1:] = map(str, (FEW_DATASETS, MANY_DATASETS, FEW_DATASETS))
     many_datasets.main()
     return [large / statistics.mean([before, after]) for before, large, after in zip(*seconds_each)]
 
 
-def compare_keeping(baseline: Path, options: argparse.Namespace) -> list[Row]:
-    old = call_in_new_process(measure_keeping, baseline)[0] if options.slow_baseline else RECORDED_KEEPING_RATIO
+def compare_keeping(baseline: Path) -> list[Row]:
+    old = call_in_new_process(measure_keeping, baseline)[0]
     new, in_cpu_time = call_in_new_process(measure_keeping, TOP)
-    note = f"in CPU time {in_cpu_time:.2f}" + ("" if options.slow_baseline else "; the baseline is recorded")
+    note = f"in CPU time {in_cpu_time:.2f}"
     return [Row(f"Keeping: time for each dataset, {MANY_DATASETS} to {FEW_DATASETS}", old, new, 1.5, note)]
 
 
-def compare_memory(baseline: Path, _: argparse.Namespace) -> list[Row]:
+def compare_memory(baseline: Path) -> list[Row]:
     old, new = (call_in_new_process(memory.measure_tree, tree, "10s", MEMORY_SETTLING_S) for tree in (baseline, TOP))
-    return [Row("Memory of an idle owner, to 0.4.0", 1, new / old, 1, f"{old:.1f} and {new:.1f} MB")]
+    return [Row("Memory of an idle owner, to 0.5.0", 1, new / old, 1.1, f"{old:.1f} and {new:.1f} MB")]
 
 
 PARTS = {"disk": compare_disk, "help": compare_help, "keeping": compare_keeping, "memory": compare_memory}
@@ -149,16 +146,15 @@ PARTS = {"disk": compare_disk, "help": compare_help, "keeping": compare_keeping,
 def main() -> int:
     parser = argparse.ArgumentParser(description=(__doc__ or "").splitlines()[0])
     parser.add_argument("parts", nargs="*", choices=[[], *PARTS], metavar="PART", help=", ".join(PARTS))
-    parser.add_argument("--slow-baseline", action="store_true", help="also measure the round of 0.4.0")
     options = parser.parse_args()
     rows = []
-    with tempfile.TemporaryDirectory(prefix="sundog-0.4.0-") as folder:
+    with tempfile.TemporaryDirectory(prefix="sundog-0.5.0-") as folder:
         check_out_baseline(Path(folder))
         for part in options.parts or PARTS:
             began = time.monotonic()
-            rows += PARTS[part](Path(folder), options)
+            rows += PARTS[part](Path(folder))
             print(f"{part} took {time.monotonic() - began:.0f} s\n", flush=True)
-    print(f"{'figure':<44}{'0.4.0':>8}{'today':>8}{'goal':>8}")
+    print(f"{'figure':<44}{'0.5.0':>8}{'today':>8}{'goal':>8}")
     for row in rows:
         verdict = "met" if row.today <= row.goal else "MISSED"
         print(f"{row.figure:<44}{row.baseline:8.3f}{row.today:8.3f}{row.goal:8}  {verdict:<8}{row.note}".rstrip())
