@@ -8,7 +8,7 @@ import os
 import sys
 from typing import Any, Callable, Optional
 
-from sundog import alert, runtime
+from sundog import _incident_imports, alert, platforms, runtime
 from sundog.alertd.dispatcher import AlertDispatcher
 from sundog.alertd.messages import is_wanted_by as is_wanted_by
 from sundog.alertd.queue import QUEUE_DIRECTORY
@@ -80,7 +80,11 @@ def run_alertd(
             pass  # The disk is full. Continue, because that needs an alert too.
         coordinator = Control(control, ANSWER_S, message_ids=True)
         dispatcher = AlertDispatcher(var, in_force, coordinator, runtime.current().time, runtime.current().monotonic)
+        prepared = None
         while (cluster := in_force()) is not None and cluster.alerts and os.getppid() == parent:
+            if cluster is not prepared:
+                _load_senders(cluster)
+                prepared = cluster
             _prepare_spawner(cluster)
             dispatcher.woken.clear()
             is_busy = dispatcher.run_once()
@@ -91,6 +95,12 @@ def run_alertd(
     if cluster is None and gives_signs:
         log_line(f"the alerts in {config} cannot be read; run 'sundog check {config}'")
         sys.exit(1)  # After status 0, monitord would wait for another file.
+
+
+def _load_senders(cluster: Cluster) -> None:
+    platforms.current().load_parts(("commands",))
+    _incident_imports.load(_incident_imports.ALERTD)
+    _incident_imports.load_for_types(_incident_imports.ALERTS, (config.type for config in cluster.alerts.values()))
 
 
 def _prepare_spawner(cluster: Cluster) -> None:

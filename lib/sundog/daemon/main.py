@@ -34,13 +34,14 @@ from sundog.daemon._vote_file.vote_store import VoteStore
 from sundog.daemon.components import Daemon
 from sundog.daemon.config import _earlier_timing, key_history, manual_edits
 from sundog.daemon.config.bundle_store_and_transfer import Bundle, BundleStore, ConfigStoreError
+from sundog.daemon.config.installation import load_incident_modules
 from sundog.daemon.config.node_name_and_key import NodeIdentity
 from sundog.daemon.config_changes import preflight
 from sundog.daemon.config_changes.startup_reconciliation import ConfigReplaced, StartupReconciler
 from sundog.daemon.effect_handlers import SplitBrainLost, VoteRestored
 from sundog.daemon.groups.host_operations import HostOperations, LocalHostOperations
 from sundog.daemon.monitors import monitord_connection
-from sundog.daemon.protection.deadline_clock import DeadlineClockPolicy
+from sundog.daemon.protection.deadline_clock import run_on_deadline_clock
 from sundog.daemon.protection.reset_reason import ResetReasonRecorder
 from sundog.daemon.quorum._leader_contacts_file import ContactsFile, load_contacts
 from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
@@ -133,6 +134,7 @@ class DaemonRun:
             _earlier_timing.replace_files(self.cluster, active, paths.etc)
             self.cluster = active
             self._had_earlier_timing = True
+        load_incident_modules(self.cluster)
         self.boot = Boot(load_boot_id(os.path.join(paths.run, "boot_id")), stored.incarnation, host.hostid())
         self.racks = QuorumDeviceRegistry(os.path.join(paths.var, "holders"))
         self.cluster = replace(self.cluster.at_node(self.name), retired=self.racks.devices)
@@ -400,7 +402,6 @@ def main(arguments: Optional[list[str]] = None) -> int:
 def run_coordinator() -> int:
     """Run this host's coordinator, and return its exit status."""
     raise_descriptor_limit()
-    asyncio.set_event_loop_policy(DeadlineClockPolicy())
     realtime_error = enter_realtime_class()
     if realtime_error:
         log_line(
@@ -414,7 +415,7 @@ def run_coordinator() -> int:
         require_global_zone()
         run = DaemonRun(DaemonPaths(), LocalHostOperations(), resource.parameters())
         run.journal.follow(Syslog().take)
-        return asyncio.run(run.serve(keeps_reserve=True))
+        return run_on_deadline_clock(run.serve(keeps_reserve=True))
     except ConfigProblem as error:
         log_line(str(error))
         return MISCONFIGURED

@@ -8,7 +8,7 @@ import queue
 import threading
 from typing import Any, Callable
 
-from sundog import runtime, version
+from sundog import _incident_imports, platforms, runtime, version
 from sundog.control.client import CONTROL
 from sundog.messages import msg
 from sundog.monitor.parts.connection_pool import GroupConnectionPools
@@ -49,6 +49,11 @@ def read_installed_version() -> str:
         return ""
 
 
+def _load_incident_modules() -> None:
+    platforms.current().load_parts(("commands", "host_activity", "processes"))
+    _incident_imports.load(_incident_imports.MONITORD)
+
+
 class CheckLoop:
     """The worker's main loop. It writes keepalives for the supervisor to `keepalive_fd`."""
 
@@ -83,6 +88,7 @@ class CheckLoop:
 
     def run(self) -> None:
         """Run until a coordinator of another version starts. Raises BrokenPipeError if the supervisor has exited."""
+        _load_incident_modules()
         # There are no threads yet, so these two processes are started directly. A standby then needs no spawner.
         self._alertd.tick()
         listen_to_routes = route_events.prepare_listener(
@@ -181,6 +187,8 @@ class CheckLoop:
             self._events.put(lambda now: self._handle_outcome(order, unable, now))
 
     def _run_check(self, order: CheckOrder) -> None:
+        if not order.spec.is_monitor:
+            _incident_imports.load_for_types(_incident_imports.CHECKS, [order.spec.type])
         outcome = run_check(self._cache, order, self._connection_pools.of(order.group))
         self._events.put(lambda now: self._handle_outcome(order, outcome, now))
         self._keep_runner.run_after_check(order, outcome)

@@ -109,9 +109,9 @@ class Platform:
         """
         return os.environ.get(self.unit_variable, "")
 
-    def load_parts(self) -> None:
-        """Load the parts that a coordinator needs when its host is failing, or after an upgrade has replaced files."""
-        for part in ("commands", "host_control", "processes"):
+    def load_parts(self, parts: tuple[str, ...] = ("commands", "host_control", "processes")) -> None:
+        """Load the parts that a daemon needs when its host is failing, or after an upgrade has replaced files."""
+        for part in parts:
             self._get_part(part)
 
     def _get_part(self, part: str) -> Any:

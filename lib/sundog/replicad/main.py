@@ -11,6 +11,7 @@ import threading
 import time
 from typing import NoReturn, Optional
 
+from sundog import _incident_imports
 from sundog.errors import SundogError
 from sundog.replicad import coordinator_link
 from sundog.replicad.context import ServiceSettings, start_thread
@@ -70,6 +71,7 @@ def run_service(settings: ServiceSettings) -> NoReturn:
     with contextlib.suppress(PermissionError):  # the process may already be a leader
         os.setsid()  # a takeover finds the service's commands by their session
     _raise_descriptor_limit()
+    _incident_imports.load(_incident_imports.REPLICAD)
     spawner.enable()
     threading.stack_size(STACK_BYTES)
     threading.excepthook = _exit_after_defect

@@ -4,6 +4,7 @@ import os
 import threading
 from typing import Sequence
 
+from sundog import _incident_imports
 from sundog._old_keywords import accepts_old_keywords
 from sundog.config.diff import ConfigDiff
 from sundog.config.install import PREVIOUS_SUBDIR, install
@@ -18,6 +19,16 @@ from sundog.daemon.config.bundle_store_and_transfer import (
 )
 from sundog.daemon.config.history import ConfigHistory
 from sundog.messages import msg
+
+
+def load_incident_modules(cluster: Cluster) -> None:
+    """Load what the coordinator needs to check, stop and fence with this configuration. This reads the root disk."""
+    type_names = {resource.type for group in cluster.groups.values() for resource in group.resources}
+    _incident_imports.load(_incident_imports.COORDINATOR)
+    _incident_imports.load_for_types(_incident_imports.CHECKS, type_names)
+    _incident_imports.load_for_types(_incident_imports.STOPS, type_names)
+    if cluster.fence:
+        _incident_imports.load(_incident_imports.FENCING)
 
 
 class ConfigInstaller:

@@ -38,7 +38,7 @@ from sundog.daemon.config.bundle_store_and_transfer import (
 )
 from sundog.daemon.config.heartbeat_change_checks import LinkStates
 from sundog.daemon.config.history import ConfigHistory
-from sundog.daemon.config.installation import ConfigInstaller
+from sundog.daemon.config.installation import ConfigInstaller, load_incident_modules
 from sundog.daemon.config.parse_cache import ParseCache
 from sundog.daemon.config.proposal import ConfigProposer, RequestFunction
 from sundog.daemon.config.retries import RolloutRetrier
@@ -483,6 +483,7 @@ class ConfigRollout:
         self.on_groups_changed(set(change.changed))
 
     def _install(self, bundle: Bundle, new: Cluster, version: int, change: ConfigDiff) -> None:
+        load_incident_modules(new)
         if self._installer.install_files(self.cluster, bundle, new, version, change):
             self.define_units(new)
 
