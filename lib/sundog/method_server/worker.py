@@ -1,8 +1,8 @@
 """A worker of the method server: the process that runs the logic of one SMF method."""
 
-import _thread
 import os
 import select
+import threading
 from typing import NoReturn
 
 from sundog import method, resource
@@ -23,7 +23,7 @@ def serve_method(directory: str, control: str, call: int, orders: int, events: i
     shell = MethodShell(directory, orders, events)
     shell.send(b"hello")
     fmri, *arguments = read_call(call)
-    _thread.start_new_thread(exit_with_method, (call,))
+    threading.Thread(target=exit_with_method, args=(call,), daemon=True).start()
     if not is_served(arguments[0]):
         return
     lock_instance(fmri, directory, os.O_CREAT)  # held until this process exits
