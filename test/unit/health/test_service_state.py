@@ -12,6 +12,7 @@ from sundog.core.group.service_verdict import Verdict
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.health import evidence_codec, group_problems
 from sundog.health.evidence import Evidence, NodeReport
+from sundog.health.group_problems import find_group_problems
 from sundog.health.problem import Problem
 from sundog.health.service_state import read_service
 
@@ -56,6 +57,19 @@ def build_evidence(report, cause=codes.MOVED):
 )
 def test_the_state_of_an_online_group(report, cause, state):
     assert read_service("web", build_evidence(report, cause)).state == state
+
+
+@pytest.mark.parametrize(
+    ("state", "age_s", "severity"),
+    [("starting", 299, "warning"), ("starting", 300, "critical"), ("offline", 9000, "warning")],
+)
+def test_only_a_long_planned_stop_or_start_is_critical(state, age_s, severity):
+    evidence = build_evidence(NodeReport(verdicts={}))
+    entry = GroupEntry(state, "n1", EPOCH).with_causes(Cause(codes.MOVED, "n1"))
+    ledger = replace(evidence.ledger, groups={"web": entry})
+    evidence = evidence._replace(ledger=ledger, interrupted_s={"web": age_s})
+    (problem,) = find_group_problems(evidence)
+    assert (problem.code, problem.severity, problem.planned) == ("group-in-transition", severity, severity == "warning")
 
 
 def test_an_election_makes_the_state_unknown_but_ends_no_problem():

@@ -170,6 +170,7 @@ def test_services_in_maintenance_are_named_on_the_host_or_in_a_zone(monkeypatch:
     host = FakeCommands(monkeypatch, 0, SVCS_MAINTENANCE)
     found = look("services", "web1")
     assert (found.condition, found.detail) == (BAD, "svc:/network/http:apache24 is not online")
+    assert found.failed_services == ("svc:/network/http:apache24",)
     assert look("services", ignore="network/http,").condition is GOOD
     in_zone, on_host = host.asked
     assert in_zone.startswith("/usr/sbin/zlogin web1 ") and in_zone.endswith(on_host) and on_host == "/usr/bin/svcs -x"
