@@ -19,7 +19,7 @@ from sundog.linux import mounts
 from sundog.messages import msg, strerror
 from sundog.net.key_files import load_key
 from sundog.resource.parts._pool import first_import_after_restore, pool_keys
-from sundog.resource.parts._zone import zone_requirements
+from sundog.resource.parts.local_storage import local_paths
 from sundog.secret.store import SecretStore
 from sundog.solaris.host import Host
 from sundog.version import VERSION
@@ -111,7 +111,7 @@ def _host_files(cluster: Cluster, host: Host, omitted: dict[str, str]) -> list[H
 def _local_paths(host: Host, paths: list[str]) -> list[str]:
     if platforms.current() is platforms.LINUX:
         return mounts.local_paths(paths)
-    return zone_requirements.local_paths(host, paths)
+    return local_paths(host, paths)
 
 
 def _read(path: str, kind: str) -> HostFile:

@@ -11,12 +11,12 @@ from sundog.errors import ConfigProblem
 from sundog.kinds import Activity, Problem
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
-from sundog.resource.parts._zone import zone_requirements
 from sundog.resource.parts.application import _identity, discovery, supervisor
 from sundog.resource.parts.application.processes import list_processes
 from sundog.resource.parts.application.server import Application, Installation
 from sundog.resource.parts.application.survey.host_paths import find_missing, record_key
 from sundog.resource.parts.exec_program_checks import ON_HOST, ON_SHARED_STORAGE
+from sundog.resource.parts.local_storage import local_paths
 
 _CONNECT_TIMEOUT_S = 1.0
 
@@ -41,9 +41,7 @@ def describe_requirements(server: Application) -> dict[str, str]:
     if setup is None:
         return {}
     installation = setup.installation
-    is_local = server.program_directory is None or zone_requirements.local_paths(
-        server.shell.host, [installation.program]
-    )
+    is_local = server.program_directory is None or local_paths(server.shell.host, [installation.program])
     requirements = ServerRequirements(
         installation.product,
         installation.version,

@@ -14,8 +14,8 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Problem
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
-from sundog.resource.parts._zone import zone_requirements
 from sundog.resource.parts.exec_program_checks import ON_HOST, ON_SHARED_STORAGE, SYSTEM_DIRECTORIES, identity_key
+from sundog.resource.parts.local_storage import local_paths
 from sundog.resource.parts.ocf.agent import OcfAgent
 from sundog.resource.parts.ocf.exit_codes import OcfCode
 from sundog.resource.parts.ocf.meta_data import DEFAULT_TIMEOUT_S, AgentMissing, read_meta_data
@@ -74,7 +74,7 @@ def locate_files(host: Host, agent: OcfAgent) -> dict[str, str]:
         return {}
     paths = {_paths_key(agent): _list_paths(agent), identity_key(agent.path): [agent.path]}
     real = {key: [os.path.realpath(path) for path in listed] for key, listed in paths.items()}
-    local = set(zone_requirements.local_paths(host, [path for listed in real.values() for path in listed]))
+    local = set(local_paths(host, [path for listed in real.values() for path in listed]))
     return {key: ON_HOST if local.issuperset(listed) else ON_SHARED_STORAGE for key, listed in real.items() if listed}
 
 
