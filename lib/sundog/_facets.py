@@ -27,7 +27,7 @@ FACETS = {
         sundog.config.references anyio asn1crypto exceptiongroup h11 jinja2 markdown markupsafe prometheus_client
         starlette typing_extensions uvicorn""",
     ),
-    "sundog.importer": ("`sundog import`, and the commands of CLUSTERPRO", "sundog.clusterpro sundog.cli.import"),
+    "sundog.importer": ("`sundog import`", "sundog.clusterpro.importer sundog.cli.import"),
     "sundog.self-test": ("`sundog trial`", "sundog.trial sundog.cli.trial"),
     "sundog.linux": (
         "The modules for systemd and Pacemaker, which a Solaris or illumos node never runs",

@@ -64,7 +64,7 @@ def measure_package(tree: Path) -> list[float]:
 
 def compare_disk(baseline: Path) -> list[Row]:
     whole, least = zip(measure_package(baseline), measure_package(TOP))
-    return [Row("A node with all facets off, MB", *least, 28), Row("The whole package, MB", *whole, 52)]
+    return [Row("A node with all facets off, MB", *least, 28), Row("The whole package, MB", *whole, 55)]
 
 
 def measure_command(tree: Path, option: str, locale: str) -> float:

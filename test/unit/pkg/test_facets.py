@@ -271,6 +271,10 @@ def test_no_resource_type_or_fence_device_needs_an_optional_part() -> None:
             assert not any(map(_facets.find_facets, needed)), name
 
 
+def test_every_node_has_the_commands_that_an_imported_start_script_calls() -> None:
+    assert _facets.find_facets("sundog.clusterpro.commands.clplogcmd") == []
+
+
 @pytest.fixture(scope="module")
 def smallest(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return the launcher of a library with the files that no facet removes."""
@@ -299,7 +303,6 @@ def launch(launcher: Path, line: str, **variables: str) -> Any:
         ("cli.main schema --json", "console", 2),
         ("cli.main import --help", "importer", 2),
         ("console.main --background", "console", 96),
-        ("clusterpro.commands.clpstat", "importer", 96),
     ],
 )
 def test_a_program_names_its_missing_part(smallest: Path, line: str, facet: str, status: int) -> None:
