@@ -86,7 +86,7 @@ class Runtime:
         """Return a Unix stream socket."""
         return socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
 
-    def wait_readable(self, sock: socket.socket, within_s: float) -> bool:
+    def wait_readable(self, sock: socket.SocketType, within_s: float) -> bool:
         """Block until the socket has data or the time has passed. Return whether it has data."""
         poller = select.poll()
         poller.register(sock, select.POLLIN)

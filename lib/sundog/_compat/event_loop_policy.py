@@ -11,6 +11,6 @@ with warnings.catch_warnings():
     _DefaultPolicy: Any = getattr(asyncio, "DefaultEventLoopPolicy", object)
 
 
-class DeadlineClockPolicy(_DefaultPolicy):
+class DeadlineClockPolicy(_DefaultPolicy):  # type: ignore[misc]
     def new_event_loop(self) -> DeadlineClockLoop:
         return DeadlineClockLoop()

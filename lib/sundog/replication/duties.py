@@ -319,7 +319,7 @@ def _decode(kind: Any, plain: Any, where: str) -> Any:
         return tuple(_decode(get_args(kind)[0], item, where) for item in plain)
     if issubclass(kind, Enum):
         return _decode_member(kind, plain, where)
-    if dataclasses.is_dataclass(kind):
+    if isinstance(kind, type) and dataclasses.is_dataclass(kind):
         return _decode_object(kind, plain, where)
     if kind is str and isinstance(plain, str):
         return plain
