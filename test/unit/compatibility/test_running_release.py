@@ -100,3 +100,29 @@ def test_forwarding_modules_are_plain_aliases_for_new_processes(packaged_library
     )
     done = subprocess.run([sys.executable, "-I", "-c", program, packaged_library], capture_output=True, text=True)
     assert done.stdout == "True sundog.quorum.zookeeper\n", done.stderr
+
+
+#: While the successor is being loaded, a second thread imports the old path, and finds the forwarding module.
+TWO_THREADS = """
+import sys, threading
+sys.path.insert(0, sys.argv[1])
+import sundog.resource.parts
+
+def check():
+    from sundog.resource.parts.pool_nfs_check import check_uncovered
+
+def overlap(event, arguments):
+    if event == "import" and arguments[0].endswith("_pool.pool_nfs_check"):
+        second.start()
+        second.join(0.5)
+
+second = threading.Thread(target=check)
+sys.addaudithook(overlap)
+check()
+second.join()
+"""
+
+
+def test_two_threads_can_import_a_forwarding_module_at_once(packaged_library):
+    done = subprocess.run([sys.executable, "-I", "-c", TWO_THREADS, packaged_library], capture_output=True, text=True)
+    assert (done.returncode, done.stderr) == (0, "")
