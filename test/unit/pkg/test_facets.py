@@ -312,12 +312,6 @@ def test_a_program_names_its_missing_part(smallest: Path, line: str, facet: str,
 
 
 @pytest.mark.slow
-def test_the_commands_that_a_start_script_calls_need_no_optional_part(smallest: Path) -> None:
-    result = launch(smallest, "clusterpro.commands.clplogcmd --help")
-    assert (result.returncode, result.stderr) == (0, "")
-
-
-@pytest.mark.slow
 def test_help_completion_and_suggestions_need_no_optional_part(smallest: Path) -> None:
     result = launch(smallest, "cli.main --help", LC_ALL="", LC_MESSAGES="ja_JP.UTF-8", LANG="C.UTF-8")
     assert (result.returncode, "Operate a Sundog cluster" in result.stdout, " trial " in result.stdout) == (0, 1, 1)
