@@ -115,8 +115,9 @@ def run_switchover(session: Session, move: ProposedMove, timeout: float) -> floa
     session.record_change()
     # The groups are awaited in turn, because the others never move if the stop of the first is aborted.
     for name in moved_groups(move):
+        goal = GroupGoal("move", name, move["to"], before[name])
         with continues_after_interrupt(msg("the switchover of {name} (but no later one)", name=name)):
-            end = await_outcomes(session, [GroupGoal("move", name, move["to"], before[name])], begin + timeout)[name]
+            end = await_outcomes(session, [goal], begin + timeout, is_last_step=False)[name]
         if not end.ok:
             raise TimedOut(end.text, end.remedy) if end.is_late else Failed(end.text, _RETRY_HINT)
     return end.ended_at - begin

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import closing, suppress
+from contextlib import closing, nullcontext, suppress
 from typing import TYPE_CHECKING, Callable, Collection, Mapping, Optional, Sequence
 
 from sundog import runtime
@@ -51,11 +51,12 @@ def await_outcomes(
     deadline: float,
     report: Callable[[GroupGoal, GoalOutcome], None] = lambda goal, outcome: None,
     each_s: float = 0.0,
+    is_last_step: bool = True,
 ) -> dict[str, GoalOutcome]:
     """Wait for requests that the leader has accepted, and for the first health checks. Return each group's outcome.
 
     The wait for a group ends at `deadline` (time.monotonic), but lasts at least `each_s`. `report` gets each outcome at
-    once, and a second one if the group turns out to run only in part.
+    once, and a second one if the group turns out to run only in part. For `is_last_step`, see `wait_for_first_checks`.
     """
     clock = runtime.current()
     outcomes: dict[str, GoalOutcome] = {}
@@ -74,7 +75,7 @@ def await_outcomes(
         outcomes[goal.group] = outcome._replace(ended_at=clock.monotonic())
         report(goal, outcomes[goal.group])
     started = [goal for goal in goals if goal.request != "offline" and outcomes[goal.group].ok]
-    groups = wait_for_first_checks(session, {goal.group for goal in started})
+    groups = wait_for_first_checks(session, {goal.group for goal in started}, is_last_step)
     for goal in started:
         if failure := find_partial_start(goal, groups.get(goal.group)):
             outcomes[goal.group] = failure._replace(ended_at=clock.monotonic())
@@ -169,15 +170,18 @@ def is_waiting_for_node(goal: GroupGoal, now: Optional[GroupStatus]) -> bool:
     return goal.request != "offline" and now is not None and now["state"] == "offline"
 
 
-def wait_for_first_checks(session: ProcedureSession, groups: Collection[str]) -> Mapping[str, GroupStatus]:
+def wait_for_first_checks(
+    session: ProcedureSession, groups: Collection[str], is_last_step: bool = True
+) -> Mapping[str, GroupStatus]:
     """Wait while a check of these groups has yet to pass, and name the groups for which the wait is too short.
 
-    Return the last status of the groups. Neither Ctrl-C nor the loss of the coordinator is an error here.
+    Return the last status of the groups. After a command's last step, neither Ctrl-C nor the loss of the coordinator is
+    an error. Before that, both are raised, so that no further step begins.
     """
     clock = runtime.current()
     until = clock.monotonic() + _FIRST_CHECKS_S
     statuses: Mapping[str, GroupStatus] = {}
-    with suppress(NoDaemon, KeyboardInterrupt):
+    with suppress(NoDaemon, KeyboardInterrupt) if is_last_step else nullcontext():
         while groups:
             statuses = session.control.status()["groups"]
             pending = _describe_pending(statuses, groups)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Mapping, Optional, Sequence
+from typing import TYPE_CHECKING, Mapping, Optional, Sequence
 
 from sundog import runtime
 from sundog.cli.parts import accept_loss_option, cause_codes, maintenance
@@ -15,9 +15,12 @@ from sundog.control._legacy_replies import code_of
 from sundog.control.client import Refused
 from sundog.messages import join, msg, msg_in
 from sundog.procedures.group_outcome import GoalOutcome, GroupGoal
-from sundog.procedures.group_wait import await_goal, await_outcomes, find_group, require_group
+from sundog.procedures.group_wait import await_goal, await_outcomes, find_group, require_group, require_success
 from sundog.procedures.session import continues_after_interrupt
 from sundog.terminal.vocabulary import word
+
+if TYPE_CHECKING:
+    from sundog.control.replies.groups import GroupStatus
 
 
 def send_request(session: Session, request: str, group: str, node: str, anyway: bool) -> str:
@@ -185,9 +188,15 @@ def run_request(
     goal = GroupGoal(request, group, node, require_group(status, group))
     send_request(session, request, group, node, anyway)
     session.record_change(is_change(goal, anyway))
-    outcome = _await_request(session, goal, begin + timeout)
+    later: dict[str, GroupStatus] = {}
+
+    def read_groups(goal: GroupGoal, outcome: GoalOutcome) -> None:
+        if outcome.ok:  # now, because the coordinator may be lost during the first checks
+            later.update(session.control.status()["groups"])
+
+    with continues_after_interrupt(f"{group}: " + _name_request(request)):
+        outcome = require_success(goal, await_outcomes(session, [goal], begin + timeout, read_groups)[group])
     took = outcome.ended_at - begin
-    later = session.control.status()["groups"]
     now = later.get(group)
     state, owner = (now["state"], now["owner"]) if now else (None, None)
     others = [
@@ -223,16 +232,12 @@ def start_with_loss(session: Session, group: str, node: str, dry_run: bool, time
     lines = accept_loss_option.describe(group, loss, dry_run)
     if timeout is not None and not dry_run:
         goal = GroupGoal("online", group, loss.node, before)
-        outcome = _await_request(session, goal, runtime.current().monotonic() + timeout)
+        with continues_after_interrupt(f"{group}: " + _name_request("online")):
+            outcome = await_goal(session, goal, runtime.current().monotonic() + timeout)
         session.facts.update(state="online", owner=loss.node)
         lines.append(outcome.text)
     session.print_result(join("\n", lines), {"ok": True, **session.facts})
     return True
-
-
-def _await_request(session: Session, goal: GroupGoal, deadline: float) -> GoalOutcome:
-    with continues_after_interrupt(f"{goal.group}: " + _name_request(goal.request)):
-        return await_goal(session, goal, deadline)
 
 
 def _name_request(request: str) -> str:
