@@ -59,9 +59,7 @@ def gathered(tmp_path, monkeypatch):
     }.items():
         (tmp_path / name).touch(0o600)
         (tmp_path / name).write_bytes(data)
-    monkeypatch.setattr(
-        create.zone_requirements, "local_paths", lambda _, places: [one for one in places if one[:6] != "/tank/"]
-    )
+    monkeypatch.setattr(create, "local_paths", lambda _, places: [one for one in places if one[:6] != "/tank/"])
     monkeypatch.setattr(create.user_attr_rights, "read_rights", tuple)
     return create.gather_contents(
         parse(SOURCE.format(top=tmp_path), name="x", types=parameters(), files={}), "ann", None

@@ -136,7 +136,7 @@ def test_preflight_quotes_validate_all_unless_it_is_turned_off(tmp_path):
 
 @pytest.mark.parametrize("is_local", [True, False])
 def test_standby_needs_only_the_files_that_the_owner_has_on_its_own_storage(tmp_path, monkeypatch, is_local):
-    monkeypatch.setattr(standby.zone_requirements, "local_paths", lambda host, paths: paths if is_local else [])
+    monkeypatch.setattr(standby, "local_paths", lambda host, paths: paths if is_local else [])
     agent = ScriptedAgent(tmp_path, validate_all="exit 6")
     resource = OcfResource(agent.path, params={"file": tmp_path / "pool/shop.conf"})
     assert resource.preflight() == [], "before the first start, the file may be on a pool"
