@@ -4,9 +4,7 @@ from typing import Mapping
 
 from sundog.config.fields import AbsPath, Address, Boolean, Duration, Name, Network, Word
 from sundog.config.plugin_sections import PluginSections as PluginSections
-from sundog.config.plugin_sections import field_defaults as field_defaults
 from sundog.config.plugin_sections import params_section as params_section
-from sundog.config.plugin_sections import shape_for_annotation as shape_for_annotation
 from sundog.config.plugin_sections import with_resource_formats
 from sundog.config.schema_shapes import (
     Integer,

@@ -9,13 +9,14 @@ from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.replication.drill_site import MOUNTS, DrillSite
 from sundog.replication.execution import new_token
-from sundog.replication.model import PoolView, store_name
+from sundog.replication.model import PoolView
 from sundog.replication.planning.arrangement import has_complete_round
 from sundog.replication.planning.inventory import PoolInventory
 from sundog.replication.planning.kept_layout import find_kept, read_layout, resolve_tips
 from sundog.replication.planning.names import absolute_name, is_within, kept_snapshot_name, leaf_of, parent_of
 from sundog.replication.planning.properties import SPACE_PROPERTIES, TUNING_PROPERTIES, replicated_properties
 from sundog.replication.planning.record import RecordedDataset, read_record
+from sundog.replication.store import store_name
 from sundog.replication.zfs import solaris_encryption
 from sundog.replication.zfs._queries import query_zfs
 from sundog.replication.zfs.dialect import SOLARIS

@@ -27,11 +27,11 @@ from sundog.replication.model import (
     ReceiveSnapshot,
     SetProperties,
     Tree,
-    store_name,
 )
 from sundog.replication.planning.names import STAGING_PREFIX, is_within
 from sundog.replication.planning.properties import lift_quotas
 from sundog.replication.planning.standby import plan_round
+from sundog.replication.store import store_name
 from sundog.replication.transport.channel import PeerChannel
 from sundog.replication.transport.streams import POLL_INTERVAL_S, TransferCancelled, receive_stream
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure

@@ -7,10 +7,10 @@ from typing import Callable, Optional, Sequence
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.replication import model
-from sundog.replication.model import HOLD_TAG, Plan, PlanStep, PoolView, Tree, store_name
+from sundog.replication.model import HOLD_TAG, Plan, PlanStep, PoolView, Tree
 from sundog.replication.planning.anchor import is_rolled_back, read_anchor
 from sundog.replication.planning.inventory import PoolInventory
-from sundog.replication.store import is_of_drill
+from sundog.replication.store import is_of_drill, store_name
 from sundog.replication.zfs.interface import Zfs, ZfsError, ZfsFailure
 from sundog.system.log import log
 

@@ -7,8 +7,8 @@ from typing import Collection, Optional
 
 from sundog.errors import SundogError
 from sundog.replication.damage import record_old_errors
-from sundog.replication.model import store_name
 from sundog.replication.planning.names import is_within
+from sundog.replication.store import store_name
 from sundog.solaris.os_release import is_solaris
 from sundog.solaris.storage import encryption_keys, mnttab, mountpoints, zfs, zpool
 from sundog.solaris.storage.data_errors import may_be_damaged

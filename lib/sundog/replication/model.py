@@ -13,7 +13,6 @@ from typing import Mapping, NamedTuple, Optional, Union
 
 from sundog.errors import SundogError
 from sundog.records import dataclass
-from sundog.replication.store import store_name as store_name
 
 MAX_DATASETS = 1000
 MAX_SNAPSHOTS = 50_000

@@ -18,8 +18,6 @@ from sundog.platforms.processes import STOPPED as STOPPED
 from sundog.platforms.processes import ProcessStuck as ProcessStuck
 from sundog.platforms.processes import ProcessTracker, send_signal
 from sundog.platforms.processes import describe_stopped as describe_stopped
-from sundog.platforms.processes import is_process_alive as is_process_alive
-from sundog.platforms.processes import wait_for_exit as wait_for_exit
 from sundog.system.run import CommandFailed, Run
 
 CTSTAT = "/usr/bin/ctstat"

@@ -16,7 +16,7 @@ from lab.replication import advice
 from lab.replication.service_nodes import KIB, MIB, Replica, ServiceNode, numbers
 from sundog.health.problem_codes import PROBLEM_TYPES
 from sundog.replication.duties import FaultCode, TaskKind
-from sundog.replication.model import store_name
+from sundog.replication.store import store_name
 from sundog.resource.parts.replica_pool import damage_problems
 from sundog.system.run import run
 

@@ -11,7 +11,8 @@ import pytest
 from lab.replication.service_nodes import KIB, MIB, Replica, ServiceNode
 from sundog.failfast.server import now
 from sundog.replication.duties import CopyState, FaultCode, TaskKind
-from sundog.replication.model import PlanRefused, RefusalCode, store_name
+from sundog.replication.model import PlanRefused, RefusalCode
+from sundog.replication.store import store_name
 
 #: Far less than the files of 1 MiB that a needless full copy would carry.
 SMALL = 256 * KIB

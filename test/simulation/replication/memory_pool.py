@@ -13,6 +13,7 @@ from typing import NamedTuple, Optional
 
 from sundog.replication import model
 from sundog.replication.planning.names import is_within, parent_of
+from sundog.replication.store import store_name
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
 
 MAX_PROPERTY_LENGTH = 1024
@@ -126,7 +127,7 @@ class MemoryPool:
         clones = self._list_clones() if self.platform.has_written else {}
         trees = (
             model.Tree(top, tuple(self._describe(each, clones) for each in self.subtree(top)))
-            for top in (root, model.store_name(root))
+            for top in (root, store_name(root))
         )
         return model.PoolView(*trees, self.platform.stream_format, self.platform.can_send_raw)
 

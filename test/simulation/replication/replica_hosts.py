@@ -11,7 +11,7 @@ from typing import NamedTuple, Optional
 from simulation.replication.memory_pool import LOCAL_DEFAULTS, PLATFORMS, MemoryPool, split_step
 from sundog.replication.execution import plan_around_clones
 from sundog.replication.manifest_codec import decode_manifest, encode_manifest
-from sundog.replication.model import DestroySnapshots, ReceiveSnapshot, TakeSnapshot, store_name
+from sundog.replication.model import DestroySnapshots, ReceiveSnapshot, TakeSnapshot
 from sundog.replication.planning import (
     anchor,
     copies,
@@ -25,6 +25,7 @@ from sundog.replication.planning import (
 )
 from sundog.replication.planning.inventory import PoolInventory
 from sundog.replication.planning.names import ROUND_SNAPSHOT
+from sundog.replication.store import store_name
 from sundog.replication.zfs import solaris_encryption
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
 

@@ -6,6 +6,7 @@ from sundog.daemon.replication.replica_status import describe_fault
 from sundog.replicad.faults import classify_error
 from sundog.replication import model
 from sundog.replication.planning.standby import plan_round
+from sundog.replication.store import store_name
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
 
 ROOT = "tank/shop"
@@ -15,7 +16,7 @@ MANIFEST = model.Manifest(
 
 
 def standby(*datasets, stream_format="illumos"):
-    return model.PoolView(model.Tree(ROOT, datasets), model.Tree(model.store_name(ROOT)), stream_format)
+    return model.PoolView(model.Tree(ROOT, datasets), model.Tree(store_name(ROOT)), stream_format)
 
 
 def shown_cause(error):

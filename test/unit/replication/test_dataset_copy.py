@@ -7,7 +7,8 @@ import pytest
 from sundog.replicad.context import DatasetCopy, ServiceContext, ServiceSettings
 from sundog.replicad.faults import FaultError
 from sundog.replication.duties import DutyList, FaultCode
-from sundog.replication.model import Dataset, PoolView, Snapshot, Tree, store_name
+from sundog.replication.model import Dataset, PoolView, Snapshot, Tree
+from sundog.replication.store import store_name
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
 from sundog.solaris.storage import zpool
 

@@ -10,7 +10,6 @@ from sundog.cli.parts.progress import Progress
 from sundog.control.client import CONTROL, Control
 from sundog.messages import msg
 from sundog.procedures.session import FAILED as FAILED
-from sundog.procedures.session import TIMED_OUT as TIMED_OUT
 from sundog.procedures.session import Failed as Failed
 from sundog.procedures.session import ProcedureSession
 from sundog.procedures.session import TimedOut as TimedOut

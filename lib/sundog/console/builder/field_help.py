@@ -22,6 +22,7 @@ from sundog.config import json_schema, schema
 from sundog.config.fields import Field, Word
 from sundog.config.install import FILE
 from sundog.config.model import Monitor
+from sundog.config.plugin_sections import field_defaults
 from sundog.config.references import REFERENCES
 from sundog.config.schema_shapes import Key, ListOf, Named, Scalar, Section, Shape, Switch, Typed
 from sundog.config.sections import recovery
@@ -200,7 +201,7 @@ def _find_type_defaults(category: str, kind: str, place: _Place) -> Plain:
     if category not in _FAMILIES:
         return {}
     module = _FAMILIES[category].module(kind)
-    values = schema.field_defaults(module.Params)
+    values = field_defaults(module.Params)
     defaults = {f"{category}.{key}": f"`{value}`" for key, value in values.items() if value not in (None, "", ())}
     if category == "monitor":
         for key, usual_s in _MONITOR_TIMES_S.items():

@@ -21,7 +21,6 @@ from sundog.replication.model import (
 from sundog.replication.planning._staged_clones import is_unpromoted
 from sundog.replication.planning.clones import promote_clones
 from sundog.replication.planning.inventory import PoolInventory
-from sundog.replication.planning.kept_layout import COMPETING_PROPERTIES as COMPETING_PROPERTIES
 from sundog.replication.planning.kept_layout import is_competing, save_layout
 from sundog.replication.planning.names import (
     KEPT_PROPERTY,

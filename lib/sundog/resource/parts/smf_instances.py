@@ -12,7 +12,6 @@ from sundog.config.fields import ZoneName
 from sundog.config.model import Cluster, Group, Resource
 from sundog.config.smf_values import is_long_list, split_long_list
 from sundog.config.smf_values import property_value as property_value
-from sundog.config.smf_values import with_host_paths as with_host_paths
 from sundog.control.operation_table import CONFIGURE, MANAGE
 from sundog.control.rights import AUTHORISATIONS, group_authorisations
 from sundog.resource import hook, module, trait

@@ -13,7 +13,6 @@ from sundog.resource.parts._pool import blocked_mounts, pool_mount_check
 from sundog.resource.parts.name_lists import abbreviate_names
 from sundog.solaris.storage import mnttab, zfs
 from sundog.solaris.storage.dataset_trees import describe_tree
-from sundog.solaris.storage.mountpoints import ZONE_BOOT_LOG as ZONE_BOOT_LOG
 from sundog.solaris.storage.mountpoints import clear_mountpoint as clear_mountpoint
 from sundog.solaris.storage.mountpoints import list_contents
 from sundog.solaris.storage.path_sets import PathSet, list_enclosing
