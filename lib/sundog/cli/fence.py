@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from typing import TYPE_CHECKING, Iterator, Mapping, Optional, Sequence
 
 import click
@@ -144,8 +145,6 @@ def test(session: Session, node: str) -> int:
 
 def require_confirmation(session: Session, question: str, yes: bool) -> None:
     """Ask for confirmation unless `yes` is set. Raises Failed if it is not given."""
-    import sys
-
     if yes:
         return
     if session.json or not sys.stdin.isatty():

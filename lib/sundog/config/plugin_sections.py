@@ -8,7 +8,7 @@ the console. A static method `nested_keys` may add keys of any shape, which are 
 
 import sys
 import typing
-from dataclasses import replace
+from dataclasses import MISSING, fields, replace
 from typing import Annotated, Any, Callable, ClassVar, Mapping, Union
 
 from sundog.config.fields import Assignment, Field, Name
@@ -86,14 +86,7 @@ def params_section(params: type, own: Mapping[str, Key]) -> Section:
 def field_defaults(params: Any) -> dict[str, Any]:
     if hasattr(params, "_field_defaults"):
         return dict(params._field_defaults)
-    import dataclasses
-
-    missing = dataclasses.MISSING
-    return {
-        f.name: f.default
-        for f in dataclasses.fields(params)
-        if f.default is not missing or f.default_factory is not missing
-    }
+    return {f.name: f.default for f in fields(params) if f.default is not MISSING or f.default_factory is not MISSING}
 
 
 def shape_for_annotation(hint: Any, where: str) -> Shape:

@@ -1,5 +1,6 @@
 """Generates the first cluster.yaml of a cluster, with comments that explain the next steps."""
 
+import ipaddress
 from typing import Optional, Sequence
 
 from sundog.config.fence_offers import format_offers
@@ -202,7 +203,5 @@ def _quote_ipv6(text: str) -> str:
 
 def _example_address(seat: HostAddress) -> str:
     """Return a plausible floating IP address in the interface's network."""
-    import ipaddress
-
     network = ipaddress.ip_network(seat.network)
     return _quote_ipv6(f"{network[min(100, network.num_addresses - 2)]}/{network.prefixlen}")

@@ -3,21 +3,19 @@
 Without `expect`, a hung server goes unnoticed, because the kernel accepts connections on its behalf.
 """
 
-from typing import TYPE_CHECKING, Annotated, NamedTuple, Optional
+from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, Port, ServerHost, TextPattern
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
 from sundog.monitor.parts.connection import CheckContext
-
-if TYPE_CHECKING:
-    from sundog.unavailability import UnavailableCode
+from sundog.unavailability import UnavailableCode
 
 TITLE = "any TCP server"
 EXAMPLE = "{type: tcp, port: 6379, say: PING, expect: PONG}"
 #: Redis's replies to every client. A restart would begin the loading again, or lose the data that cannot be saved.
-_REDIS_REFUSALS: "dict[bytes, UnavailableCode]" = {
+_REDIS_REFUSALS: dict[bytes, UnavailableCode] = {
     b"-LOADING ": "not-ready",
     b"-MASTERDOWN ": "not-ready",
     b"-CLUSTERDOWN ": "not-ready",
@@ -64,5 +62,5 @@ def ask(p: Params, call: CheckContext) -> str:
     return summary
 
 
-def _classify_refusal(reply: bytes) -> "Optional[UnavailableCode]":
+def _classify_refusal(reply: bytes) -> Optional[UnavailableCode]:
     return next((code for start, code in _REDIS_REFUSALS.items() if reply.startswith(start)), None)

@@ -6,6 +6,7 @@ Every name follows from the replicated dataset, so the removal needs nothing tha
 import contextlib
 import os
 import signal
+import threading
 import time
 import zlib
 from typing import Iterator, Sequence
@@ -174,8 +175,6 @@ def is_in_the_way(view: PoolView, steps: Sequence[PlanStep]) -> bool:
 
 def evict_drill(dataset: str) -> None:
     """End and remove a drill. Return after GIVE_WAY_S in any case, because the planner can work around clones."""
-    import threading
-
     site = DrillSite(dataset)
 
     def evict() -> None:

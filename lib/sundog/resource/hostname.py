@@ -14,6 +14,7 @@ after a mistaken takeover both sites would restart and move their groups in turn
 import os
 import socket
 import stat
+import threading
 from binascii import crc32
 from contextlib import suppress
 from typing import Annotated, Mapping, NamedTuple, Optional, Sequence
@@ -452,8 +453,6 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
 
 def standby_warnings(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
     """Test an update. If the server is slow or was silent, return the previous result instead of waiting."""
-    import threading
-
     done = threading.Event()
 
     def test() -> None:

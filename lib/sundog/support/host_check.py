@@ -8,7 +8,9 @@ from sundog.config.load import ValidationResult, validate_file
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
 from sundog.messages import msg, msg_plural
+from sundog.resource import names as type_names
 from sundog.resource.parts.platform_limits import find_limits
+from sundog.solaris.host import Host
 from sundog.support.host.group_readiness import find_unstartable_groups
 from sundog.support.host.prerequisites import find_missing_prerequisites
 
@@ -42,8 +44,6 @@ class HostCheckResult(NamedTuple):
 
 def check_host(cluster: Optional[Cluster]) -> HostCheckResult:
     """Check this host as a node of `cluster` or, if there is no configuration yet, for every resource type."""
-    from sundog.resource import names as type_names
-    from sundog.solaris.host import Host as ThisHost
     from sundog.support.host import requirements
 
     types = (
@@ -54,9 +54,9 @@ def check_host(cluster: Optional[Cluster]) -> HostCheckResult:
     if platforms.current() is platforms.LINUX:
         from sundog.support.host import linux_requirements
 
-        results = linux_requirements.check_requirements(ThisHost())
+        results = linux_requirements.check_requirements(Host())
     else:
-        results = requirements.check_requirements(ThisHost(), types)
+        results = requirements.check_requirements(Host(), types)
     is_other_system = len(results) == 1
     platform = platforms.of_operating_system() if is_other_system else platforms.current()
     limits = list(map(str, find_limits(cluster, platform))) if cluster else []
@@ -65,7 +65,7 @@ def check_host(cluster: Optional[Cluster]) -> HostCheckResult:
     if cluster and not is_other_system and not limits:
         try:
             name = cluster.name if cluster.single else os.uname().nodename.split(".")[0]
-            warnings += find_unstartable_groups(cluster, name, ThisHost())
+            warnings += find_unstartable_groups(cluster, name, Host())
         except SundogError as error:
             warnings.append(str(error))
     # The remedies for devices, links and types that this platform lacks would only mislead.

@@ -8,6 +8,7 @@ maintenance).
 import argparse
 import asyncio
 import errno
+import json
 import os
 import pwd
 import signal
@@ -111,8 +112,6 @@ def bind_problem(settings: WitnessConfig, path: str, error: OSError) -> Problem:
 
 def check(path: str, as_json: bool) -> int:
     """Print all problems with the file, its address and its keys, and return the exit status."""
-    import json
-
     all_problems = find_problems(path)
     if as_json:
         sys.stdout.write(

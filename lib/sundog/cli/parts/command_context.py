@@ -1,5 +1,6 @@
 """The context of every subcommand: the connection to the coordinator, text or JSON output, and exit statuses."""
 
+import json
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, TypeVar
 
@@ -76,8 +77,6 @@ class Session(ProcedureSession):
 
 
 def as_json(answer: Any) -> str:
-    import json
-
     return json.dumps(answer)
 
 

@@ -1,15 +1,13 @@
 """The errors with which a monitor reports a bad or unknown result, and the quoting of server output in messages."""
 
-from typing import TYPE_CHECKING, Optional, Union
+from typing import Optional, Union
 
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.system._known_secrets import remove_known
 from sundog.system._whole_lines import keep_start
 from sundog.text import masked, printable, shorten
-
-if TYPE_CHECKING:
-    from sundog.unavailability import UnavailableCode
+from sundog.unavailability import UnavailableCode
 
 MAX_QUOTE_LENGTH = 120
 _MAX_SCANNED_LENGTH = 8192
@@ -32,7 +30,7 @@ class CheckInconclusive(SundogError):
         remedy: str = "",
         silent: bool = False,
         tells: bool = False,
-        unavailable: "Optional[UnavailableCode]" = None,
+        unavailable: Optional[UnavailableCode] = None,
     ) -> None:
         super().__init__(what, remedy)
         self.silent = silent

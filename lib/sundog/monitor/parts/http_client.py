@@ -2,6 +2,7 @@
 
 import codecs
 import re
+from base64 import b64encode
 from contextlib import suppress
 from typing import Any, NamedTuple
 
@@ -114,8 +115,6 @@ def get_page(
     """
     if params.user is None:
         return _get(call, params, url, name, reads, accept, "")
-    from base64 import b64encode
-
     password = read_password(params.password_file) if params.password_file else ""
     login = "Basic " + b64encode(f"{params.user}:{password}".encode()).decode()
     page = _get(call, params, url, name, reads, accept, login if basic else "")
@@ -134,8 +133,6 @@ def get_page(
 
 def refuses_logins_with_401(call: CheckContext, params: Any, url: str, name: str = "") -> bool:
     """Return whether an unknown user gets status 401. If so, a 403 for the monitor's user is not a wrong password."""
-    from base64 import b64encode
-
     login = "Basic " + b64encode(f"{NO_USER}:{NO_USER}".encode()).decode()
     return _get(call, params, url, name, False, "*/*", login).status == 401
 

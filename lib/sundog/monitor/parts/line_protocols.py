@@ -4,15 +4,13 @@ A small table, `LineProtocol`, describes each protocol.
 """
 
 import re
-from typing import TYPE_CHECKING, Any, Callable, NamedTuple, Optional
+from typing import Any, Callable, NamedTuple, Optional
 
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output, wrong_protocol_error
 from sundog.monitor.parts.connection import CheckContext, ServerConnection
-
-if TYPE_CHECKING:
-    from sundog.unavailability import UnavailableCode
+from sundog.unavailability import UnavailableCode
 
 Prefixes = tuple[bytes, ...]
 #: A refusal of one client: a locked mailbox, a policy (RFC 3463), or a limit for each address or user.
@@ -110,7 +108,7 @@ def log_out(conn: ServerConnection, protocol: LineProtocol) -> None:
         pass  # the check has already succeeded
 
 
-def _classify_refusal(reply: bytes, protocol: LineProtocol) -> "Optional[UnavailableCode]":
+def _classify_refusal(reply: bytes, protocol: LineProtocol) -> Optional[UnavailableCode]:
     """Return "not-ready" if every client would get this reply."""
     return "not-ready" if reply.startswith(protocol.busy) and not _OF_ONE_CLIENT.search(reply) else None
 

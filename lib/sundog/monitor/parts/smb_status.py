@@ -1,13 +1,9 @@
 """Maps the status of an SMB reply to a check result (NTSTATUS: MS-ERREF, 2.3.1)."""
 
-from typing import TYPE_CHECKING
-
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing
-
-if TYPE_CHECKING:
-    from sundog.unavailability import UnavailableCode
+from sundog.unavailability import UnavailableCode
 
 TEST_FILE = "sundog-monitor.tmp"
 FAILURES = {
@@ -41,7 +37,7 @@ CONFIG_ERRORS = {
     0xC0000418: msg("NTLM is disabled, and the monitor cannot use Kerberos"),
 }
 #: The statuses that other clients get too.
-UNAVAILABLE: "dict[int, UnavailableCode]" = {
+UNAVAILABLE: dict[int, UnavailableCode] = {
     0xC000009A: "no-connection",
     0xC00000D0: "no-connection",
     0xC00000CF: "not-ready",

@@ -1,11 +1,15 @@
 """Finds the prerequisites that this host is missing to be a node. It changes nothing, and contacts no fence device."""
 
 import os
+import socket
+from ipaddress import ip_address
 from typing import Optional
 
 from sundog.config.model import Cluster, DiskHolder, LanLink, PassiveHolder, SerialLink, WitnessHolder
 from sundog.config.sections.heartbeat_links import Link, address_on
+from sundog.errors import ConfigProblem
 from sundog.messages import msg, strerror
+from sundog.net.key_files import load_key, require_trusted_owner
 
 PARTITION_REMEDY = msg("check the disk's path with 'format', and run this as root")
 SERIAL_PORT_REMEDY = msg("'ls -lL /dev/cua /dev/term' shows the ports and their owners; run this as root")
@@ -13,8 +17,6 @@ SERIAL_PORT_REMEDY = msg("'ls -lL /dev/cua /dev/term' shows the ports and their 
 
 def find_missing_prerequisites(cluster: Cluster) -> list[str]:
     """Return the prerequisites that this host is missing to be a node of `cluster`."""
-    from sundog.errors import ConfigProblem
-    from sundog.net.key_files import load_key, require_trusted_owner
     from sundog.resource.parts._needed_facets import list_missing_facets
     from sundog.solaris.ipmitool import missing_prerequisites
 
@@ -47,8 +49,6 @@ def find_missing_prerequisites(cluster: Cluster) -> list[str]:
 def check_alerts_and_remote_clusters(cluster: Cluster) -> list[str]:
     """Return the missing packages, passwords and keys that alerts and remote clusters need on every node."""
     from sundog import alert
-    from sundog.errors import ConfigProblem
-    from sundog.net.key_files import load_key
 
     problems = [
         msg("alert {name}: {text}", name=name, text=text)
@@ -125,8 +125,6 @@ def check_partition(what: str, device: str) -> list[str]:
 
 def check_address(link: str, address: str) -> list[str]:
     """Return a problem unless this host has the address, which is tested by binding to it."""
-    import socket
-
     with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM) as sock:
         try:
             sock.bind((address, 0))
@@ -145,8 +143,6 @@ def check_address(link: str, address: str) -> list[str]:
 
 def check_quorum_device(holder: PassiveHolder, node: str = "") -> list[str]:
     """Return the problems that keep this host, `node`, from using a quorum device."""
-    from sundog.errors import ConfigProblem
-
     if isinstance(holder, DiskHolder):
         return check_partition(msg("quorum disk {holder}", holder=holder.name), holder.on(node))
     if isinstance(holder, WitnessHolder):
@@ -172,8 +168,6 @@ def check_quorum_device(holder: PassiveHolder, node: str = "") -> list[str]:
 
 
 def can_connect(address: str, port: int) -> bool:
-    import socket
-
     try:
         socket.create_connection((address, port), timeout=3).close()
     except OSError:
@@ -202,8 +196,6 @@ def check_controller_address(cluster: Cluster, name: str) -> list[str]:
 
     A test of the devices cannot detect that mistake, because all hosts are powered on.
     """
-    from ipaddress import ip_address
-
     from sundog.joining.host_discovery import find_bmc_address
     from sundog.system.run import run
 

@@ -5,10 +5,9 @@ on only the message. A limit or quota of the monitor's own user proves nothing a
 """
 
 import re
-from typing import TYPE_CHECKING, Optional
+from typing import Optional
 
-if TYPE_CHECKING:
-    from sundog.unavailability import UnavailableCode
+from sundog.unavailability import UnavailableCode
 
 #: True if PostgreSQL has no connection left for an ordinary user. A superuser still gets a reserved one, and no error.
 #: The detour through JSON avoids an error before version 10, which lacks the column.
@@ -17,7 +16,7 @@ POSTGRESQL_IS_FULL = (
     "and to_json(a)->>'backend_type' = 'client backend') >= current_setting('max_connections')::int - "
     "(select sum(setting::int) from pg_settings where name like '%reserved_connections')"
 )
-_PATTERNS: "dict[UnavailableCode, tuple[str, ...]]" = {
+_PATTERNS: dict[UnavailableCode, tuple[str, ...]] = {
     "no-connection": (
         r"^(?!.* for role ).*(\(53300\)|too many (clients|connections)|connection slots)",  # PostgreSQL
         r"max_client_conn",  # PgBouncer
@@ -41,7 +40,7 @@ _PATTERNS: "dict[UnavailableCode, tuple[str, ...]]" = {
 }
 
 
-def classify_client_error(error: str) -> "Optional[UnavailableCode]":
+def classify_client_error(error: str) -> Optional[UnavailableCode]:
     """Return why clients cannot work, or None if the error may concern only the check."""
     for code, patterns in _PATTERNS.items():
         if re.search("|".join(patterns), error, re.IGNORECASE):
