@@ -58,7 +58,7 @@ class Inviter:
             return
         try:
             if not self.finished.is_set():
-                self._negotiate(connection, address)
+                self._negotiate(connection)
         except JoinConnectionLost as error:
             self.report(msg("{address} has the code, but did not join: {error}", address=address, error=error))
         except SundogError as error:
@@ -78,7 +78,7 @@ class Inviter:
                 return
             self._confirm_barrier.abort()
 
-    def _negotiate(self, connection: JoinConnection, address: str) -> None:
+    def _negotiate(self, connection: JoinConnection) -> None:
         joiner = parse_joining_host(connection.receive(_HELLO_TIMEOUT_S).get("host"))
         check_clock(joiner, time.time())
         with self._lock:

@@ -172,7 +172,7 @@ def stop(host: Host, params: Params) -> None:
     if params.unit:
         host_unit.stop(host.run, params.service)
     elif params.zone:
-        _stop_in_zone(host, params, params.zone)
+        _stop_in_zone(host, params)
     else:
         _disable(host, params)
         _end_leftovers(host, params)
@@ -190,7 +190,7 @@ def _end_leftovers(host: Host, params: Params) -> None:
         tracker.terminate(host.run, params.service, now, now + _LEFTOVER_EXIT_S * host.stretch)
 
 
-def _stop_in_zone(host: Host, params: Params, zone: str) -> None:
+def _stop_in_zone(host: Host, params: Params) -> None:
     """Disable the service, unless it has ended with its zone. A zone that boots or halts does not respond.
 
     Raises CommandFailed if the zone stays silent for longer than a boot.

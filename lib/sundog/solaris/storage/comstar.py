@@ -68,8 +68,8 @@ def _require_complete(result: CommandResult) -> None:
         raise CommandFailed(result._replace(rc=1))
 
 
-def _parse_logical_units(result: CommandResult, online: bool = False) -> dict[str, str]:
-    return _map_volumes(_parse_units(result.out) if result.ok else [], online)
+def _parse_logical_units(result: CommandResult) -> dict[str, str]:
+    return _map_volumes(_parse_units(result.out) if result.ok else [], online=False)
 
 
 def _map_volumes(units: list[LogicalUnit], online: bool) -> dict[str, str]:
