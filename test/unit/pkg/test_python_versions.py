@@ -22,7 +22,15 @@ def test_script_tries_each_version_and_the_newest_first(script: str) -> None:
 
 
 @pytest.mark.parametrize(
-    "name", ["pkg/python", "CONTRIBUTING.md", "docs/install.md", "docs/install.ja.md", "docs/developer/libraries.md"]
+    "name",
+    [
+        "pkg/python",
+        "CONTRIBUTING.md",
+        "docs/install.md",
+        "docs/install.ja.md",
+        "docs/install-linux.md",
+        "docs/developer/libraries.md",
+    ],
 )
 def test_text_names_the_range(name: str) -> None:
     ranges = re.findall(r"(?:Python|version from) (3\.\d+) (?:to|から) (3\.\d+)", read(name))
