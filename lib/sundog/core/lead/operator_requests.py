@@ -323,18 +323,7 @@ def _restart(
             msg("sundog group offline {group}, then online", group=name),
         )
     if entry.state != ONLINE:
-        return RequestOutcome(
-            ledger,
-            False,
-            msg(
-                "group {group} is {state}: {reason}",
-                group=name,
-                state=describe_group_state(entry.state),
-                reason=entry.reason,
-            ),
-            _describe_way_online(name, entry),
-            code=_maintenance_or(codes.WRONG_STATE, name, "", ledger),
-        )
+        return _refuse_not_online(name, entry, ledger)
     later = group_placement.place_group(
         group, nodes, ledger.with_group(name, pending_restart_marks.request_start(entry))
     )
@@ -369,16 +358,7 @@ def _bring_online(
 ) -> RequestOutcome:
     if request.restarter and supports(ledger.format, Feature.RESTARTS) and not entry.restarter:
         # a later request has replaced the restart
-        return RequestOutcome(
-            ledger,
-            True,
-            msg(
-                "group {group} is {state}: {reason}",
-                group=request.group,
-                state=describe_group_state(entry.state),
-                reason=entry.reason,
-            ),
-        )
+        return RequestOutcome(ledger, True, describe_entry(request.group, entry))
     if request.node and entry.state in (STARTING, ONLINE) and request.node != entry.owner:
         return _switch_over(MoveGroup(request.group, request.node), ledger, group, entry, nodes)
     if request.node and request.node != entry.owner or entry.state == OFFLINE and request.node:
@@ -468,18 +448,7 @@ def _switch_over(
             ledger, True, msg("group {group} is on its way to {target}", group=request.group, target=entry.target)
         )
     if entry.state not in (STARTING, ONLINE) and (graceful or not entry.graceful):
-        return RequestOutcome(
-            ledger,
-            False,
-            msg(
-                "group {group} is {state}: {reason}",
-                group=request.group,
-                state=describe_group_state(entry.state),
-                reason=entry.reason,
-            ),
-            _describe_way_online(request.group, entry),
-            code=_maintenance_or(codes.WRONG_STATE, request.group, "", ledger),
-        )
+        return _refuse_not_online(request.group, entry, ledger)
     if request.node == entry.owner:
         return RequestOutcome(
             ledger, True, msg("group {group} is on {owner} already", group=request.group, owner=entry.owner)
@@ -506,8 +475,16 @@ def _switch_over(
     return RequestOutcome(_with_entry(ledger, request.group, entry, new), True, text)
 
 
-def _describe_way_online(name: str, entry: GroupEntry) -> str:
-    return _host_losses.describe_remedy(name) if entry.state == STOP_FAILED else f"sundog group online {name}"
+def describe_entry(name: str, entry: GroupEntry) -> str:
+    """Return the state of a group and its reason as a sentence."""
+    state = describe_group_state(entry.state)
+    return msg("group {group} is {state}: {reason}", group=name, state=state, reason=entry.reason)
+
+
+def _refuse_not_online(name: str, entry: GroupEntry, ledger: Ledger) -> RequestOutcome:
+    remedy = _host_losses.describe_remedy(name) if entry.state == STOP_FAILED else f"sundog group online {name}"
+    code = _maintenance_or(codes.WRONG_STATE, name, "", ledger)
+    return RequestOutcome(ledger, False, describe_entry(name, entry), remedy, code=code)
 
 
 def _hand_over(

@@ -6,9 +6,8 @@ from typing import Optional
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.core.cause.state_words import describe_group_state
 from sundog.core.lead import failover, replica_records
-from sundog.core.lead.operator_requests import RequestOutcome
+from sundog.core.lead.operator_requests import RequestOutcome, describe_entry
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, STOPPING, Ledger
 from sundog.core.messages.replicas import FOREIGN, INCOMPLETE, MISSING
@@ -117,9 +116,7 @@ def restore_kept_data(
         text = msg("group {group} has been started in the meantime, so nothing was restored", group=name)
         return RequestOutcome(ledger, False, text, remedy, code=codes.WRONG_STATE)
     if entry.state in (STOPPING, STOP_FAILED) or (record.restoring and entry.state != OFFLINE):
-        state = describe_group_state(entry.state)
-        text = msg("group {group} is {state}: {reason}", group=name, state=state, reason=entry.reason)
-        return RequestOutcome(ledger, False, text, remedy, code=codes.WRONG_STATE)
+        return RequestOutcome(ledger, False, describe_entry(name, entry), remedy, code=codes.WRONG_STATE)
     record = replace(record, accepted=node, accepted_restore=(request.kept_guid, request.timeline))
     entry = failure_records.clear_failures(entry, node)
     if entry.state == OFFLINE:

@@ -10,8 +10,8 @@ from typing import Collection, Iterable, Mapping, Optional
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.core.cause.state_words import describe_group_state
 from sundog.core.lead import forgotten_copies, operator_requests, replica_requests
+from sundog.core.lead.operator_requests import describe_entry
 from sundog.core.ledger._node_readiness import (
     NO_OBJECTIONS,
 )
@@ -124,16 +124,7 @@ class _SitePlanner:
         if destination in self._members and entry.state != STOP_FAILED and entry.cause.code not in codes.WITHOUT_NODE:
             return SiteStep(name, RUNS, destination)
         if is_restarting or entry.state in (STOPPING, STOP_FAILED):
-            return SiteStep(
-                name,
-                BLOCKED,
-                reason=msg(
-                    "group {group} is {state}: {reason}",
-                    group=name,
-                    state=describe_group_state(entry.state),
-                    reason=entry.reason,
-                ),
-            )
+            return SiteStep(name, BLOCKED, reason=describe_entry(name, entry))
         refusals = []
         for node in self._candidates(group):
             if entry.state == OFFLINE and self._lacks_writes(group, node):
@@ -165,16 +156,7 @@ class _SitePlanner:
         if entry.state in (STARTING, ONLINE):
             return SiteStep(name, RUNS, entry.owner)
         if entry.state != OFFLINE:
-            return SiteStep(
-                name,
-                BLOCKED,
-                reason=msg(
-                    "group {group} is {state}: {reason}",
-                    group=name,
-                    state=describe_group_state(entry.state),
-                    reason=entry.reason,
-                ),
-            )
+            return SiteStep(name, BLOCKED, reason=describe_entry(name, entry))
         refusals = []
         for node in sorted(self._candidates(group), key=lambda node: self._takeover_cost(group, node)):
             is_lossy = self._lacks_writes(group, node)
