@@ -93,10 +93,6 @@ class WitnessClient(QuorumDeviceClient):
             request = witness_messages.encode_request(self._highest_number | flag, written)
             self._send(witness_handshake.prefix_length(self._out.seal(request)), deadline)
             raw = self._receive(deadline)
-            if raw[:1] == witness_handshake.REFUSAL:
-                raise QuorumDeviceRefused(
-                    msg("{where} refuses: {output}", where=self.where, output=decode_refusal(raw[1:]))
-                )
             return self._accept_reply(witness_messages.decode_reply(self._in.open(raw)))
         except OSError as error:
             remedy = msg("check that sundogd --witness is running there")
@@ -187,14 +183,6 @@ class WitnessClient(QuorumDeviceClient):
         hello = witness_handshake.build_hello(self.cluster)
         self._send(hello, deadline)
         challenge = self._receive(deadline)
-        if challenge[:1] == witness_handshake.REFUSAL:
-            raise QuorumDeviceRefused(
-                msg(
-                    "{where} refuses: {output}",
-                    where=self.where,
-                    output=decode_refusal(challenge[1:]),
-                )
-            )
         key = self._select_key(hello, challenge)
         try:
             self._send(
@@ -240,13 +228,18 @@ class WitnessClient(QuorumDeviceClient):
         self._sock.sendall(raw)
 
     def _receive(self, deadline: float) -> bytes:
+        """Return the next message. Raises QuorumDeviceRefused if it is a refusal."""
         size = LENGTH.unpack(self._receive_exactly(LENGTH.size, deadline))[0]
         if not 0 < size <= witness_handshake.MAX_MESSAGE_BYTES:
             raise AuthenticationFailed(
                 msg("{where}: a message of {size} bytes", where=self.where, size=size),
                 msg("check that a witness listens on that port"),
             )
-        return self._receive_exactly(size, deadline)
+        raw = self._receive_exactly(size, deadline)
+        if raw[:1] == witness_handshake.REFUSAL:
+            output = decode_refusal(raw[1:])
+            raise QuorumDeviceRefused(msg("{where} refuses: {output}", where=self.where, output=output))
+        return raw
 
     def _receive_exactly(self, size: int, deadline: float) -> bytes:
         assert self._sock is not None
