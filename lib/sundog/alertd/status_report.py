@@ -4,9 +4,11 @@ alertd sends a report every few seconds (operation `alert-report`). The report i
 not hide it. `summary` provides the evidence for problems and metrics about alerts.
 """
 
-from typing import Any, Callable, Collection, Mapping, Optional
+from typing import Any, Callable, Collection, Iterator, Mapping, Optional
 
+from sundog.health.problem import Problem
 from sundog.message_codec import restore
+from sundog.messages import msg
 
 #: The states of a node's alertd. UNUSED means that no alert is configured, FAILING that it runs but cannot determine
 #: what to send.
@@ -101,3 +103,17 @@ def _channel(name: str, reported: Mapping[str, Any]) -> dict[str, Any]:
         "failing": bool(reported.get("failing")),
         "error": reported.get("error", ""),
     }
+
+
+def find_channel_problems(node: str, summary: Mapping[str, Any]) -> Iterator[Problem]:
+    """Yield a problem for each failing alert in the node's `LatestReport.summary`."""
+    for channel in summary["channels"]:
+        if channel["failing"]:
+            alert = channel["alert"]
+            yield Problem(
+                "alert-channel-failed",
+                alert,
+                node,
+                msg("{node} cannot deliver to alert {alert}: {error}", node=node, alert=alert, error=channel["error"]),
+                msg("check the receiver, then run 'sundog alert test {alert}' on {node}", alert=alert, node=node),
+            )

@@ -288,21 +288,4 @@ def find_agent_problems(node: str, alerting: Mapping[str, Any], settings_error: 
             msg("see 'journalctl -u sundog-pacemaker'"),
         )
         return
-    for channel in alerting["channels"]:
-        if channel["failing"]:
-            yield Problem(
-                "alert-channel-failed",
-                channel["alert"],
-                node,
-                msg(
-                    "{node} cannot deliver to alert {alert}: {error}",
-                    node=node,
-                    alert=channel["alert"],
-                    error=channel["error"],
-                ),
-                msg(
-                    "check the receiver, then run 'sundog alert test {alert}' on {node}",
-                    alert=channel["alert"],
-                    node=node,
-                ),
-            )
+    yield from status_report.find_channel_problems(node, alerting)

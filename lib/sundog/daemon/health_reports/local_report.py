@@ -365,20 +365,4 @@ class LocalReportBuilder:
                 remedy,
             )
             return
-        for channel in (item for item in summary["channels"] if item["failing"]):
-            yield Problem(
-                "alert-channel-failed",
-                channel["alert"],
-                name,
-                msg(
-                    "{node} cannot deliver to alert {alert}: {error}",
-                    node=name,
-                    alert=channel["alert"],
-                    error=channel["error"],
-                ),
-                msg(
-                    "check the receiver, then run 'sundog alert test {alert}' on {node}",
-                    alert=channel["alert"],
-                    node=name,
-                ),
-            )
+        yield from status_report.find_channel_problems(name, summary)
