@@ -1,7 +1,7 @@
 """Operations behind `sundog group online --accept-loss`: find the stale data, and record the operator's consent."""
 
 from functools import partial
-from typing import Any, Callable, Mapping
+from typing import Any, Mapping
 
 from sundog import polling
 from sundog.config.model import Group
@@ -190,7 +190,9 @@ async def _accept_in_epoch(
                 ),
                 group,
             )
-        await _wait_until(daemon, lambda: _ledger_entry(daemon, group).epoch != entry.epoch)
+        await polling.wait_until_async(
+            lambda: _ledger_entry(daemon, group).epoch != entry.epoch, _SETTLE_TIMEOUT_S, _POLL_S
+        )
     return {
         "ok": True,
         "node": node or None,
@@ -251,11 +253,6 @@ def _require_group(daemon: Daemon, name: str) -> Group:
 
 def _ledger_entry(daemon: Daemon, group: str) -> GroupEntry:
     return daemon.node.ledger.groups.get(group, NEW_ENTRY)
-
-
-async def _wait_until(daemon: Daemon, condition: Callable[[], bool]) -> None:
-    """Wait until the condition holds, or until a short timeout expires."""
-    await polling.wait_until_async(condition, _SETTLE_TIMEOUT_S, _POLL_S)
 
 
 HANDLERS = {"stale-devices": find_stale_devices, "accept-loss": accept_loss}
