@@ -17,7 +17,9 @@ from sundog.config.schema_shapes import closest_match
 from sundog.control.client import Control
 from sundog.errors import ConfigProblem, SundogError
 from sundog.incident import history_files, render
-from sundog.incident.correlate import Incident, build_incidents, format_timestamp
+from sundog.incident.correlate import build_incidents
+from sundog.incident.model import Incident
+from sundog.incident.timestamps import format_timestamp
 from sundog.kinds import ALERTS
 from sundog.messages import msg
 from sundog.resource import parameters

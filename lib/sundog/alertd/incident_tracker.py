@@ -14,10 +14,7 @@ from itertools import takewhile
 from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog._old_keywords import accepts_old_keywords
-from sundog.alertd._flapping_nodes import FLAP_QUIET_S as FLAP_QUIET_S
-from sundog.alertd._flapping_nodes import FLAPS as FLAPS
-from sundog.alertd._flapping_nodes import FLAPS_WITHIN_S as FLAPS_WITHIN_S
-from sundog.alertd._flapping_nodes import FlappingNodes
+from sundog.alertd._flapping_nodes import FLAP_QUIET_S, FLAPS, FLAPS_WITHIN_S, FlappingNodes
 from sundog.alertd.delivery_records import Deliveries
 from sundog.alertd.group_states import GroupStates, list_recovered_groups
 from sundog.alertd.messages import (

@@ -10,7 +10,6 @@ from typing import Any, Callable, Optional
 
 from sundog import _incident_imports, alert, platforms, runtime
 from sundog.alertd.dispatcher import AlertDispatcher
-from sundog.alertd.messages import is_wanted_by as is_wanted_by
 from sundog.alertd.queue import QUEUE_DIRECTORY
 from sundog.alertd.sender_thread import log_line as log_line
 from sundog.alertd.settings import parse_alert_settings

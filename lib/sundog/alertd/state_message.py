@@ -4,7 +4,7 @@ from typing import Any, Mapping, Sequence
 
 from sundog.alert import DEGRADED, STATE, Message
 from sundog.incident import render
-from sundog.incident.correlate import OFF, SERVES, Incident
+from sundog.incident.model import OFF, SERVES, Incident
 
 
 def build_state_message(

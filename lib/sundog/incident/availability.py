@@ -8,9 +8,7 @@ from sundog.incident import downtime_totals
 from sundog.incident._history_gaps import describe_completeness
 from sundog.incident.checkpoint import Checkpoint
 from sundog.incident.downtime_statistics import outages_of_incidents
-from sundog.incident.downtime_totals import DAY_S as DAY_S
-from sundog.incident.downtime_totals import PERIOD_DAYS as PERIOD_DAYS
-from sundog.incident.downtime_totals import Span
+from sundog.incident.downtime_totals import DAY_S, PERIOD_DAYS, Span
 from sundog.incident.model import Entry, Incident
 from sundog.incident.outage_record import Outage
 from sundog.incident.recent_history import read_recent_history

@@ -25,25 +25,25 @@ from sundog.incident.failure_origins import find_origin
 from sundog.incident.group_details import add_group_details
 from sundog.incident.history_merge import CONSEQUENCES, find_superseded
 from sundog.incident.incident_ids import IncidentIds
-from sundog.incident.model import BLOCKED as BLOCKED
-from sundog.incident.model import DOWN as DOWN
-from sundog.incident.model import ILL as ILL
-from sundog.incident.model import NOWHERE as NOWHERE
-from sundog.incident.model import OFF as OFF
-from sundog.incident.model import SERVES as SERVES
-from sundog.incident.model import STARTING as STARTING
-from sundog.incident.model import STOPPING as STOPPING
-from sundog.incident.model import UNKNOWN, Entry, LostNode
-from sundog.incident.model import WAITS as WAITS
-from sundog.incident.model import GroupOutcome as GroupOutcome
-from sundog.incident.model import Incident as Incident
-from sundog.incident.model import NodeFinding as NodeFinding
+from sundog.incident.model import (
+    BLOCKED,
+    DOWN,
+    ILL,
+    NOWHERE,
+    OFF,
+    SERVES,
+    STARTING,
+    STOPPING,
+    UNKNOWN,
+    WAITS,
+    Entry,
+    Incident,
+    LostNode,
+)
 from sundog.incident.node_incidents import NodeIncidents
 from sundog.incident.outage_record import Outage, OutageIndex, find_outages
 from sundog.incident.quorum_losses import ELECTION_S, QuorumLoss, TimedRecord, find_quorum_losses
-from sundog.incident.timestamps import Stopwatch
-from sundog.incident.timestamps import format_timestamp as format_timestamp
-from sundog.incident.timestamps import parse_timestamp as parse_timestamp
+from sundog.incident.timestamps import Stopwatch, format_timestamp, parse_timestamp
 from sundog.messages import msg
 
 CORRELATION_WINDOW_S = 60.0

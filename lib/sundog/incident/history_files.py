@@ -7,7 +7,6 @@ from typing import Any, Iterator, Optional
 from sundog import message_codec
 from sundog.errors import ConfigProblem
 from sundog.incident import _history_gaps, cluster_clock, entry_parser, history_merge
-from sundog.incident.entry_fields import WARNING_SOURCES as WARNING_SOURCES
 from sundog.incident.timestamps import ClusterClockReading
 from sundog.messages import msg, strerror
 

@@ -20,6 +20,7 @@ from sundog.incident.journal_entries import Entry, EntryFilter
 from sundog.incident.model import Incident
 from sundog.incident.outage_record import find_outages, list_unproven_times
 from sundog.incident.recent_history import read_sealed_ids
+from sundog.incident.timestamps import parse_timestamp
 from sundog.json_types import Answer
 from sundog.messages import join, msg, strerror
 
@@ -125,7 +126,7 @@ def _incidents_of_earlier_ledger(history: history_files.History, now: float, lat
             leaderless="",
             nodes=tuple(node._replace(back=node.back or ended) for node in one.nodes),
         )
-        for one in correlate.build_incidents(history.earlier, min(now, correlate.parse_timestamp(ended)))
+        for one in correlate.build_incidents(history.earlier, min(now, parse_timestamp(ended)))
         if not (one.double_run and any(map(one.double_run.overlaps, runs)))
     ]
 

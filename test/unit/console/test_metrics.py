@@ -13,8 +13,9 @@ from sundog.console.grafana_dashboard import build_dashboard
 from sundog.console.metrics import METRICS, ScrapeCollector
 from sundog.console.settings import ApiToken
 from sundog.daemon.operations import history
-from sundog.incident.correlate import SERVES, GroupOutcome, format_timestamp
 from sundog.incident.downtime_statistics import read_outages, sum_outages
+from sundog.incident.model import SERVES, GroupOutcome
+from sundog.incident.timestamps import format_timestamp
 from unit.console.console_server import serve
 from unit.console.scrapes import make_replies, problem, values
 from unit.control.fake_daemon import coordinator
