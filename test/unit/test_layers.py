@@ -72,7 +72,8 @@ backup:        config control core daemon journal linux net peer_requests quorum
 cli:           alertd backup codes config control core health incident joining language monitor monitord net quorum
                linux pacemaker peer_requests procedures
                clusterpro console rehearsal resource scripts secret solaris support system terminal trial
-_compat:       config control core daemon procedures resource scripts solaris
+_compat:       cli config console control core daemon health incident procedures replication resource scripts solaris
+               system
 """
 LAYERS = {layer: [] for layer in f"{SHARED} {INDEPENDENT}".split()} | {
     layer: imported.split() for layer, imported in re.findall(r"(?m)^(\w+):(.*(?:\n .*)*)", DEPENDENCIES)
@@ -162,6 +163,10 @@ def test_layer_imports_only_the_layers_listed_for_it(layer: str) -> None:
             parts = name.split(".")
             if parts[0] == "sundog" and len(parts) > 1:
                 assert parts[1] in allowed, f"{path.relative_to(TOP)}:{line}: {layer} imports {name}"
+
+
+def test_no_layer_may_import_the_code_for_old_programs() -> None:
+    assert "_compat" not in {*SHARED.split()}.union(*LAYERS.values())
 
 
 def test_daemon_names_no_cli_module_in_a_string() -> None:

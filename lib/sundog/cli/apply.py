@@ -13,10 +13,10 @@ import click
 from sundog import platforms, polling
 from sundog._old_keywords import accepts_old_keywords
 from sundog.cli.parts import completion, config_change, dialogue, export_version_comment
-from sundog.cli.parts._next_boot_option import next_boot_option, require_support
 from sundog.cli.parts.cause_codes import is_unknown_operation
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
+from sundog.cli.parts.config_change import next_boot_option, require_next_boot_support
 from sundog.config.install import DIRECTORY, files_to_write, install
 from sundog.config.model import Cluster
 from sundog.config.script_files import file_bytes
@@ -141,7 +141,7 @@ def command(
             _warn_of_remaining_steps(path)
         return
     if next_boot:
-        require_support(change)
+        require_next_boot_support(change)
     stop = config_change.confirm_change(session, change, file, yes)
     should_verify = config_change.is_interactive(session) if rollback is None else rollback
     answer = config_change.submit_change(

@@ -3,8 +3,8 @@
 import click
 
 from sundog.cli.parts import completion, config_change
-from sundog.cli.parts._next_boot_option import next_boot_option, require_support
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
+from sundog.cli.parts.config_change import next_boot_option, require_next_boot_support
 
 
 @click.command(epilog=EXITS)
@@ -31,5 +31,5 @@ def command(session: Session, file: str, unified: bool, check: bool, next_boot: 
         session, **config_change.source_texts(cluster), base_version=base, check=check, **options
     )
     if next_boot:
-        require_support(change)
+        require_next_boot_support(change)
     return config_change.print_preview(session, change, unified)

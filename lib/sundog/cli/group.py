@@ -8,9 +8,9 @@ import click
 
 from sundog.cli.parts import _waiting, completion, maintenance, silent_site_option
 from sundog.cli.parts._group_requests import report_all, run_for_patterns, run_request, start_with_loss
-from sundog.cli.parts._zone_completion import complete_group_zones, complete_unprotected_zones
 from sundog.cli.parts.command_context import EXITS, FAILED, Failed, Session, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
+from sundog.cli.parts.completion import complete_group_zones, complete_unprotected_zones
 from sundog.cli.parts.durations import parse_seconds
 from sundog.cli.parts.group_patterns import is_pattern, match_groups
 from sundog.control._legacy_replies import code_of

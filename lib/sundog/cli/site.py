@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Callable, Mapping
+from typing import Any, Callable
 
 import click
 
@@ -17,10 +17,6 @@ from sundog.procedures import site_groups, site_switchover, site_takeover
 from sundog.procedures.group_outcome import is_online, with_owner
 from sundog.terminal import formatting
 from sundog.terminal.vocabulary import word
-
-if TYPE_CHECKING:
-    from sundog.control.replies.groups import GroupStatus
-    from sundog.control.replies.sites import SitePlan
 
 
 @click.group(epilog=EXITS)
@@ -121,7 +117,7 @@ def switchover(session: Session, site: str, dry_run: bool, yes: bool, timeout: f
         return
     if not yes and (question := site_switchover.describe_question(plan)):
         site_plans.confirm(session, question)
-    _print_summary(session, site_switchover.carry_out(session, plan, timeout))
+    print_summary(session, site_switchover.carry_out(session, plan, timeout))
 
 
 @command.command(epilog=EXITS)
@@ -152,7 +148,7 @@ def takeover(session: Session, site: str, dry_run: bool, yes: bool, timeout: flo
         summary = site_takeover.carry_out(session, plan, timeout)
     except KeyboardInterrupt:
         raise Failed(msg("the takeover was interrupted"), msg("repeat the command"), code="interrupted") from None
-    _print_summary(session, join("\n", [summary, *_fetch_reconnection_advice(session)]))
+    print_summary(session, join("\n", [summary, *_fetch_reconnection_advice(session)]))
 
 
 def _fetch_reconnection_advice(session: Session) -> list[str]:
@@ -164,15 +160,8 @@ def _fetch_reconnection_advice(session: Session) -> list[str]:
     return [formatting.printable(one["remedy"]) for one in problems if "site" in one and one["site"].get("takeover")]
 
 
-def _print_summary(session: Session, summary: str) -> None:
+def print_summary(session: Session, summary: str) -> None:
     session.print_result(summary, {"ok": True, **session.facts})
-
-
-def await_groups(
-    session: Session, plan: SitePlan, before: Mapping[str, GroupStatus], timeout_s: float, began_at: float
-) -> None:
-    """Wait for each requested group, and print the result. Kept for callers of release 0.3.0."""
-    _print_summary(session, site_groups.await_groups(session, plan, before, timeout_s, began_at))
 
 
 @command.command(epilog=EXITS)

@@ -16,7 +16,6 @@ from typing import Any, NamedTuple, Optional, Sequence, Union
 
 from yaml.nodes import CollectionNode, MappingNode, Node, ScalarNode, SequenceNode
 
-from sundog.config._yaml_keyword import Keyword
 from sundog.config.validation_errors import ConfigError
 from sundog.config.yaml_parser import compose
 from sundog.errors import ConfigProblem
@@ -29,6 +28,10 @@ Change = tuple[Sequence[Step], Any]
 _BARE = re.compile(r"(?!(?:yes|no|on|off|true|false|null)$)(?:-?\d|[a-z/])(?:[\w./@+=% -]*[\w./%])?", re.I | re.A)
 _LONGEST_FLOW = 80
 _LONGEST_LINE = 120
+
+
+class Keyword(str):
+    """A word that is written without quotes although YAML gives it a meaning, such as `false` for a boolean."""
 
 
 class CannotEdit(ConfigProblem):
@@ -118,11 +121,6 @@ def with_new_entry(text: str, path: Sequence[str], flow_text: str, comment: str 
     if entry is None or depth + 1 == len(path):
         return _spliced(text, [_appended(text, parent, path[depth], value)])
     return _spliced(text, [_replaced(text, parent, entry, value)])
-
-
-def with_key_renamed(text: str, path: Sequence[Step], name: str) -> str:
-    """Return the text with the key at `path` renamed. config/references.py also updates the references to it."""
-    return with_renames(text, [(path, name)], [])
 
 
 def with_renames(text: str, keys: Sequence[Change], values: Sequence[Change]) -> str:

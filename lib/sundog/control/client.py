@@ -35,9 +35,6 @@ MAX_COMMENT_LENGTH = 1000  # characters in the comment of a configuration versio
 START_COMMAND = "svcadm enable -r sundog"
 #: Names every service, because a service that was enabled on its own is not disabled with the others.
 STOP_COMMAND = "svcadm disable sundog sundog/monitor sundog/coordinator sundog/failfast"
-#: These four are for nodes of a cluster. Where the host may run Linux, ask the platform.
-REMEDY = platforms.SOLARIS.commands.describe_start(True)
-NO_CLUSTER_REMEDY = platforms.SOLARIS.commands.describe_start(False)
 CLUSTER_FILE = "/etc/sundog/cluster.yaml"
 PACEMAKER_FILE = "/etc/sundog/pacemaker.yaml"
 

@@ -8,7 +8,6 @@ these rules in daemon/_clients/authorisation.py.
 from typing import TYPE_CHECKING, Any, Callable, Iterable, Mapping, NamedTuple, Optional, Sequence, cast
 
 from sundog import platforms
-from sundog.control import _affected_groups
 from sundog.control._legacy_replies import scope_of
 from sundog.control.operation_table import (
     CLUSTER_REQUESTS,
@@ -45,6 +44,13 @@ _ZONE_OPERATIONS = ("resource-restart", "resource-switch", "freeze", "explain", 
 #: The replies in which that user sees the group. Logs and incidents are missing, because they quote other zones.
 _ZONE_REPLIES = ("status", "watch", "node-statuses", "standbys", "availability", "monitors", "replicas", "resources")
 _PUBLIC_STATUS_KEYS = ("timeouts", "cluster", "node", "leader", "version", "config_version", "waits", "lease_s", "mode")
+
+#: The effects of a request on other groups.
+_STOPS = "stops"
+_MOVES = "moves"
+_HOLDS_BACK = "holds back"
+#: The rules through which each effect spreads.
+_SPREADING_RULES = {_STOPS: ("before",), _MOVES: ("together",), _HOLDS_BACK: ("before", "together")}
 
 
 class Denied(SundogError):
@@ -200,20 +206,42 @@ def check_permission(user: str, rights: Rights, name: str, fields: Mapping[str, 
 def check_affected_groups(user: str, rights: Rights, fields: Mapping[str, Any], groups: Mapping[str, Any]) -> None:
     """Raise `Denied` if the request would also stop, move or hold back groups that the user may not manage."""
     request = fields["request"]
-    effect = _affected_groups.classify_request(fields)
+    effect = classify_request(fields)
     if not effect:
         return
     refusal = {
-        _affected_groups.STOPS: msg("{user} may not ask for '{request} {group}', which also stops {others}"),
-        _affected_groups.MOVES: msg("{user} may not ask for '{request} {group}', which also moves {others}"),
-        _affected_groups.HOLDS_BACK: msg("{user} may not ask for '{request} {group}', which also holds back {others}"),
+        _STOPS: msg("{user} may not ask for '{request} {group}', which also stops {others}"),
+        _MOVES: msg("{user} may not ask for '{request} {group}', which also moves {others}"),
+        _HOLDS_BACK: msg("{user} may not ask for '{request} {group}', which also holds back {others}"),
     }[effect]
-    others = sorted(set(_affected_groups.list_affected(fields["group"], effect, groups)) - rights.groups)
+    others = sorted(set(list_affected_groups(fields["group"], effect, groups)) - rights.groups)
     if others:
         raise Denied(
             refusal.format(user=user, request=request, group=_name_subject(fields), others=", ".join(others)),
             msg("to grant the right, run as root: sundog allow {user} {others}", user=user, others=" ".join(others)),
         )
+
+
+def classify_request(fields: Mapping[str, Any]) -> str:
+    """Return the request's effect on other groups, or "" if it has none."""
+    request = fields["request"]
+    if request in ("offline", "restart", "stop"):
+        return _STOPS
+    if request == "move" or request == "online" and fields["node"]:
+        return _MOVES
+    return _HOLDS_BACK if request == "suspend" else ""
+
+
+def list_affected_groups(group: str, effect: str, groups: Mapping[str, Any]) -> list[str]:
+    """Return the group, if it exists, and all groups to which the effect spreads."""
+    rules = _SPREADING_RULES[effect]
+    affected = [group] if group in groups else []
+    for name in affected:
+        tied = (*groups[name].pool_users, groups[name].pool_group if "together" in rules else "")
+        affected += [other for other in tied if other and other not in affected]
+        for rule in rules:
+            affected += [other for other in getattr(groups[name].rules, rule) if other not in affected]
+    return affected
 
 
 def _name_subject(fields: Mapping[str, Any]) -> str:

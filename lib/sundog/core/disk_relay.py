@@ -20,7 +20,7 @@ from sundog.core.messages.effects import Effect, Send, WriteDisk
 from sundog.core.messages.events import ContactsListed, FrameReceived
 from sundog.core.messages.frames import Ask, Block, Body, DiskNote, Elected, Grant, Heartbeat, LedgerIs, Refused, Told
 from sundog.core.node_state import NodeState
-from sundog.core.vote import _pairs
+from sundog.core.vote.quorum_devices import find_partner
 
 DISK_LINK_PREFIX = "disk:"  # traffic through a quorum disk is recorded on the link with this prefix
 #: A frame stays in the notes for this many intervals, because a note may be overwritten before it is read.
@@ -159,7 +159,7 @@ class DiskRelay:
     def update_relaying(self, now: float, not_ready: Iterable[str] = ()) -> None:
         """Begin or end the relay of frames, once in each interval. `not_ready` has no effect."""
         state = self._state
-        partner = _pairs.find_partner(state.name, state.peers.peers, state.ledger)
+        partner = find_partner(state.name, state.peers.peers, state.ledger)
         if partner != self._partner:
             self._partner, self._partner_at = partner, now
             self._peer_note = None

@@ -150,7 +150,7 @@ class LeaderHandlers:
                 msg("they are being stopped"),
             )
 
-    def yield_to_cut_off_owner(self, now: float) -> None:
+    def yield_to_cut_off_owner(self, now: float) -> None:  # only for old programs
         """Do nothing, because an owner that is cut off keeps its lease through the notes (core/disk_relay.py)."""
 
     # ---- leases

@@ -200,7 +200,7 @@ class Node:
         has_new_pool = any(key.startswith("pool ") and key not in identities for key in entry.exclusive_resources)
         return {**identities, FIRST_IMPORT: ""} if has_new_pool and entry.state != OFFLINE else identities
 
-    def replica_beats(self, now: float) -> tuple[ReplicaBeat, ...]:
+    def replica_beats(self, now: float) -> tuple[ReplicaBeat, ...]:  # only for old programs
         """Return what a heartbeat would now report on this node's replicas, such as the lag of each standby."""
         return self._replicas.build_beats(now)
 

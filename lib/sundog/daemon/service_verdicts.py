@@ -103,7 +103,7 @@ class ServiceVerdicts:
             self.examine(group, failure=stoppages.describe_crash(resource))
             self._daemon.loop.call_soon(self.examine, group)
 
-    def record_bad_start(self, group: str, check: str) -> None:
+    def record_bad_start(self, group: str, check: str) -> None:  # only for old programs
         """Record the first bad result of a check that has not passed since its start."""
         self.examine(group)
 

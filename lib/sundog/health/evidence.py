@@ -93,7 +93,7 @@ class Evidence(NamedTuple):
     layout_failures: Sequence[Mapping[str, Any]] = ()  # as in the status
     virtual_machines: Mapping[str, VirtualMachine] = {}  # by node, from its last report, however old that is
     rebooted: frozenset[str] = frozenset()  # the members whose reboot is not in the ledger yet
-    failures: Mapping[str, Cause] = {}  # unused; a released field
+    failures: Mapping[str, Cause] = {}  # only for old programs
     observer: str = ""  # the node that has this evidence
     has_listened: bool = True  # False: its coordinator has just started, so silence means nothing yet
     missing_votes: tuple[str, ...] = ()  # as in the status

@@ -1,6 +1,6 @@
 """Finds the problems of groups: outages, broken placement rules and recorded failures."""
 
-from typing import Collection, Iterator, Mapping, Optional, Sequence
+from typing import Collection, Iterator, Optional
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -32,24 +32,6 @@ def is_current(problem: Problem, evidence: Evidence) -> bool:
         return problem.code not in _VERDICT_PROBLEMS
     entry = evidence.ledger.groups.get(problem.group, NEW_ENTRY)
     return entry.state == ONLINE and entry.owner == problem.node
-
-
-def availability_by_group(evidence: Evidence, known_problems: Sequence[Problem]) -> dict[str, Optional[bool]]:
-    """Return `serving` for each group. Kept for programs of earlier releases; `known_problems` is ignored."""
-    return {
-        name: service_state.is_serving(service_state.read_service(name, evidence).state)
-        for name in evidence.cluster.groups
-    }
-
-
-def find_unreported_outages(
-    evidence: Evidence, failed_checks: Mapping[str, Collection[str]], known: Sequence[Problem]
-) -> Iterator[Problem]:
-    """Yield the problems `group-unhealthy` of these groups that are not known. Kept for programs of 0.3.0."""
-    keys = {problem.key for problem in known}
-    for problem in find_group_problems(evidence) if evidence.has_quorum else ():
-        if problem.code == "group-unhealthy" and problem.name in failed_checks and problem.key not in keys:
-            yield problem
 
 
 def find_group_problems(evidence: Evidence) -> Iterator[Problem]:

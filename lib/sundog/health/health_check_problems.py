@@ -4,51 +4,16 @@ from typing import Any, Iterator, Mapping, Optional, Sequence, Union
 
 from sundog import kinds
 from sundog.config.model import Cluster, Group, Monitor, Resource
-from sundog.core.cause import codes
-from sundog.core.cause.codes import Cause
-from sundog.core.group.service_verdict import CheckEvidence, Stoppage, Verdict, assess_service
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.messages.check_result import BAD, CheckResult
-from sundog.core.messages.service_assessment import ServiceAssessment
-from sundog.health.group_problems import describe_online_group
+from sundog.core.messages.check_result import BAD
 from sundog.health.problem import Problem
-from sundog.health.service_state import read_verdict
 from sundog.messages import join, msg
 
 Row = Mapping[str, Any]
 
 #: A first result is overdue this long after the check's interval and timeout have passed.
 _GRACE_S = 15.0
-#: SMF restarts an instance in any other state on its own, for example after `svcadm restart`.
-_STOPPED_STATES = ("maintenance", "disabled")
-
-
-def find_group_check_problems(
-    group: Group,
-    node: str,
-    ledger: Ledger,
-    states: Mapping[str, str],
-    rows: Mapping[str, Row],
-    online_s: float,
-    outage: str = "",
-) -> Iterator[Problem]:
-    """Yield the problems that follow from these SMF states and results. Kept for programs of earlier releases."""
-    stoppages = [Stoppage(Cause(codes.RESOURCE_FAILED, detail=outage))] if outage else []
-    for name, state in states.items():
-        if state != "online":
-            code = codes.RESOURCE_FAILED if state in _STOPPED_STATES else codes.RESOURCE_IN_TRANSITION
-            stoppages.append(Stoppage(Cause(code, resource=name, detail=state), _is_paused(group, name, ledger)))
-    failed = [
-        CheckEvidence(name, result=CheckResult(BAD, row["said"]), is_confirmed_bad=True)
-        for name, row in rows.items()
-        if row["state"] == BAD and row.get("acts", True) and not _is_paused(group, name, ledger)
-    ]
-    found = assess_service(ServiceAssessment(), stoppages, failed)
-    yield from find_result_problems(group, node, ledger, rows, online_s)
-    problem = describe_online_group(group.name, node, read_verdict(Verdict(found.state, found.cause, 0)))
-    if problem is not None:
-        yield problem
 
 
 def find_result_problems(
@@ -59,7 +24,7 @@ def find_result_problems(
     for check in (one for one in checks if one.name in rows):
         row = rows[check.name]
         name = f"{group.name}.{check.name}"
-        is_paused = _is_paused(group, check.name, ledger)
+        is_paused = is_check_paused(group, check.name, ledger)
         if (row["state"] == BAD or row.get("unavailable")) and row.get("acts", True) and not is_paused:
             continue  # the group's verdict has this failure
         is_starting = online_s < (check.start_wait_s if isinstance(check, Monitor) else check.startup_timeout_s)
@@ -78,7 +43,7 @@ def _describe_results(monitor: str) -> str:
     return msg("to see when it began, run 'sundog monitor answers {monitor}'", monitor=monitor)
 
 
-def _is_paused(group: Group, name: str, ledger: Ledger) -> bool:
+def is_check_paused(group: Group, name: str, ledger: Ledger) -> bool:
     """Return whether a resource or monitor is suspended: by itself, with its resource or with the group."""
     records = ledger.maintenance
     if not records:

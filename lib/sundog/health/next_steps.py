@@ -13,10 +13,10 @@ from sundog.core.lead import cluster_stop
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry
 from sundog.core.placement import manual_standbys
 from sundog.health import service_state
-from sundog.health._applications import is_blame_uncertain
 from sundog.health._takeover_state import ABANDONED, REVERSIBLE
 from sundog.health.evidence import Evidence, NodeReport
 from sundog.health.problem import NextStep, Problem
+from sundog.health.service_state import is_blame_uncertain
 from sundog.health.votes import VoteCount
 from sundog.messages import join, msg
 

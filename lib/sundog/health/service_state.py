@@ -6,14 +6,16 @@ run. This module only chooses between the two, and answers "unknown" if neither 
 
 from typing import Mapping, NamedTuple, Optional
 
+from sundog.config.model import Group, Resource
 from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
 from sundog.core.cause.sentences import render_cause
 from sundog.core.group.service_verdict import FAILED, INTERRUPTED, SERVING, UNVERIFIED, Verdict
 from sundog.core.lead import config_change_probation
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOP_FAILED, GroupEntry, Ledger
+from sundog.core.recovery.retries import transitive_dependencies
 from sundog.health._application_sentence import DOWN, describe_applications
-from sundog.health._applications import assess_applications, is_blame_uncertain
 from sundog.health._legacy_reports import derive_verdict
 from sundog.health.evidence import Evidence, NodeReport
 from sundog.messages import join, msg
@@ -79,7 +81,7 @@ def read_with_quorum(group: str, evidence: Evidence) -> ServiceState:
         return service
     if is_blame_uncertain(evidence.cluster.groups[group], verdict.cause):
         return service
-    applications = assess_applications(evidence.cluster.groups[group], verdict.resource_states)
+    applications = _assess_applications(evidence.cluster.groups[group], verdict.resource_states)
     if entry.state == STARTING and set(applications.values()) <= {DOWN}:
         return service
     reason = join("; ", filter(None, (service.reason, describe_applications(applications))))
@@ -228,3 +230,34 @@ def _read_owners_report(group: str, entry: GroupEntry, evidence: Evidence) -> Se
 
 def _unknown(code: str, reason: str) -> ServiceState:
     return ServiceState(UNKNOWN, UNKNOWN, code, reason)
+
+
+def _assess_applications(group: Group, resource_states: Mapping[str, str]) -> dict[str, str]:
+    """Return SERVING, DOWN or UNVERIFIED for each application. Return {} if the group's own state says as much.
+
+    `resource_states` is that of a `Verdict`. An application serves only if everything that it needs does.
+    """
+    applications = [one for one in group.resources if _has_clients(one)]
+    if len(applications) < 2 or not resource_states:
+        return {}
+    states = {}
+    for application in applications:
+        names = {"", application.name, *transitive_dependencies(group, application)}
+        found = {resource_states[name] for name in names if name in resource_states}
+        if found.isdisjoint((FAILED, INTERRUPTED)):
+            states[application.name] = UNVERIFIED if found else SERVING
+        else:
+            states[application.name] = DOWN
+    return states
+
+
+def is_blame_uncertain(group: Group, failure: Cause) -> bool:
+    """Return whether the failure is that of a monitor which restarts nothing, because it may check any application."""
+    return any(
+        one.name == failure.monitor and one.is_resource_guessed and not one.steps.restarts for one in group.monitors
+    )
+
+
+def _has_clients(resource: Resource) -> bool:
+    is_one_shot = getattr(resource.params, "oneshot", None) == "true"
+    return resource.recovery_role in ("application", "container") and not is_one_shot

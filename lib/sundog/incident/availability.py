@@ -7,9 +7,8 @@ from sundog import runtime
 from sundog.incident import downtime_totals
 from sundog.incident._history_gaps import describe_completeness
 from sundog.incident.checkpoint import Checkpoint
-from sundog.incident.downtime_statistics import outages_of_incidents
 from sundog.incident.downtime_totals import DAY_S, PERIOD_DAYS, Span
-from sundog.incident.model import Entry, Incident
+from sundog.incident.model import Entry
 from sundog.incident.outage_record import Outage
 from sundog.incident.recent_history import read_recent_history
 from sundog.json_types import Plain
@@ -21,13 +20,6 @@ def read_availability(folder: str, groups: Sequence[str], days: int = PERIOD_DAY
     recent = read_recent_history(folder, with_totals=True)
     figures = tally_outages(groups, (), (), now, recent.sum_up(now), days)
     return {"groups": figures, **describe_completeness(folder, recent.records, recent.records.skipped)}
-
-
-def compute_availability(
-    groups: Sequence[str], history: Sequence[Entry], incidents: Sequence[Incident], now: float
-) -> dict[str, Plain]:
-    """Like `tally_outages`, for callers that have incidents."""
-    return tally_outages(groups, history, outages_of_incidents(incidents), now)
 
 
 def tally_outages(

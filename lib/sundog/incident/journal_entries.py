@@ -150,11 +150,6 @@ def _parse_clock_time(word: str, now: datetime) -> datetime:
         ) from None
 
 
-def read_journal_file(path: str) -> list[Entry]:
-    """Return all entries of a journal file, or of the output of 'sundog log --json'. Raises NoJournal."""
-    return list(iter_journal_file(path))
-
-
 def iter_journal_file(path: str, damage: Optional[SkippedData] = None) -> Iterator[Entry]:
     """Yield the entries of a file that an operator has named.
 

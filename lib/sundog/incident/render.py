@@ -212,11 +212,6 @@ def _node_state(lost: LostNode, planned: bool) -> str:
     return "shut down" if planned else "lost"
 
 
-def render_text(incident: Incident) -> str:
-    """Return the full report on an incident, without the headline."""
-    return render_report(as_json(incident), str)
-
-
 def render_report(
     incident_json: Mapping[str, Any],
     translate: Callable[[str], str],

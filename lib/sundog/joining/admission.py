@@ -18,7 +18,6 @@ from sundog.records import dataclass
 
 #: The cluster does not depend on wall clocks, but an operator who compares two journals does.
 MAX_CLOCK_SKEW_S = 30.0
-NO_HOSTID = "00000000"
 
 
 class NotAdmitted(SundogError):

@@ -3,7 +3,6 @@
 Use a name from the server's own zones, because any other name can fail with the internet connection.
 """
 
-import struct
 from typing import Annotated, Iterator, NamedTuple, Optional
 
 from sundog.config.fields import Address
@@ -128,16 +127,3 @@ def iter_addresses(reply: bytes, at: int = 0) -> Iterator[str]:
     from sundog import dns_messages
 
     yield from dns_messages.parse_addresses(reply, _A, _AAAA)
-
-
-def read_record_header(reply: bytes, at: int) -> tuple[int, int]:
-    """Return the type and data length of the record whose name ends at `at`. Kept for callers of version 0.1.0."""
-    record_type, _, _, length = struct.unpack_from(">HHIH", reply, at)
-    return record_type, length
-
-
-def skip_name(reply: bytes, at: int) -> int:
-    """Return the offset after the name that begins at `at`. Kept for callers of version 0.1.0."""
-    import dns.name
-
-    return at + dns.name.from_wire(reply, at)[1]

@@ -5,7 +5,7 @@ import time
 from typing import Any, Awaitable, Callable, Collection, Mapping, NamedTuple, Optional
 
 from sundog.control.operation_table import OPERATIONS
-from sundog.daemon._clients.authorisation import MAX_PERIOD_S, ClusterFacts
+from sundog.daemon._clients.authorisation import ClusterFacts
 from sundog.daemon.control_server import BaseControlServer
 from sundog.daemon.operations import (
     Answer,
@@ -30,7 +30,6 @@ from sundog.pacemaker.notes import MaintenanceNote, describe_subject, maintenanc
 from sundog.pacemaker.offers import check_offered
 from sundog.pacemaker.queries import ClusterQueries
 
-MAX_MAINTENANCE_S = MAX_PERIOD_S
 _ALERT_TEST_TIMEOUT_S = 120.0
 
 #: The operations that the agent answers as a coordinator does.

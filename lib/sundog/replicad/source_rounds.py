@@ -68,7 +68,7 @@ class SourceRounds:
         self._has_room_for_kept_bases = True
         self.read_at = float("-inf")
 
-    def note_inventory(self, standby: str, *positional: Any, **named: Any) -> None:
+    def note_inventory(self, standby: str, *positional: Any, **named: Any) -> None:  # only for old programs
         """The released form of `record_inventory`. 0.2.0 took the `needed` GUIDs, and 0.3.0 the `inventory`."""
         (given,) = (*positional, *named.values())
         self.record_inventory(standby, given if isinstance(given, ServiceReply) else ServiceReply(needed=tuple(given)))

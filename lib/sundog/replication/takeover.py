@@ -12,13 +12,12 @@ from sundog.replication import receive_guard
 from sundog.replication.execution import confirm_writes, new_token, read_view, run_job, run_step
 from sundog.replication.intent_log import IntentLogs
 from sundog.replication.local_pool import mount_ancestors, pool_of
-from sundog.replication.model import HOLD_TAG, CopySummary, Plan, PoolView, Round
+from sundog.replication.model import HOLD_TAG, Plan, PoolView, Round
 from sundog.replication.planning.anchor import is_replaced, read_anchor, write_anchor
 from sundog.replication.planning.copies import describe_copy
 from sundog.replication.planning.history import has_reached, is_behind, write_start_mark
 from sundog.replication.planning.names import is_round_snapshot
 from sundog.replication.planning.record import read_record
-from sundog.replication.planning.removal import plan_release
 from sundog.replication.planning.restore import plan_restore
 from sundog.replication.planning.takeover import plan_takeover
 from sundog.replication.receive_guard import ReceiveGuard
@@ -66,8 +65,8 @@ def take_over(
 
     def plan_stage(view: PoolView) -> Plan:
         if restore:
-            return plan_restore(_confirm_standby_writes(zfs, view), token, *restore)
-        return plan_takeover(_confirm_standby_writes(zfs, view), token, may_adopt=may_adopt)
+            return plan_restore(confirm_standby_writes(zfs, view), token, *restore)
+        return plan_takeover(confirm_standby_writes(zfs, view), token, may_adopt=may_adopt)
 
     try:
         with guard.claiming(epoch):
@@ -116,7 +115,7 @@ def _release_former_root(zfs: Zfs, view: PoolView) -> None:
         log(f"sundog: {error}")
 
 
-def _confirm_standby_writes(zfs: Zfs, view: PoolView) -> PoolView:
+def confirm_standby_writes(zfs: Zfs, view: PoolView) -> PoolView:
     """A source keeps whatever it has, and may be in use."""
     record = read_record(view)
     return view if record is None or record.is_source else confirm_writes(zfs, view)
@@ -142,22 +141,3 @@ def list_ancestors(view: PoolView, latest: Round) -> tuple[int, ...]:
     ]
     earlier = rounds[rounds.index(latest.guid) + 1 :] if latest.guid in rounds else []
     return tuple(dict.fromkeys([*earlier, *(point.guid for point in reversed(latest.history))]))
-
-
-def end_ownership(dataset: str, directory: str = receive_guard.DIRECTORY) -> None:
-    """Allow receives again. Call this when the dataset is unmounted. The copy stays the source until it receives."""
-    ReceiveGuard(dataset, directory).drop_claim()
-
-
-def read_local_copy(dataset: str, zfs: Optional[Zfs] = None) -> CopySummary:
-    """Describe the local copy, without changing anything. If its pool is not imported, the failure is NOT_FOUND."""
-    return describe_copy(read_view(zfs or open_zfs(), dataset))
-
-
-def release(dataset: str, zfs: Optional[Zfs] = None) -> None:
-    """Remove Sundog's holds, snapshots and records, after the resource has been removed. All data stays."""
-    from sundog.replication.drill_site import evict_drill  # imported late: a takeover rarely needs it
-
-    evict_drill(dataset)
-    zfs = zfs or open_zfs()
-    run_job(zfs, dataset, lambda view: plan_release(_confirm_standby_writes(zfs, view)))

@@ -6,7 +6,7 @@ from typing import Any, Collection, Iterable, Iterator, Mapping, Optional
 
 from sundog.messages import msg
 from sundog.resource.parts.application._configuration import MAX_FACTS, read_for_start
-from sundog.resource.parts.application._nginx_syntax import NGINX_TOKEN
+from sundog.resource.parts.application._inputs import NGINX_TOKEN
 from sundog.resource.parts.application.facts import ServerFacts
 from sundog.resource.parts.application.hooks import ApplicationHooks
 from sundog.resource.parts.application.server import ReplyKind, ServerReply, ServerSetup, StopStage

@@ -22,8 +22,7 @@ from sundog.config.ocf_fields import (
 from sundog.kinds import MOVE, RESTART, Condition, Permit, Problem, State
 from sundog.messages import msg
 from sundog.resource.parts import host_dependencies
-from sundog.resource.parts.ocf._flooded_result import FloodedResult
-from sundog.resource.parts.ocf.agent import OcfAgent
+from sundog.resource.parts.ocf.agent import FloodedResult, OcfAgent
 from sundog.resource.parts.ocf.exit_codes import PERMANENT_ERRORS, REFUSALS, OcfCode
 from sundog.resource.parts.ocf.meta_data import LONGEST_TIMEOUT_S, read_meta_data
 from sundog.scripts.unavailable_line import find_unavailable_reason

@@ -405,7 +405,7 @@ def probe(host: Host, params: Params) -> State:
         )
         return State(Condition.ONLINE, existing.state).as_unavailable("not-ready", detail)
     try:
-        milestone = _read_lowered_milestone(host, params.zone) if get_brand(existing.brand).smf else ""
+        milestone = read_lowered_milestone(host, params.zone) if get_brand(existing.brand).smf else ""
     except CommandFailed:
         # One command serves all zones, so its timeout is no reason to restart this one.
         unchecked = msg(
@@ -443,11 +443,7 @@ def _describe_waiting_change(host: Host, params: Params) -> str:
     )
 
 
-def is_below_multi_user(host: Host, zone: str) -> bool:
-    return bool(_read_lowered_milestone(host, zone))
-
-
-def _read_lowered_milestone(host: Host, zone: str) -> str:
+def read_lowered_milestone(host: Host, zone: str) -> str:
     """Return the milestone below multi-user to which the zone was taken, as by `init s`, or else "".
 
     A configured boot milestone does not count. Raises CommandFailed after a timeout.

@@ -349,11 +349,6 @@ def _check_pool_itself(host: Host, params: Params) -> tuple[State, bool]:
     return state, bool(trouble.suspended)
 
 
-def health_warning(host: Host, params: Params, health: str, others_hang: bool) -> str:
-    """Return a warning if the pool is nearly full or degraded, or else "". Kept for callers of version 0.3.0."""
-    return check_working_pool(host, params, health, others_hang).warning
-
-
 def check_working_pool(host: Host, params: Params, health: str, others_hang: bool) -> State:
     """Return the state of a pool that works. It warns if the pool is degraded or nearly full.
 
@@ -529,7 +524,7 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
     for name, imported in zpool.list_imported(host.run).items():
         if imported.guid == guid if guid and imported.guid else name == params.pool:
             try:
-                unusual, options = _inspect_import(host, params, name, imported.health, known)
+                unusual, options = inspect_import(host, params, name, imported.health, known)
             except SundogError:
                 options = []
                 unusual = [msg_in("after 'pool is imported'", "and cannot be checked")]
@@ -546,12 +541,7 @@ def _describe_import_option(option: str) -> str:
     return msg_in("after 'pool is imported'", "with {option}", option=option)
 
 
-def adoption_blockers(host: Host, params: Params, name: str, health: str, known: Mapping[str, str]) -> list[str]:
-    """Return the reasons why a start cannot adopt the pool that is imported as `name`. Raises SundogError."""
-    return _inspect_import(host, params, name, health, known)[0]
-
-
-def _inspect_import(
+def inspect_import(
     host: Host, params: Params, name: str, health: str, known: Mapping[str, str]
 ) -> tuple[list[str], list[str]]:
     """Return the reasons against an adoption, and the unusual options of the import. Raises SundogError."""

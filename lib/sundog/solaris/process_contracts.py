@@ -190,9 +190,3 @@ class StartContractTracker(ContractTracker):
     def list_members(self, run: Run, name: str) -> list[int]:
         started = [contract for contract in list_contracts(run) if contract.method in ("start", "inetd_start")]
         return [pid for contract in started if contract.belongs_to(name) for pid in contract.members]
-
-
-_TRACKER = ContractTracker()
-kill_all = _TRACKER.kill_all
-terminate = _TRACKER.terminate
-signal_members = _TRACKER.signal_members

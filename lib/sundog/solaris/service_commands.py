@@ -49,7 +49,7 @@ class SmfCommands(ServiceCommands):
     def enable_sundog(self) -> str:
         return "svcadm enable -r sundog"
 
-    def disable_sundog(self) -> str:
+    def disable_sundog(self) -> str:  # only for old programs
         return "svcadm disable -s sundog"
 
     def describe_start(self, is_configured: bool) -> str:

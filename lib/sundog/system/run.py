@@ -25,8 +25,6 @@ EXIT_POLL_INTERVAL_S = 0.05
 KILL_TIMEOUT_S = 1.5
 #: A command is not started again while this many of its processes hang in the kernel.
 MAX_STUCK_PROCESSES = 4
-#: With the argument `most`, this much is kept at each end of a stream. The rest is counted but discarded.
-KEPT_BYTES = _untrusted.Report.KEPT_BYTES
 #: Shorter pieces of output are joined at once, because each costs more memory than its bytes.
 _MIN_PIECE_BYTES = 4096
 

@@ -11,9 +11,10 @@ import pytest
 
 from lab.groups.methods_site import METHOD, Site
 from lab.two_hosts import write_fsynced
+from sundog._compat.smf import cluster_batch
 from sundog.config.load import parse
 from sundog.resource import parameters
-from sundog.resource.parts.smf_instances import cluster_batch, deletion_batch, group_fmris, method_line
+from sundog.resource.parts.smf_instances import deletion_batch, group_fmris, method_line
 from sundog.resource.parts.smf_sync import INSTANCE_PATTERNS, SmfSync
 from sundog.solaris.smf import SVCCFG, read_states, run_svccfg
 from sundog.system.run import CommandResult

@@ -10,6 +10,7 @@ import shutil
 from dataclasses import replace
 from types import SimpleNamespace
 
+from sundog._compat.coordinator import find_damage
 from sundog.cli.replica import command as replica_command
 from sundog.config.model import Group, ReplicaSpec
 from sundog.core.ledger.ledger import GroupEntry
@@ -47,7 +48,7 @@ def list_problems(replica):
 
 
 def list_damage(replica, node):
-    damage = pool_data_errors.find_damage(run, {replica.group: replica.name(node=node)})
+    damage = find_damage(run, {replica.group: replica.name(node=node)})
     if node.pool not in damage:
         return []
     return [pool_data_errors.describe_damage(node.name, node.pool, replica.group, damage[node.pool])]

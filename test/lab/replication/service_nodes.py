@@ -19,6 +19,7 @@ import pytest
 
 from lab.replication.relay import Relay
 from lab.replication.zfs_host import IS_OPENZFS
+from sundog._compat.replication import end_ownership, read_local_copy
 from sundog.net.key_files import format_key_file
 from sundog.replication import takeover
 from sundog.replication.duties import (
@@ -233,7 +234,7 @@ class Replica:
     def stop(self):
         """Do what the stop method does, or a reboot."""
         self.unmount(self.name())
-        takeover.end_ownership(self.name(), self.source.directory)
+        end_ownership(self.name(), self.source.directory)
 
     def send_final_round(self, *nodes):
         token = f"stop-{next(numbers)}"
@@ -305,7 +306,7 @@ class Replica:
         return next(each for each in self.report().standbys if each.node == (node or self.standby).name)
 
     def kept(self, node=None):
-        return list(takeover.read_local_copy(self.name(node=node or self.standby), self.zfs).kept)
+        return list(read_local_copy(self.name(node=node or self.standby), self.zfs).kept)
 
     def until(self, condition):
         deadline = time.monotonic() + TIMEOUT_S

@@ -22,7 +22,7 @@ from lab.tasks.test_readme import (
     type_commands,
     write,
 )
-from sundog.console.builder.wizards.zone_storage import list_move_commands
+from sundog._compat.zones import list_move_commands
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]

@@ -11,9 +11,10 @@ drops out, and closes once the owner's coordinator has run with a lease for one 
 from typing import TYPE_CHECKING, Optional
 from zlib import crc32
 
+from sundog._compat.decisions import from_identities
 from sundog.core.group import stale_pool_devices
 from sundog.core.group.stale_pool_devices import DeviceLabel, DeviceState, Vdev
-from sundog.core.ledger import formats, pool_devices
+from sundog.core.ledger import formats
 from sundog.core.ledger.device_tags import Tags
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
@@ -108,7 +109,7 @@ class Mirror:
 
     def refusal(self, permit: Permit) -> Optional[str]:
         """Return why the import is refused, as resource/parts/_pool/pool_stale_check.py decides, or None."""
-        record = pool_devices.from_identities(permit.identities, self.thing)
+        record = from_identities(permit.identities, self.thing)
         if not any(half.is_up for half in self.halves):
             return "no such pool available"
         if self.judge(record.current).stale and (not record.accepted or self.judge(record.accepted).stale):

@@ -9,7 +9,7 @@ from simulation.hardware.health_checks import ResourceFault
 from simulation.seed_run import run_seed, use_default_windows
 from simulation.world import World
 from sundog.core.lead import start_and_retry_groups
-from sundog.core.recovery import _pauses
+from sundog.core.recovery import retries
 from sundog.core.recovery._resource_history import ResourceHistory
 from sundog.core.recovery._rounds import Rounds
 
@@ -72,7 +72,7 @@ def test_time_in_slow_methods_is_excused_and_counted(world: World) -> None:
 
 
 def test_retry_pause_has_a_limit(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(_pauses, "FIRST_PAUSE_S", 100.0)
+    monkeypatch.setattr(retries, "FIRST_PAUSE_S", 100.0)
     check_liveness(world)
     fail_every_start(world)
     world.run(60)
@@ -81,7 +81,7 @@ def test_retry_pause_has_a_limit(world: World, monkeypatch: pytest.MonkeyPatch) 
 
 
 def test_nobody_clears_failures_after_the_storm(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(_pauses, "FIRST_PAUSE_S", 100.0)
+    monkeypatch.setattr(retries, "FIRST_PAUSE_S", 100.0)
     fail_every_start(world)
     with pytest.raises(InvariantViolation, match="^liveness: 60 s after the last fault, web is offline"):
         await_recovery(world)

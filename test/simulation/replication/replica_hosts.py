@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple, Optional
 
 from simulation.replication.memory_pool import LOCAL_DEFAULTS, PLATFORMS, MemoryPool, split_step
+from sundog._compat.replication import plan_release
 from sundog.replication.execution import plan_around_clones
 from sundog.replication.manifest_codec import decode_manifest, encode_manifest
 from sundog.replication.model import DestroySnapshots, ReceiveSnapshot, TakeSnapshot
@@ -282,7 +283,7 @@ class ReplicaHosts:
         self._serve_from(host)
 
     def release(self, host):
-        return self.run_plans(host, lambda view, _: removal.plan_release(view))
+        return self.run_plans(host, lambda view, _: plan_release(view))
 
     def steps_of(self, host, kind=object):
         return [step for name, step in self.steps if name == host.name and isinstance(step, kind)]

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from sundog._compat.incidents import render_text
 from sundog.cli.main import run
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.daemon._history import cluster_history
@@ -65,7 +66,7 @@ def test_lost_node_and_the_failover_of_its_group_are_one_incident() -> None:
 def test_rejoining_node_lists_missed_incidents_without_durations() -> None:
     _, missed, _ = recorded("returned")
     assert missed.late and missed.groups[0].away_s is None
-    assert "the reporting node was out of the cluster" in render.render_text(missed)
+    assert "the reporting node was out of the cluster" in render_text(missed)
 
 
 def test_unplaceable_group_and_lost_quorum_are_reported_while_they_last() -> None:
@@ -77,7 +78,7 @@ def test_unplaceable_group_and_lost_quorum_are_reported_while_they_last() -> Non
 
     nowhere = until("OFFLINE")
     assert render.render_headline(nowhere) == "web is down: no node can run it; n1 is down" and not nowhere.ended
-    assert render.render_text(nowhere).splitlines()[0].count("no node can run it") == 1
+    assert render_text(nowhere).splitlines()[0].count("no node can run it") == 1
     assert render.incident_kinds(nowhere) == {"down", "no-host", "host-lost"}
     assert render.next_steps(nowhere)[0] == "if no node can run the group, run 'sundog explain web' to see why"
     assert (nowhere.groups[0].away_s or 0) > 10

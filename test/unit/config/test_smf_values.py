@@ -4,11 +4,12 @@ import json
 
 import pytest
 
+from sundog._compat.smf import cluster_batch
 from sundog.config.load import parse, validate
 from sundog.config.validation_errors import ERROR, WARNING
 from sundog.errors import SundogError
 from sundog.resource import names, parameters
-from sundog.resource.parts.smf_instances import cluster_batch, service_batch
+from sundog.resource.parts.smf_instances import service_batch
 from sundog.solaris.svccfg import run_batch
 from sundog.system.run import CommandResult
 

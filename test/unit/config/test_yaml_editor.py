@@ -6,8 +6,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from sundog._compat.configuration import with_key_renamed
 from sundog.config.membership_edits import CannotEdit
-from sundog.config.yaml_editor import line_of, parse_root, path_at, value_of, with_key_renamed, with_value
+from sundog.config.yaml_editor import line_of, parse_root, path_at, value_of, with_value
 
 TEXT = """\
 # 店 A

@@ -8,12 +8,13 @@ import time
 from pathlib import Path
 from types import SimpleNamespace
 
+from sundog._compat.incidents import sum_outages
 from sundog.console import main
 from sundog.console.grafana_dashboard import build_dashboard
 from sundog.console.metrics import METRICS, ScrapeCollector
 from sundog.console.settings import ApiToken
 from sundog.daemon.operations import history
-from sundog.incident.downtime_statistics import read_outages, sum_outages
+from sundog.incident.downtime_statistics import read_outages
 from sundog.incident.model import SERVES, GroupOutcome
 from sundog.incident.timestamps import format_timestamp
 from unit.console.console_server import serve

@@ -18,8 +18,7 @@ from sundog.core.cause.codes import RESOURCE_FAILED, Cause
 from sundog.core.lead import failure_clearing, ledger_size, silent_sites
 from sundog.core.ledger import failure_causes, formats
 from sundog.core.ledger._host_loss import PAUSED, HostLoss
-from sundog.core.ledger._power_offs import PowerOff
-from sundog.core.ledger.fence_records import MAX_STALE_HOSTS, FenceRecord
+from sundog.core.ledger.fence_records import MAX_STALE_HOSTS, FenceRecord, PowerOff
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.ledger.voter_locations import build_locations

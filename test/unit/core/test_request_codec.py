@@ -6,8 +6,7 @@ import pytest
 
 from sundog.core.cause import codes
 from sundog.core.ledger._patch_run import PatchRun
-from sundog.core.ledger._power_offs import PowerOff
-from sundog.core.ledger.fence_records import FenceRecord
+from sundog.core.ledger.fence_records import FenceRecord, PowerOff
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
 from sundog.core.messages import effects, request_codec, requests

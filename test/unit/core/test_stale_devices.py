@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from sundog._compat.decisions import from_identities
 from sundog.core.group import exclusive_resources, pool_device_records, stale_pool_devices
 from sundog.core.group.stale_pool_devices import DeviceLabel, DeviceState, Vdev
 from sundog.core.lead import data_loss_consent
@@ -204,7 +205,7 @@ def test_accepted_loss_is_bound_to_its_epoch_and_node_and_ends_when_the_group_is
     ):
         assert not refused.ok and refused.ledger is ledger
     entry = data_loss_consent.accept_data_loss(ask, ledger, group, NodeConditions()).ledger.groups[group.name]
-    assert pool_devices.from_identities(pool_device_records.identities_with_devices(entry), "pool tank") == PoolDevices(
+    assert from_identities(pool_device_records.identities_with_devices(entry), "pool tank") == PoolDevices(
         tags([A]), 0, tags([B])
     )
     assert ledger.with_group(group.name, replace(entry, wanted="offline")).groups[group.name].devices == ENTRY.devices

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from sundog._compat.health import find_group_check_problems
 from sundog.config.model import Cluster, Group, Monitor, Resource
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.maintenance import MaintenanceRecord, record_key
@@ -43,9 +44,7 @@ def paused(*names):
     ],
 )
 def test_the_problems_of_an_online_group(state, page, maintenance, online_s, expected):
-    found = health_check_problems.find_group_check_problems(
-        WEB, "n1", paused(*maintenance), {"app": state}, {"page": page}, online_s
-    )
+    found = find_group_check_problems(WEB, "n1", paused(*maintenance), {"app": state}, {"page": page}, online_s)
     assert [(one.code, one.planned) for one in found] == expected
 
 

@@ -6,11 +6,12 @@ import time
 
 import pytest
 
+from sundog._compat.incidents import compute_availability
 from sundog.cli.main import run
 from sundog.cli.parts.availability_table import format_percent
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.incident.availability import DAY_S, compute_availability, read_availability
+from sundog.incident.availability import DAY_S, read_availability
 from sundog.incident.model import DOWN, SERVES, GroupOutcome, Incident
 from unit.incident.history_cluster import Cluster
 from virtual.three_nodes import run_on_three_nodes

@@ -5,10 +5,10 @@ import json
 
 import pytest
 
+from sundog._compat.incidents import sum_by_window
 from sundog.daemon.operations.method_logs import MAX_LINE_LENGTH, MAX_LINES, _last_lines
 from sundog.incident.availability import DAY_S, tally_outages
 from sundog.incident.correlate import build_incidents
-from sundog.incident.downtime_statistics import sum_by_window
 from sundog.incident.history_files import read_history
 from sundog.incident.outage_record import Outage, find_outages
 from sundog.incident.timestamps import format_timestamp, parse_timestamp

@@ -5,13 +5,13 @@ from typing import Any
 
 import pytest
 
+from sundog._compat.readiness import run_preflight
 from sundog.config.fields import Command, PoolName
 from sundog.config.load import validate
 from sundog.daemon.groups.host_operations import LocalHostOperations
 from sundog.resource import exec as exec_
 from sundog.resource import parameters, zone, zpool
 from sundog.resource.parts._zone import host_config, zone_requirements
-from sundog.resource.parts.preflight import run_preflight
 from sundog.solaris.storage import comstar
 from sundog.support.host import system_checks
 from sundog.system.run import CommandFailed

@@ -5,13 +5,13 @@ from types import SimpleNamespace
 import pytest
 
 from sundog import resource
+from sundog._compat.applications import explain_failure
+from sundog._compat.readiness import run_preflight
 from sundog.messages import msg
 from sundog.method_args import build_params
 from sundog.resource import oracle, zpool
 from sundog.resource.parts import exec_shell, mount_operations, pending_update, pidfile
 from sundog.resource.parts._pool import pool_keys
-from sundog.resource.parts.application.server_log import explain_failure
-from sundog.resource.parts.preflight import run_preflight
 from unit.scripted import host
 from unit.untranslated import untranslated
 

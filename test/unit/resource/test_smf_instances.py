@@ -7,11 +7,12 @@ from dataclasses import replace
 from hypothesis import given
 from hypothesis import strategies as st
 
+from sundog._compat.smf import cluster_batch
 from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.method_args import build_params, decode_value, encode_value, parse_args
 from sundog.resource import module, parameters
-from sundog.resource.parts.smf_instances import cluster_batch, method_line
+from sundog.resource.parts.smf_instances import method_line
 from sundog.solaris.smf import quote_value
 
 TEXT = """

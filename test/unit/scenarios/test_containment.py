@@ -77,6 +77,6 @@ def test_judge_notices_a_product_that_ignores_the_key(tmp_path, monkeypatch):
 
 
 def test_judge_notices_a_status_that_hides_the_healthy_applications(tmp_path, monkeypatch):
-    monkeypatch.setattr("sundog.health.service_state.assess_applications", lambda *_: {})
+    monkeypatch.setattr("sundog.health.service_state._assess_applications", lambda *_: {})
     with pytest.raises(AssertionError, match=r"status: n1 says that shop\.app2 is failed"):
         play(tmp_path, NO_START, is_critical=False, fault_s=100, is_slow=True)

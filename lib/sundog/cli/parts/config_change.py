@@ -355,3 +355,20 @@ def _format_causes(failed: Mapping[str, str]) -> str:
         shown
         + ([msg("also {failed}", failed=", ".join(list(failed)[len(shown) :]))] if len(failed) > len(shown) else []),
     )
+
+
+def next_boot_option(handler: Callable[..., Any]) -> Callable[..., Any]:
+    return click.option(
+        "--next-boot",
+        is_flag=True,
+        help="Keep zones running whose files change. The changes take effect when the cluster next starts each zone.",
+    )(handler)
+
+
+def require_next_boot_support(change: ConfigurationDiff) -> None:
+    """Raise Failed if the preview is from an earlier coordinator, which would ignore the option and restart zones."""
+    if "next_boot" not in change:
+        raise Failed(
+            msg("--next-boot is not available: the coordinator runs an earlier version"),
+            msg("complete the upgrade on every node first"),
+        )

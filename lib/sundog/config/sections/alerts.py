@@ -1,6 +1,6 @@
 """The section `alerts`: who is notified of incidents, and how. The keys of each type are defined in sundog/alert/."""
 
-from typing import Iterator, Mapping
+from typing import Mapping
 
 from sundog.config.fields import Duration, Name, Word, quoted
 from sundog.config.model import Alert
@@ -77,14 +77,6 @@ def _check_ping(alert: str, params: ParsedSection, report: ProblemCollector) -> 
             msg("alert {alert} is a signal light, which cannot be pinged", alert=alert),
             msg("use ping with a webhook, mail or command alert"),
         )
-
-
-def keys_needing_format_3(alerts: Mapping[str, Alert]) -> Iterator[str]:
-    """Yield the settings that a version without ledger format 3 cannot read."""
-    for name, alert in alerts.items():
-        if alert.ping_s:
-            yield f"alerts.{name}.ping"
-        yield from (f"alerts.{name}.when: {kind}" for kind in alert.when if AlertCondition(kind).since == 3)
 
 
 def build(given: ParsedSection) -> dict[str, Alert]:

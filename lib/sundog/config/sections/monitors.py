@@ -203,11 +203,6 @@ def _build_monitor(name: str, spec: ParsedSection, target: Optional[MonitorTarge
     )
 
 
-def default_resource_of(resources: Sequence[Resource]) -> Resource:
-    """Return the group's last resource that runs programs (a command, service or zone), or else its last resource."""
-    return _monitor_targets.choose_last(resources)
-
-
 def runs_programs(resource: Resource) -> bool:
     """Return whether the resource's parameters name a command, a service or a zone of its own."""
     return _monitor_targets.runs_programs(resource)

@@ -24,7 +24,7 @@ from sundog.config.validation_errors import WARNING
 from sundog.messages import join, msg, msg_in
 
 _NUMBER = re.compile(r"[0-9]{1,6}(\.[0-9]{1,3})?")
-_WINDOW = re.compile(r"([01]?[0-9]|2[0-3]):([0-5][0-9]) ?[-–] ?([01]?[0-9]|2[0-3]|24(?=:00)):([0-5][0-9])")
+FAILBACK_WINDOW = re.compile(r"([01]?[0-9]|2[0-3]):([0-5][0-9]) ?[-–] ?([01]?[0-9]|2[0-3]|24(?=:00)):([0-5][0-9])")
 _RELATIONS = ("together", "apart", "after")
 
 
@@ -63,13 +63,13 @@ class Failback(Field):
     def objection(cls, text: str) -> str:
         if text in ("manual", "automatic"):
             return ""
-        if not _WINDOW.fullmatch(text):
+        if not FAILBACK_WINDOW.fullmatch(text):
             return msg("it is not known")
         return DailyWindow.objection(text)
 
     @property
     def since(self) -> int:
-        return 2 if _WINDOW.fullmatch(self) else 1
+        return 2 if FAILBACK_WINDOW.fullmatch(self) else 1
 
 
 class DailyWindow(Field):
@@ -78,7 +78,7 @@ class DailyWindow(Field):
 
     @classmethod
     def objection(cls, text: str) -> str:
-        if not _WINDOW.fullmatch(text):
+        if not FAILBACK_WINDOW.fullmatch(text):
             return msg("it is not HH:MM-HH:MM")
         return msg("it begins and ends at the same time") if len(set(_minutes(text))) == 1 else ""
 
@@ -94,7 +94,7 @@ def _minutes(window: str) -> tuple[int, int]:
 
 def is_window_open(failback: str, minute: int) -> bool:
     """Return whether `failback` is a time window that contains this minute of the day. A window may span midnight."""
-    if not _WINDOW.fullmatch(failback):
+    if not FAILBACK_WINDOW.fullmatch(failback):
         return False
     begin, end = _minutes(failback)
     return begin <= minute < end if begin < end else not end <= minute < begin
@@ -330,13 +330,6 @@ def with_node_sites(cluster: Cluster) -> Cluster:
         for name, group in cluster.groups.items()
     }
     return replace(cluster, groups=groups)
-
-
-def uses_placement_rules(cluster: Cluster) -> bool:
-    """Return whether the configuration uses placement keys that the first release cannot read."""
-    return any(node.capacity for node in cluster.nodes.values()) or any(
-        group.rules != Rules() or _WINDOW.fullmatch(group.failback) for group in cluster.groups.values()
-    )
 
 
 def resolve_rules(groups: Mapping[str, Group]) -> dict[str, Group]:

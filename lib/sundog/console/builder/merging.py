@@ -78,7 +78,7 @@ def merge(base: Draft, mine: Draft, theirs: Draft, choices: Sequence[Conflict] =
     return Merged(files, undecided)
 
 
-def merge_drafts(base: Draft, mine: Draft, theirs: Draft) -> tuple[Draft, int]:
+def merge_drafts(base: Draft, mine: Draft, theirs: Draft) -> tuple[Draft, int]:  # only for old programs
     """Merge without choices. Return the result and the number of conflicts."""
     draft, undecided = merge(base, mine, theirs)
     return draft, len(undecided)

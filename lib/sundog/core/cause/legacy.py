@@ -188,12 +188,6 @@ def finding_of(text: str) -> Cause:
     return finding
 
 
-def start_failure_of(resource: str, text: str) -> Cause:
-    """Derive the cause from the reason of a failed start, which may begin with the name of its resource."""
-    detail = text.removeprefix(f"{resource}: ") if resource else text
-    return Cause(codes.RESOURCE_FAILED, resource=resource, detail=detail)
-
-
 def is_unverified(row: Mapping[str, object]) -> bool:
     """Is this row of the status that of a new monitor without a good result? Earlier versions have only the warning."""
     return bool(row.get("unverified")) or str(row.get("warning", "")).startswith(_UNVERIFIED)

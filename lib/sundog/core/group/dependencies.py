@@ -59,15 +59,10 @@ def find_awaited(
     group: Group, ledger: Ledger, groups: Mapping[str, Group], is_monitor_failure: bool
 ) -> Optional[AwaitedGroup]:
     """Return the dependency that best explains a failed health check of the group, or None."""
-    for awaited in _list_awaited(group, ledger, groups):
+    for awaited in list_awaited(group, ledger, groups):
         if is_monitor_failure or awaited.state is not DependencyState.IN_MAINTENANCE:
             return awaited
     return None
-
-
-def first_down(group: Group, ledger: Ledger) -> Optional[str]:
-    """Return a direct dependency that is not online, or whose owner has left the cluster, or None."""
-    return next((one.name for one in _list_awaited(group, ledger, {}) if one.state is DependencyState.DOWN), None)
 
 
 def first_failing(group: Group, ledger: Ledger, groups: Mapping[str, Group] = {}) -> Optional[str]:
@@ -76,10 +71,10 @@ def first_failing(group: Group, ledger: Ledger, groups: Mapping[str, Group] = {}
     An interruption does not count, because most starts follow that of a dependency whose first checks are still due.
     """
     uncertain = (DependencyState.INTERRUPTED, DependencyState.IN_MAINTENANCE)
-    return next((one.name for one in _list_awaited(group, ledger, groups) if one.state not in uncertain), None)
+    return next((one.name for one in list_awaited(group, ledger, groups) if one.state not in uncertain), None)
 
 
-def _list_awaited(group: Group, ledger: Ledger, groups: Mapping[str, Group]) -> list[AwaitedGroup]:
+def list_awaited(group: Group, ledger: Ledger, groups: Mapping[str, Group]) -> list[AwaitedGroup]:
     depths: dict[str, int] = {}
     pending = list(group.rules.after)
     while pending:

@@ -91,11 +91,6 @@ def plan_consented_failover(
     return (None, reason) if reason else (_begin_failover(consented, report, node), "")
 
 
-def backoff_key(group: str, host_fault: bool) -> str:
-    """Return the group's key in `LeaderView.failover_backoff`. Both are unused parts of the released interface."""
-    return f"{group}/host" if host_fault else group
-
-
 def _owner_report(view: LeaderView, group: str, entry: GroupEntry) -> Optional[GroupReport]:
     """Return the newest report on the group from the boot that owns it."""
     peer = view.peers.peers.get(entry.owner) if entry.owner is not None else None

@@ -8,8 +8,7 @@ from sundog.core.lead import fence_status, fencing
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger._features import Feature, supports
-from sundog.core.ledger._power_offs import PowerOff
-from sundog.core.ledger.fence_records import FenceRecord
+from sundog.core.ledger.fence_records import FenceRecord, PowerOff
 from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.member.membership import NEVER
 from sundog.core.messages.requests import ConfirmFence, FenceNode, RecordFenceFindings

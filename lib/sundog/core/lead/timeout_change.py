@@ -15,10 +15,10 @@ from typing import Container, Optional, Union
 
 from sundog.config import start_stop_timeouts
 from sundog.config.model import Cluster
-from sundog.core.lead._stopping_nodes import find_stopping_owners
 from sundog.core.lead.maintenance import VERSION_REFUSAL
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
+from sundog.core.lead.vote_handover import find_stopping_owners
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.timeouts import (

@@ -12,7 +12,6 @@ only the nodes' own votes can be relied on to record that stop.
 from typing import Iterable, Mapping
 
 from sundog.config.model import Group
-from sundog.core.lead._stopping_nodes import find_stopping_owners
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView
 from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED, STOPPING, Ledger
@@ -198,3 +197,9 @@ def _has_newest_ledger(view: LeaderView, node: str, ledger: Ledger) -> bool:
 
 def _join_names(nodes: Iterable[str]) -> str:
     return ", ".join(sorted(nodes))
+
+
+def find_stopping_owners(leaving: Iterable[str], ledger: Ledger) -> set[str]:
+    """Return those of the nodes in `leaving` that have groups, all of which are stopping."""
+    serving = {entry.owner for entry in ledger.groups.values() if entry.state not in (OFFLINE, STOPPING)}
+    return {node for node in leaving if node in ledger.active_owners() and node not in serving}

@@ -7,12 +7,23 @@ from dataclasses import field, replace
 from typing import Optional
 
 from sundog.core.ledger import formats
-from sundog.core.ledger._power_offs import PowerOff
 from sundog.records import dataclass
 
 MAX_STALE_HOSTS = 8
 #: In `stale_on`, this stands for every hypervisor that is not in `running_on`.
 ALL_OTHERS = "*"
+
+
+@dataclass(frozen=True)
+class PowerOff:
+    """Sundog has told a device to end this boot, and has not powered the host on yet.
+
+    Without a `device`, an operator has confirmed that the host is off, and it stays off.
+    """
+
+    boot_id: str
+    device: str = ""  # the tag of the fence device
+    at: int = 0  # seconds since the epoch
 
 
 @dataclass(frozen=True)

@@ -4,7 +4,7 @@ from dataclasses import field, replace
 from typing import Mapping
 
 from sundog.core.ledger import formats
-from sundog.core.ledger.device_tags import TAG_DIGITS, Tags, accepted_tags, current_tags
+from sundog.core.ledger.device_tags import TAG_DIGITS, Tags
 from sundog.records import dataclass
 
 
@@ -39,12 +39,3 @@ def to_identities(records: Mapping[str, PoolDevices]) -> dict[str, str]:
     )
     identities.update({f"without log {pool}": "yes" for pool, record in records.items() if record.without_log})
     return identities
-
-
-def from_identities(identities: Mapping[str, str], pool: str) -> PoolDevices:
-    """Decode the record of one pool from the result of `to_identities`. `current` is empty if the pool has no
-    record.
-    """
-    return PoolDevices(
-        current_tags(identities, pool), 0, accepted_tags(identities, pool), f"without log {pool}" in identities
-    )

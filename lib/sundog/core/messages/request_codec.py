@@ -12,8 +12,7 @@ from dataclasses import replace
 from typing import Any, Callable, Mapping, Optional
 
 from sundog.core.cause.truncation import truncate_reason
-from sundog.core.ledger._power_offs import PowerOff
-from sundog.core.ledger.fence_records import FenceRecord
+from sundog.core.ledger.fence_records import FenceRecord, PowerOff
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
 from sundog.core.messages import requests

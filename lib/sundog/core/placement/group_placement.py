@@ -190,11 +190,6 @@ def expected_standbys(group: Group, entry: GroupEntry) -> list[str]:
     return [node for node in standbys if not manual_standbys.is_manual_standby(group, entry, node)] or standbys
 
 
-def choose_retry_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
-    """Return the first of `list_retry_nodes`, or None."""
-    return next(iter(list_retry_nodes(group, nodes, ledger)), None)
-
-
 def list_retry_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) -> list[str]:
     """Return the nodes on which an unplaced group could start now, but for its failures."""
     entry = ledger.groups.get(group.name, NEW_ENTRY)

@@ -87,10 +87,6 @@ class StandbyForecast:
         return scheduler.place_groups(cluster, nodes, self._ledger.with_groups(released), {})
 
 
-def assess_standbys(group: Group, nodes: NodeConditions, ledger: Ledger) -> Plain:
-    return StandbyForecast(nodes, ledger).assess(group)
-
-
 def groups_without_standby(groups: Iterable[Group], nodes: NodeConditions, ledger: Ledger) -> dict[str, str]:
     """Return the running groups that no standby could take over now, each with the reasons."""
     forecast = StandbyForecast(nodes, ledger)

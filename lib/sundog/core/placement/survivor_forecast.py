@@ -14,7 +14,7 @@ from sundog.config.schema_shapes import closest_match
 from sundog.config.sections import heartbeat_links
 from sundog.core.ledger.ledger import ONLINE, Ledger
 from sundog.core.placement.manual_standbys import automatic_nodes
-from sundog.core.vote import _candidates, _pairs, voters
+from sundog.core.vote import quorum_devices, voter_view, voters
 from sundog.errors import ConfigProblem
 from sundog.messages import msg
 from sundog.records import dataclass
@@ -93,12 +93,12 @@ def forecast_outage(
         for node in alive
     }
     needed = voters.majority(electorate)
-    barred = (_candidates.find_barred_nodes(cluster, ledger) | present.distrusted_nodes) - {present.leader}
+    barred = (voter_view.find_barred_nodes(cluster, ledger) | present.distrusted_nodes) - {present.leader}
     passed_over = [node for node in alive if votes[node] >= needed and node in barred]
     votes = {node: count for node, count in votes.items() if node not in passed_over}
     able = [node for node, count in votes.items() if count >= needed]
     leader = present.leader if present.leader in able else max(able, key=lambda node: len(reach[node]), default=None)
-    partner = _pairs.find_partner(leader or "", cluster.nodes, ledger)
+    partner = quorum_devices.find_partner(leader or "", cluster.nodes, ledger)
     if (
         leader is not None
         and partner in alive

@@ -3,8 +3,7 @@
 from typing import Optional
 
 from sundog.config.model import Steps
-from sundog.core.recovery._pauses import Pauses
-from sundog.core.recovery.retries import LONGEST_PAUSE_S, NEVER, STABLE_S, can_retry_restart, pause_s
+from sundog.core.recovery.retries import LONGEST_PAUSE_S, NEVER, STABLE_S, Pauses, can_retry_restart, pause_s
 from sundog.core.recovery.start_speed import StartSpeed
 
 #: A failure that no restart addresses must last this long before it moves a group beyond its limit.

@@ -7,8 +7,7 @@ from typing import Optional, Sequence
 
 from sundog.core.ledger import failure_causes
 from sundog.core.ledger.ledger import GroupEntry
-from sundog.core.recovery._pauses import Pauses
-from sundog.core.recovery.retries import FIRST_PAUSE_S, LONGEST_PAUSE_S, NEVER, STABLE_S, sort_by_oldest_failure
+from sundog.core.recovery.retries import FIRST_PAUSE_S, LONGEST_PAUSE_S, NEVER, STABLE_S, Pauses, sort_by_oldest_failure
 
 _DAY_S = 86400.0
 #: A group forgets its move after this long without a reported failure. A start that hangs reports none for minutes.

@@ -33,11 +33,29 @@ NEVER = float("-inf")
 #: may still serve.
 DOWN = "down"
 IMPAIRED = "impaired"
+#: The pauses begin anew after this long without a retry.
+_FORGET_S = 300.0
 
 
 def pause_s(retries: int, longest_s: float = LONGEST_PAUSE_S) -> float:
     """Return the pause that follows this many retries."""
     return min(FIRST_PAUSE_S * 2.0 ** min(retries, 20), longest_s)
+
+
+class Pauses:
+    """The growing pauses between the retries of one resource or group."""
+
+    def __init__(self) -> None:
+        self._count = 0
+        self._began_at = NEVER
+
+    def record_retry(self, now: float) -> None:
+        self._count = self._count + 1 if now < self._began_at + _FORGET_S else 1
+        self._began_at = now
+
+    def is_due(self, now: float, failed_at: float = NEVER) -> bool:
+        """The rest after a failure lets the leader move the group first, and lets commands report the failure."""
+        return now >= max(self._began_at + pause_s(self._count), failed_at + FIRST_PAUSE_S)
 
 
 def can_retry_restart(steps: Steps) -> bool:

@@ -7,9 +7,11 @@ module means any quorum device.
 """
 
 from dataclasses import dataclass, field
-from typing import Container, Iterable, Mapping, Optional
+from typing import Collection, Container, Iterable, Mapping, Optional
 
 from sundog.config.model import Timing
+from sundog.core.ledger._features import Feature, supports
+from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.effects import WriteDisk
 from sundog.core.messages.frames import NO_BALLOT, Ballot, Block
 from sundog.core.vote import leader_time_limits, voters
@@ -176,3 +178,11 @@ class DeviceViews:
 
 def _has_advanced(before: Block, now: Block) -> bool:
     return (before.counter, before.mbal, before.bal, before.version) != (now.counter, now.mbal, now.bal, now.version)
+
+
+def find_partner(node: str, nodes: Collection[str], ledger: Ledger) -> Optional[str]:
+    """Return the other node of a pair, or of the last two members of a larger cluster, if it can read notes."""
+    pair = nodes if len(nodes) == 2 else [name for name, member in ledger.members.items() if member.joined]
+    if len(pair) != 2 or node not in pair or not supports(ledger.format, Feature.DISK_RELAY):
+        return None
+    return next(name for name in pair if name != node)

@@ -52,9 +52,6 @@ class VoterPresence:
         )
 
 
-NOTHING_KNOWN = VoterPresence()
-
-
 @dataclass(frozen=True)
 class ReconfigurationStep:
     """The ledger after the next step, unchanged if there is none.

@@ -1,5 +1,6 @@
 """This node's view of the voters and the possible candidates, derived from its configuration and its newest ledger."""
 
+from math import inf
 from typing import Iterable, Mapping
 
 from sundog._cautions import after_drain
@@ -9,7 +10,7 @@ from sundog.core.member.membership import Membership
 from sundog.core.messages.effects import Effect, JournalMessage, VoteState
 from sundog.core.messages.events import Boot, DiskReplied
 from sundog.core.messages.frames import Block
-from sundog.core.vote import _candidates, device_polling, election_staggering, leader_sites, ping_tie_breaker, voters
+from sundog.core.vote import device_polling, election_staggering, leader_sites, ping_tie_breaker, site_votes, voters
 from sundog.core.vote.paxos import PaxosWriter
 from sundog.core.vote.quorum_devices import DeviceViews
 from sundog.core.vote.voter_locator import VoterLocator
@@ -58,7 +59,7 @@ class VoterView:
             for name, device in sorted(devices.items())
             if not isinstance(device, DiskHolder) or device.is_attached_to(self.name)
         )
-        self._voting_nodes = _candidates.find_voter_names(cluster, self.ledger, self.voter_sets()).intersection(nodes)
+        self._voting_nodes = _find_voter_names(cluster, self.ledger, self.voter_sets()).intersection(nodes)
         self.remote = leader_sites.remote_nodes(cluster, self.ledger)
         self.candidate_place = election_staggering.candidate_order(nodes, self._voting_nodes, self.remote).index(
             self.name
@@ -174,3 +175,21 @@ class VoterView:
             or any(voters.can_reach_quorum(sets, others) for sets in self.list_electorates())
             or voters.can_reach_quorum((voters.configured_set(self._cluster),), others)
         )  # our ledger may be outdated
+
+
+def _find_voter_names(cluster: Cluster, ledger: Ledger, sets: Iterable[voters.VoterSet]) -> set[str]:
+    """Return the nodes and devices that have a vote in these sets or in the configuration, or are to get one."""
+    return {*voters.configured_names(cluster), *site_votes.wanted_names(cluster, ledger)}.union(*sets)
+
+
+def find_barred_nodes(cluster: Cluster, ledger: Ledger) -> set[str]:
+    """Return the nodes that never become candidates, even if no other node reaches a majority."""
+    sets = voters.active_sets(ledger, voters.configured_set(cluster))
+    voting = _find_voter_names(cluster, ledger, sets).intersection(cluster.nodes)
+    needs_node = voters.is_any_required(sets, cluster.nodes)
+    remote = leader_sites.remote_nodes(cluster, ledger)
+    return {
+        node
+        for node in remote
+        if election_staggering.stagger_fraction(node, cluster.nodes, voting, needs_node, remote) == inf
+    }

@@ -347,7 +347,7 @@ class Voting:
         self.resign(now)
         self._turn.ready_at = now + self._timing.promise_s + 2 * self._timing.beat_s
 
-    def yield_to_owner(self, now: float, owner: str) -> None:
+    def yield_to_owner(self, now: float, owner: str) -> None:  # only for old programs
         """Stop leading, and show that on the quorum devices, so that `owner` need not wait for their promise."""
         self.step_aside(now)
         self.writer.stop()

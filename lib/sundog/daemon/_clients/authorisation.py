@@ -10,7 +10,6 @@ rights of a group's administrator, but only over the parts of the group that are
 
 from typing import Any, Callable, Mapping, NamedTuple, Optional
 
-from sundog.control import _affected_groups
 from sundog.control.operation_table import BadRequest
 from sundog.control.rights import (
     Denied,
@@ -19,6 +18,8 @@ from sundog.control.rights import (
     check_bounds,
     check_group_suspension,
     check_permission,
+    classify_request,
+    list_affected_groups,
 )
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.messages import msg
@@ -113,9 +114,9 @@ def _describe_effect(name: str, fields: Mapping[str, Any], read_facts: Callable[
 
 def _list_stopped_resources(fields: Mapping[str, Any], read_facts: Callable[[], ClusterFacts]) -> tuple[str, ...]:
     """Return each resource that a request for a group would stop, as GROUP.NAME."""
-    effect = _affected_groups.classify_request(fields)
+    effect = classify_request(fields)
     if not effect:
         return ()
     groups = read_facts().groups
-    affected = _affected_groups.list_affected(fields["group"], effect, groups)
+    affected = list_affected_groups(fields["group"], effect, groups)
     return tuple(f"{name}.{resource.name}" for name in affected for resource in groups[name].resources)

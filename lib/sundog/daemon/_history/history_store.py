@@ -11,7 +11,7 @@ import json
 import os
 import threading
 from itertools import chain, islice
-from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, Callable, Iterable, Iterator, Mapping, Optional, Sequence
 
 from sundog.atomic_files import rename
 from sundog.daemon._history.history_checkpoints import RecentCheckpoint, SealedCheckpoint
@@ -21,7 +21,7 @@ from sundog.errors import SundogError
 from sundog.incident import _history_gaps, history_files, history_merge
 from sundog.incident.checkpoint import decode_checkpoint, encode_checkpoint
 from sundog.incident.entry_messages import encode_entry
-from sundog.incident.history_merge import Entry, Order
+from sundog.incident.history_merge import Entry
 from sundog.incident.recent_history import make_bookmark, parse_records, read_local_lines
 from sundog.messages import msg, strerror
 
@@ -29,16 +29,6 @@ from sundog.messages import msg, strerror
 PAGE_BYTES = 256 << 10
 #: Its pages have the lines of the sealed checkpoint. It is not among the digests, which earlier releases compare.
 TOTALS_BUCKET = "totals"
-
-
-class HistoryItem(NamedTuple):
-    """Kept for programs of 0.3.0."""
-
-    position: Order
-    rank: Order
-    bucket: str
-    digest: int
-    line: str
 
 
 class HistoryStore:

@@ -1,7 +1,7 @@
 """Logs the outages that have just ended. To keep that fast, incident/outage_record.py gets only their records."""
 
 from collections import defaultdict, deque
-from typing import Callable, NamedTuple, Optional
+from typing import Callable, Optional
 
 from sundog.incident import entry_fields, history_merge
 from sundog.incident.cluster_clock import ClusterClock
@@ -28,11 +28,6 @@ _GROUPS_PER_CALL = 10
 def select_recent(stored: list[Entry]) -> list[Entry]:
     """Return the stored records that a new coordinator must follow."""
     return list(history_merge.merge_records(stored))
-
-
-class OwnerQueries(NamedTuple):  # unused; a released name
-    has_heard: Callable[[str], bool] = lambda node: True
-    is_verifying: Callable[[str, str], bool] = lambda group, node: False
 
 
 class RecentOutages:
@@ -66,8 +61,8 @@ class RecentOutages:
         """Return when the group's ledger entry last changed or its owner reported, in seconds since 1970."""
         return max((parse_timestamp(one["time"]) for one in self._of_groups.get(group, ())), default=None)
 
-    def failed_checks(self) -> dict[str, frozenset[str]]:
-        """Return by group the checks that must pass to end an unplanned outage. Kept for programs of 0.3.0."""
+    def failed_checks(self) -> dict[str, frozenset[str]]:  # only for old programs
+        """Return by group the checks that must pass to end an unplanned outage."""
         outages = filter(None, map(self.find_open, self._of_groups))
         return {one.group: one.failed_checks for one in outages if one.failed_checks and not one.is_planned}
 

@@ -121,7 +121,7 @@ class HistoryFeed:
             fields["down_s"] = round(now - began_at if owner == self._daemon.name else down_s, 3)
         return fields
 
-    def record_silent_owners(self) -> None:
+    def record_silent_owners(self) -> None:  # only for old programs
         """Does nothing. The node that takes a group from its owner dates that loss."""
 
     def check_leader(self, now: float) -> None:

@@ -112,7 +112,7 @@ async def check_local_node(daemon: NodeCheckContext, source: str, files: Mapping
     active = daemon.execution.active()
     groups = _groups_new_to_node(old, new, daemon.name)
     try:
-        found = await _run_checks(daemon, new, _plan_checks(daemon, new, groups))
+        found = await run_checks(daemon, new, _plan_checks(daemon, new, groups))
         copies = await limit_check_time(daemon.name, list_second_copies(daemon, new))
     except SundogError as error:
         return _unchecked_result(str(error))
@@ -170,7 +170,7 @@ def _read_findings(result: NodeCheckResult, group: Group) -> list[Finding]:
     return [readiness.read_sentence(text, resources=names) for text in lacks.get(group.name, ())]
 
 
-async def _run_checks(
+async def run_checks(
     daemon: NodeCheckContext, cluster: Cluster, checks: Sequence[GroupCheck]
 ) -> dict[str, list[Finding]]:
     def add_identities(check: GroupCheck) -> GroupCheck:
@@ -180,12 +180,6 @@ async def _run_checks(
     checks = list(map(add_identities, checks))
     run = partial(daemon.execution.host.check_readiness, cluster, daemon.name, checks)
     return dict(await limit_check_time(daemon.name, in_thread(daemon.loop, run)))
-
-
-async def dry_start(daemon: NodeCheckContext, cluster: Cluster, groups: list[Group]) -> dict[str, list[str]]:
-    """Return the findings of the groups as sentences. This is a released name, which Sundog no longer uses."""
-    found = await _run_checks(daemon, cluster, [GroupCheck(group) for group in groups])
-    return {name: list(map(str, findings)) for name, findings in found.items()}
 
 
 async def limit_check_time(

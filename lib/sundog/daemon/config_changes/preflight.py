@@ -7,7 +7,7 @@ here is checked for its next start.
 
 import asyncio
 from datetime import datetime, timedelta
-from typing import Any, Optional, Protocol, Sequence
+from typing import Any, Collection, Optional, Protocol, Sequence
 
 from sundog import runtime
 from sundog.core.group import readiness
@@ -35,6 +35,8 @@ TARGET_TIMEOUT_S = 150.0
 #: accepts recent results, waits less than a preflight.
 _OWNER_TIMEOUT_S = 15.0
 _OWNER_PREVIEW_TIMEOUT_S = 5.0
+#: Together with the check of the target and the search for blocking processes, this must fit into a client's timeout.
+_PREVIEW_TIMEOUT_S = 7.0
 
 ResultRow = dict[str, Any]
 
@@ -198,3 +200,31 @@ def log_results(daemon: PreflightContext, rows: Sequence[ResultRow]) -> None:
                 standing_by=standing_by,
             ),
         )
+
+
+async def add_preview_warnings(
+    daemon: PreflightContext, previews: Sequence[dict[str, Any]], unchecked: Collection[str]
+) -> None:
+    """Add to each preview what its owner has found for the next start, and what its target lacks for the group."""
+    if not supports(daemon.node.ledger.format, Feature.OWNER_CHECKS):
+        return
+    changes = [one for first in previews for one in (first, *first["others"]) if one["stops"] and not one["refusal"]]
+    asked: dict[str, list[str]] = {}
+    for one in changes:
+        for node in (one["from"], one["to"]):
+            if node is not None and node not in unchecked:
+                asked.setdefault(node, []).append(one["group"])
+    checks = (
+        check_node(daemon, node, names, _PREVIEW_TIMEOUT_S, tests_fencing=False, reuses_recent=True)
+        for node, names in asked.items()
+    )
+    found = dict(zip(asked, await asyncio.gather(*checks)))
+    for one in changes:
+        of_target = found.get(one["to"], {}).get(one["group"], ())
+        lacking = [
+            finding for finding in of_target if finding.is_resource_warning or finding.code == "network-unusable"
+        ]
+        one["warnings"] = [
+            *map(str, found.get(one["from"], {}).get(one["group"], ())),
+            *(msg("{node}: {text}", node=one["to"], text=str(finding)) for finding in lacking),
+        ]

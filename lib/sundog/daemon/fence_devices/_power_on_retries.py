@@ -15,7 +15,7 @@ from sundog import runtime
 from sundog.config.model import Cluster, FenceLevel
 from sundog.config.sections.fencing import cuts_power, level_label, must_reach
 from sundog.core.ledger._features import Feature, supports
-from sundog.core.ledger._power_offs import PowerOff
+from sundog.core.ledger.fence_records import PowerOff
 from sundog.core.ledger.maintenance import find_drain
 from sundog.daemon.fence_devices.access import DeviceAccess
 from sundog.daemon.fence_devices.device_tests import WATCH_INTERVAL_S, Log

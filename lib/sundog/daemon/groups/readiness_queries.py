@@ -28,8 +28,7 @@ class ReadinessQueries:
     def tidy_standby(self, groups: Sequence[Group], known: Identities) -> None:
         """Clean up after groups that do not run here, and prepare their starts."""
 
-    # ---- released names, which Sundog itself no longer uses
-
+    # only for old programs
     def find_unready_groups(
         self, cluster: Cluster, node: str, active: tuple[str, ...], known: Mapping[str, Mapping[str, str]] = {}
     ) -> dict[str, str]:
@@ -38,24 +37,29 @@ class ReadinessQueries:
         checks = [GroupCheck(group, known=known.get(group.name, {})) for group in groups]
         return describe_obstacles(self.check_readiness(cluster, node, checks))
 
+    # only for old programs
     def find_groups_without_network(self, cluster: Cluster, node: str, active: tuple[str, ...]) -> dict[str, str]:
         checks = [GroupCheck(group).of_network() for group in list_standby_groups(cluster, node, active)]
         return describe_obstacles(self.check_readiness(cluster, node, checks, reads_disks=False))
 
+    # only for old programs
     def find_failing_groups(
         self, cluster: Cluster, asked: Mapping[str, Sequence[Resource]], known: Identities
     ) -> set[str]:
         checks = [GroupCheck(cluster.groups[name], preflight.AFTER_FAILURE, known[name], asked[name]) for name in asked]
         return set(describe_obstacles(self.check_readiness(cluster, "", checks)))
 
+    # only for old programs
     def dry_start(
         self, cluster: Cluster, node: str, groups: Sequence[Group], known: Identities
     ) -> dict[str, list[str]]:
         found = self.check_readiness(cluster, node, [GroupCheck(one, known=known.get(one.name, {})) for one in groups])
         return {name: list(map(str, findings)) for name, findings in found.items()}
 
+    # only for old programs
     def find_standby_warnings(self, group: Group, known: Mapping[str, str]) -> dict[str, list[Problem]]:
         return preflight.find_standby_warnings(Host(), group, known)
 
+    # only for old programs
     def precheck(self, plans: Sequence[PlannedResource], files: Mapping[str, str]) -> list[PrecheckProblem]:
         return config_change_checks.check_planned_resources(Host(), plans, files)

@@ -140,8 +140,8 @@ class GroupStateMachine(PartialGroup):
         return self._resting_phase if self._operation is None else self._operation.phase
 
     @phase.setter
-    def phase(self, phase: str) -> None:
-        """Drop the operation. Only programs for earlier releases assign a phase."""
+    def phase(self, phase: str) -> None:  # only for old programs
+        """Drop the operation."""
         self._rest(phase)
 
     @property

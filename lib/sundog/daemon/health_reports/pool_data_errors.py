@@ -46,7 +46,7 @@ class DataErrorMonitor:
                 self._damaged = {}
                 continue
             with contextlib.suppress(SundogError, OSError, MemoryError):
-                find = partial(_examine_pools, run, self._local_replicas(), self._damaged)
+                find = partial(examine_pools, run, self._local_replicas(), self._damaged)
                 self._damaged, self._degraded = await in_thread(asyncio.get_running_loop(), find)
 
     def _groups_by_pool(self) -> dict[str, str]:
@@ -85,12 +85,7 @@ class DataErrorMonitor:
                 )
 
 
-def find_damage(run: Run, replicas: Mapping[str, str]) -> dict[str, DamagedStandbys]:
-    """Return each pool with data errors. `replicas` has the dataset of each group. Raises CommandFailed."""
-    return _examine_pools(run, replicas, {})[0]
-
-
-def _examine_pools(
+def examine_pools(
     run: Run, replicas: Mapping[str, str], last: Mapping[str, DamagedStandbys]
 ) -> tuple[dict[str, DamagedStandbys], set[str]]:
     """Return the result of `find_damage`, and the pools with a disk that does not work."""

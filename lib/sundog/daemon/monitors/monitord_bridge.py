@@ -638,7 +638,7 @@ class HealthTracker:
         failed = (one.name for one in self.list_evidence(group) if one.failure and not one.is_ignored)
         return max((self._results.failing_for_s(self._online[group], name) for name in failed), default=0.0)
 
-    def date_failure(self, group: str, failure: Cause) -> tuple[float, bool]:
+    def date_failure(self, group: str, failure: Cause) -> tuple[float, bool]:  # only for old programs
         """Return how many seconds ago a check's failure began, and whether it may have begun unseen before that."""
         return self.find_failing_s(group), self.has_failed_unwatched(group, failure.resource)
 

@@ -18,8 +18,8 @@ class OnlineRun(NamedTuple):
     since: float
     restart_runs: Mapping[str, int] = {}  # by resource or monitor: the run number of its last restart by SMF
     reset_at: Mapping[str, float] = {}  # by resource or monitor: when its check was last added, changed or restarted
-    previous_run: int = 0  # unused; a released field
-    continued: frozenset[str] = frozenset()  # unused; a released field
+    previous_run: int = 0  # only for old programs
+    continued: frozenset[str] = frozenset()  # only for old programs
     paused: frozenset[str] = frozenset()  # the resources and monitors whose checks await a start
 
     def with_reset_checks(self, names: Iterable[str], now: float) -> "OnlineRun":
@@ -28,16 +28,6 @@ class OnlineRun(NamedTuple):
     def waiting_since(self, name: str) -> float:
         """Return the time from which a check without a result has been waiting for its first one."""
         return self.reset_at.get(name, self.since)
-
-
-class RetriedRun(NamedTuple):
-    """A released name. A restart no longer ends a run; see `OnlineRun.paused`."""
-
-    ended: OnlineRun
-    checks: frozenset[str]
-
-    def continue_in(self, online: OnlineRun) -> OnlineRun:
-        return online._replace(previous_run=self.ended.run, continued=self.checks)
 
 
 def check_names(group: Group) -> set[str]:

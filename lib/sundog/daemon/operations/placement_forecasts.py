@@ -12,7 +12,7 @@ from sundog.core.placement import survivor_forecast, what_if
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.vote import voters
 from sundog.daemon.config_changes import group_request_preview, target_checks
-from sundog.daemon.config_changes._preview_warnings import add_warnings
+from sundog.daemon.config_changes.preflight import add_preview_warnings
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status import drain_progress, forecast_inputs
 from sundog.errors import SundogError
@@ -54,7 +54,7 @@ async def preview_drain(call: ClientCall, node: str) -> Answer:
         unchecked = await target_checks.check_before_drain(call.daemon, node)
     previews = await group_request_preview.preview_drain(call.daemon, node, await _query_node_readiness(call))
     target_checks.note_unchecked(previews, unchecked)
-    await add_warnings(call.daemon, previews, unchecked)
+    await add_preview_warnings(call.daemon, previews, unchecked)
     return {"ok": True, "previews": previews}
 
 

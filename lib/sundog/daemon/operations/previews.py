@@ -18,8 +18,8 @@ from sundog.daemon.config_changes import (
     preflight,
     target_checks,
 )
-from sundog.daemon.config_changes._preview_warnings import add_warnings
 from sundog.daemon.config_changes.impact import owner
+from sundog.daemon.config_changes.preflight import add_preview_warnings
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.daemon.status.forecast_inputs import apply_obstacles, query_placement
@@ -34,7 +34,7 @@ async def preview_request(call: ClientCall, group: str, request: str, node: str)
     unchecked = await target_checks.check_before_request(call.daemon, request, group, node)
     result = await group_request_preview.preview_request(call.daemon, _require_group(call, group), request, node)
     target_checks.note_unchecked([result], unchecked)
-    await add_warnings(call.daemon, [result], unchecked)
+    await add_preview_warnings(call.daemon, [result], unchecked)
     rights = call.caller.rights
     others = [other for other in result["others"] if rights.read or other["group"] in rights.groups]
     return {"ok": True, "preview": {**result, "others": others}}

@@ -40,7 +40,7 @@ class QuorumDeviceRegistry:
                 msg("remove {path}: it is recreated from the configuration", path=path),
             ) from None
 
-    def with_retired(self, cluster: Cluster) -> Cluster:
+    def with_retired(self, cluster: Cluster) -> Cluster:  # only for old programs
         """Return the configuration that this node starts with, with the devices of earlier configurations
         as `retired`.
         """

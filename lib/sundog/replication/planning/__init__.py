@@ -25,6 +25,6 @@ On any host:
     takeover.plan_takeover(view, token, may_adopt=False)  makes the copy the source; the caller mounts afterwards
     takeover.plan_new_timeline(view, token)               goes on after a rollback of a source that is in use
     restore.plan_restore(view, token, kept_guid, timeline)   a takeover of kept data
-    removal.plan_discard(view, name), removal.plan_release(view)
+    removal.plan_discard(view, name), removal.plan_retirement(view), removal.plan_forgetting(view)
     copies.describe_copy(view) -> CopySummary, copies.compare_rounds(first, second) -> RoundOrder
 """

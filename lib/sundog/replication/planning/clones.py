@@ -17,10 +17,10 @@ from sundog.replication.model import (
     Rename,
     SetProperties,
 )
-from sundog.replication.planning._staged_clones import is_in_place_of, is_unpromoted
 from sundog.replication.planning.inventory import PoolInventory, SnapshotPlace
 from sundog.replication.planning.names import (
     SCRATCH_PROPERTY,
+    STAGED_TREE_MARK,
     displaced_snapshot_name,
     leaf_of,
     parent_of,
@@ -56,7 +56,7 @@ def branch_off(
             continue
         used.add(place.dataset.name)
         name = f"{parent}/{leaf_of(relative)}"
-        if not is_in_place_of(name, place.name) or name in inventory.datasets:
+        if not _is_in_place_of(name, place.name) or name in inventory.datasets:
             name = staging_name(parent, place.snapshot.guid, inventory.datasets)
         names[relative] = name
         steps += clone_and_promote(inventory, place, name)
@@ -146,3 +146,19 @@ def can_branch_below(inventory: PoolInventory, dataset: Dataset, parent: Optiona
     if dataset.encryption_root in (None, dataset.name):
         return True
     return parent is not None and parent.encryption_root == dataset.encryption_root
+
+
+def _is_in_place_of(name: str, origin: str) -> bool:
+    """Tell whether `name` is below the top of a staged tree, by a path with which the dataset of `origin` ends."""
+    path = name.partition(STAGED_TREE_MARK)[2].partition("/")[2]
+    return bool(path) and origin.partition("@")[0].endswith(f"/{path}")
+
+
+def is_unpromoted(dataset: Dataset) -> bool:
+    """Tell whether a crash has left this clone of Sundog's under its final name, before its promotion.
+
+    That clone inherits `readonly` from the store. `written` proves nothing: it counts a new clone's intent log.
+    """
+    if dataset.snapshots or dataset.is_mounted or "readonly" in dataset.properties:
+        return False
+    return _is_in_place_of(dataset.name, dataset.origin or "")

@@ -18,8 +18,7 @@ from sundog.replication.model import (
     Snapshot,
     UnmountDataset,
 )
-from sundog.replication.planning._staged_clones import is_unpromoted
-from sundog.replication.planning.clones import promote_clones
+from sundog.replication.planning.clones import is_unpromoted, promote_clones
 from sundog.replication.planning.inventory import PoolInventory
 from sundog.replication.planning.kept_layout import is_competing, save_layout
 from sundog.replication.planning.names import (

@@ -57,19 +57,6 @@ def plan_discard(view: PoolView, name: str, rebuild_command: str = "sundog repli
     return Plan(tuple(steps), is_last=steps[-1] == DestroyDataset(top))
 
 
-def plan_release(view: PoolView) -> Plan:
-    """Return the next stage of removing Sundog's holds, snapshots and record. No data is destroyed.
-
-    A standby is left read-only, at its last complete round. The store stays if it has any dataset.
-    """
-    plan = plan_retirement(view)
-    if not plan.is_last:
-        return plan
-    if read_record(view) is None:
-        return plan_forgetting(view)
-    return Plan((*plan.steps, ClearProperty(view.store.root, HEAD_PROPERTY)))
-
-
 def plan_retirement(view: PoolView) -> Plan:
     """Return the next stage of handing a copy to the operator. Its snapshots and record stay, without holds."""
     inventory = PoolInventory(view)

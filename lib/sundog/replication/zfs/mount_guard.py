@@ -57,11 +57,6 @@ def read_mount_states(top: str) -> list[MountState]:
     return [MountState(*row) for row in query_zfs("list", top, *query)]
 
 
-def read_dependents(top: str) -> list[MountState]:
-    """Return what a rename of `top` affects: the file systems from there down, and their clones anywhere."""
-    return RenameSeries().find_dependents(top)
-
-
 class RenameSeries:
     """One listing of a pool, for renames that follow each other with no other change in between.
 

@@ -41,11 +41,9 @@ _SOLARIS_COMPUTED = frozenset(
     | {f"share.{name}" for name in ("auto", "fs", "name", "path", "point", "protocols", "state")}
 )
 _TEMPORARY = "temporary"
-_SOURCES = ("local", "received", _TEMPORARY)
+PROPERTY_SOURCES = ("local", "received", _TEMPORARY)
 _ATTEMPTS = 3
 
-#: A dataset's name, and that of one of its properties.
-PropertyKey = tuple[str, str]
 #: Values by dataset and property.
 _Settings = dict[str, dict[str, str]]
 
@@ -157,7 +155,7 @@ class TreeReader:
     def _read_properties(self, root: str, names: Sequence[str]) -> tuple[_Settings, _Settings]:
         """Return the properties that are set on each dataset, and those that a mount option overrides."""
         # Without -e, Solaris prints the one line "share.* ..." for all settings of shares.
-        query = ("get", "-Hpe" if self._dialect.is_solaris else "-Hp", "-s", ",".join(_SOURCES), "-o")
+        query = ("get", "-Hpe" if self._dialect.is_solaris else "-Hp", "-s", ",".join(PROPERTY_SOURCES), "-o")
         rows = query_zfs("read", root, *query, "name,property,source,value", "all", *names)
         properties: _Settings = defaultdict(dict)
         temporary: _Settings = defaultdict(dict)
@@ -195,21 +193,6 @@ def _list_lasting_names(states: dict[str, dict[str, str]]) -> set[str]:
 
 def _exceeds(size: str, limit: str) -> bool:
     return size.isdecimal() and limit.isdecimal() and int(size) > int(limit)
-
-
-def parse_properties(output: str, names: Sequence[str]) -> list[tuple[PropertyKey, str]]:
-    """Parse lines of name, property, source and value. Any other line continues the value above.
-
-    Only programs written for earlier releases call this. A value can forge a line.
-    """
-    records: list[tuple[PropertyKey, str]] = []
-    for line in output.split("\n")[:-1]:
-        fields = line.split("\t", 3)
-        if len(fields) == 4 and fields[0] in names and fields[2] in _SOURCES:
-            records.append(((fields[0], fields[1]), fields[3]))
-        elif records:
-            records[-1] = records[-1][0], f"{records[-1][1]}\n{line}"
-    return records
 
 
 def _keep_length(value: str) -> str:

@@ -1,6 +1,6 @@
 """Selects the readiness hooks for a new or changed resource, and keeps the released forms of their results."""
 
-from typing import Iterable, Mapping, NamedTuple, Sequence
+from typing import Mapping, NamedTuple, Sequence
 
 from sundog.config.model import Group, Resource
 from sundog.core.group import readiness
@@ -34,10 +34,7 @@ def describe_adoption(group: str, text: str) -> str:
     )
 
 
-# ---- released names, which Sundog itself no longer uses
-
-
-class PrecheckProblem(NamedTuple):
+class PrecheckProblem(NamedTuple):  # only for old programs
     group: str
     text: str
     is_conflict: bool
@@ -46,6 +43,7 @@ class PrecheckProblem(NamedTuple):
     is_missing_data: bool = False
 
 
+# only for old programs
 def check_planned_resources(
     host: Host, plans: Sequence[PlannedResource], files: Mapping[str, str]
 ) -> list[PrecheckProblem]:
@@ -58,13 +56,3 @@ def check_planned_resources(
         for plan in plans
         for one in run_check(host, GroupCheck(plan.group, plan.select_hooks(), only=[plan.resource]), files)
     ]
-
-
-def note_legacy_adoptions(findings: Iterable[PrecheckProblem], warnings: list[str]) -> list[str]:
-    notes = {
-        warning: describe_adoption(one.group, one.text)
-        for one in findings
-        for warning in warnings
-        if one.is_adoptable and warning.startswith(f"group {one.group}: ") and f"; {one.stop_command};" in f"{warning};"
-    }
-    return [notes.get(warning, warning) for warning in warnings]

@@ -289,21 +289,9 @@ def tidy_standby(host: Host, groups: Sequence[Group], known: Mapping[str, Mappin
                 log(f"sundog: cannot clean up after {group.name}.{config.name} on this host: {error}")
 
 
-# ---- released names, which Sundog itself no longer uses
-
-
-def run_preflight(
-    host: Host, group: Group, known: Mapping[str, str] = {}, only: Optional[Sequence[Resource]] = None
-) -> list[tuple[str, str]]:
-    return [(one.resource, one.advice) for one in run_check(host, GroupCheck(group, ("preflight",), known, only))]
-
-
+# only for old programs
 def find_standby_warnings(host: Host, group: Group, known: Mapping[str, str]) -> dict[str, list[Problem]]:
     warnings: dict[str, list[Problem]] = {}
     for one in run_check(host, GroupCheck(group, ADVISORY, known)):
         warnings.setdefault(one.resource, []).append(Problem(one.text, one.remedy))
     return warnings
-
-
-def has_link_down(host: Host, resources: Sequence[Resource]) -> bool:
-    return any(run_hook(host, one, "links_down") for one in resources)

@@ -47,23 +47,10 @@ class InstanceDefinition(NamedTuple):
     lines: list[str]
 
 
-def cluster_batch(cluster: Cluster, existing: AbstractSet[str], previous: Mapping[str, Group] = {}) -> str:
-    """Return the batch that makes the instances match `cluster`. `existing` are Sundog's current FMRIs.
-
-    Obsolete instances are deleted last, and svccfg refuses to delete one that is running. `previous` has the groups
-    from which the existing instances were generated, so that unchanged properties can be omitted.
-    """
-    groups = cluster.groups.values()
-    wanted = {fmri for group in groups for fmri in group_fmris(group)}
-    return "".join(
-        group_batch(group, RepositoryState(existing), previous.get(group.name)) for group in groups
-    ) + deletion_batch(existing - wanted)
-
-
 def group_batch(
     group: Group, present: RepositoryState, previous: Optional[Group] = None, separator: str = fmris.COMMA
 ) -> str:
-    """Return the part of `cluster_batch` for one group."""
+    """Return the batch that makes the instances of one group match its configuration."""
     before = instance_definitions(previous, separator) if previous is not None else {}
     lines: list[str] = []
     for fmri, wanted in instance_definitions(group, separator).items():

@@ -3,7 +3,8 @@
 import asyncio
 from types import SimpleNamespace
 
-from sundog.daemon.health_reports.pool_data_errors import CHECK_INTERVAL_S, DataErrorMonitor, find_damage
+from sundog._compat.coordinator import find_damage
+from sundog.daemon.health_reports.pool_data_errors import CHECK_INTERVAL_S, DataErrorMonitor
 from unit.scripted import host
 from virtual.process import run_in_virtual_time
 

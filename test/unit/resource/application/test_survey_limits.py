@@ -4,6 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from sundog._compat.applications import survey_if_due
 from sundog.resource.parts.application.facts import PathRole, ServerFacts, ServerPath
 from sundog.resource.parts.application.shell import ServerShell
 from sundog.resource.parts.application.survey import findings, schedule
@@ -49,7 +50,7 @@ def survey(data, zone="", is_slow=False):
     here.check_interval_s = 5.0
     here.surroundings = {"has_standbys": True, "storage": ["tank/shop"], "may_record": True}
     server = ScriptedServer(ServerShell(here, zone), SimpleNamespace(data=data, is_slow=is_slow))
-    return schedule.survey_if_due(here, server, None, 7, 15.0), schedule.latest_record(server)
+    return survey_if_due(here, server, None, 7, 15.0), schedule.latest_record(server)
 
 
 @pytest.mark.parametrize("data", ["/shop/pg", "/export/pg"])

@@ -7,6 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from sundog._compat.smf import cluster_batch
 from sundog.cli import secret
 from sundog.config.diff import diff, resources_to_stop
 from sundog.config.smf_values import MAX_VALUE_BYTES, split_long_list
@@ -16,7 +17,7 @@ from sundog.daemon.operations.secrets import set_secret
 from sundog.errors import ConfigProblem
 from sundog.method_args import build_params, parse_args
 from sundog.resource import iscsi_target, parameters
-from sundog.resource.parts.smf_instances import cluster_batch, method_line
+from sundog.resource.parts.smf_instances import method_line
 from sundog.secret.credential_files import check_value
 from unit.config.test_smf_values import parse
 from unit.resource.iscsi.comstar_host import ANN, IQN

@@ -225,8 +225,9 @@ class MonitorConverter:
             monitor_recovery.convert_recovery(job._replace(path=path), group, cycle_s)
         self.checks += [ImportedCheck(job._replace(path=path), group, polling) for path, group in zip(paths, groups)]
 
+    # only for old programs
     def convert_timing(self, job: MonitorJob, interval_s: int, timeout_s: int, retries: int) -> int:
-        """Convert only a monitor's timing, for callers of 0.2.0. Return the longest time to find a failure."""
+        """Convert only a monitor's timing. Return the longest time to find a failure."""
         polling = monitor_timing.read_polling(job, interval_s, timeout_s, retries)
         return monitor_timing.convert_polling(job, polling) + monitor_timing.convert_start_wait(job, polling)
 

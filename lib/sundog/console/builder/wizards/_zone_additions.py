@@ -8,10 +8,9 @@ from copy import deepcopy
 from itertools import count
 from typing import Any, Iterable, Mapping, Sequence
 
-from sundog.config._yaml_keyword import FALSE
 from sundog.config.model import Group
 from sundog.config.sections._monitor_targets import MonitorTargets
-from sundog.config.yaml_editor import Change
+from sundog.config.yaml_editor import Change, Keyword
 from sundog.console.builder.wizards import _zone_names, zone_checks, zone_storage
 from sundog.console.builder.wizards.findings import Findings
 from sundog.console.builder.wizards.offers import Offers, ZoneOffer
@@ -51,7 +50,7 @@ class ZoneAdditions:
         is_shared = len(earlier) + len(zones) > 1
         # Where several zones share a group already, the operator has decided which of them are critical.
         if is_shared and len(earlier) == 1 and "critical" not in self._resources[earlier[0]]:
-            self._resources[earlier[0]]["critical"] = FALSE
+            self._resources[earlier[0]]["critical"] = Keyword("false")
             if not is_new_group:
                 self._findings.warn("zone", "no-longer-critical", zone=self._resources[earlier[0]]["zone"])
         for zone in zones:
@@ -64,7 +63,7 @@ class ZoneAdditions:
             if needs := self._add_storage(zone):
                 keys["needs"] = needs
             if is_shared:
-                keys["critical"] = FALSE
+                keys["critical"] = Keyword("false")
             self._resources[_zone_names.name_resource(zone.name, self._list_names())] = keys
 
     def add_address_checks(self, zone: ZoneOffer, checks: AddressChecks) -> None:

@@ -5,7 +5,6 @@ from pathlib import PurePosixPath
 from typing import Iterator, Mapping, NamedTuple, Sequence
 
 from sundog.config.fields import ROOT_POOL
-from sundog.console.builder.wizards import _zone_moves
 from sundog.control.replies.inventory import HostPool, HostZone
 from sundog.resource.parts._zone import zone_file
 from sundog.solaris.storage.dataset_trees import is_in_tree
@@ -81,8 +80,3 @@ def list_unchecked_devices(config: str) -> list[str]:
 
 def has_own_pools(config: str) -> bool:
     return any(kind in _OWN_POOL_RESOURCES for kind, _ in zone_file.zone_resources(config))
-
-
-def list_move_commands(zone: str, brand: str, dataset: str, config: str = "") -> list[str]:
-    """Return the commands that move a running zone to POOL. `dataset` is the one mounted at its zonepath, if any."""
-    return _zone_moves.list_commands(zone, brand, dataset, config, ())

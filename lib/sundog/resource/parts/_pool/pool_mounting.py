@@ -40,7 +40,7 @@ def mount_and_share(run: Run, pool: str, replicas: Sequence[str] = ()) -> None:
         log(f"sundog: {describe_tree(pool)} is mounted, but not all of its file systems are shared: {text}")
 
 
-def mount_missing(run: Run, pool: str, replicas: Sequence[str] = ()) -> list[str]:
+def mount_missing(run: Run, pool: str, replicas: Sequence[str] = ()) -> list[str]:  # only for old programs
     """Mount the file systems that the import should have mounted. Return the sorted names of all that are mounted.
 
     Raises MountpointNotEmpty, CommandFailed.

@@ -8,7 +8,6 @@ import posixpath
 import re
 from typing import Iterable, Iterator, Sequence
 
-from sundog.resource.parts.application._nginx_syntax import NGINX_TOKEN
 from sundog.resource.parts.application._path_access import (
     BATCH_SIZE,
     MAX_PATH_LENGTH,
@@ -60,6 +59,11 @@ _READ_BYTES = Files.MAX_BYTES // 2
 #: A configuration beyond these limits counts as one that anyone can change. A path costs its length for each name.
 MAX_DEPTH = 16
 MAX_COST = 2_000_000
+#: A word of a configuration of nginx. Each repetition of a group costs memory, so their number is limited.
+NGINX_TOKEN = re.compile(
+    r"""#.*|"[^"\\]*(?:\\.[^"\\]*){0,1000}"|'[^'\\]*(?:\\.[^'\\]*){0,1000}'|[;{}]|"""
+    r"(?:\$\{\w+\}|[^\s;{}]){1,4096}"
+)
 
 
 def search_programs(server: Application) -> list[str]:

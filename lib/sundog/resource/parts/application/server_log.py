@@ -4,7 +4,7 @@ import re
 from typing import Mapping
 
 from sundog.errors import SundogError
-from sundog.messages import join, msg
+from sundog.messages import msg
 from sundog.resource.parts.application.server import Application, ServerSetup
 from sundog.system._known_secrets import remove_known
 from sundog.system._whole_lines import keep_end
@@ -66,11 +66,6 @@ def read_since(server: Application, setup: ServerSetup, before: Mapping[str, int
         text += read_end(path, min(size - start, READ_BYTES + 1))
         texts.append(keep_end(text.encode(), READ_BYTES))
     return "\n".join(filter(None, texts))
-
-
-def explain_failure(server: Application, problem: str, output: str, log: str = "") -> ServerStartFailed:
-    """Like `explain_from_output`, for a `problem` that continues the server's title."""
-    return explain_from_output(server, join(" ", (server.title, problem)), output, log)
 
 
 def explain_from_output(server: Application, failure: str, output: str, log: str = "") -> ServerStartFailed:

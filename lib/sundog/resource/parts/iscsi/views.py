@@ -78,20 +78,3 @@ def add_view(host: Host, unit: str, view: ViewEntry) -> None:
 
 def remove_view(host: Host, unit: str, entry: str) -> None:
     run_change(host.run, STMFADM, "remove-view", "-l", unit, entry)
-
-
-# ---- released names, which Sundog itself no longer uses
-
-
-def remove_stale_views(host: Host, params: Params, own_units: Sequence[str]) -> None:
-    others = [unit.guid for unit in comstar.read_units(host.run) if unit.guid not in own_units]
-    for unit, entries in list_views_of_units(host, others).items():
-        for entry in (entry for entry, view in entries.items() if view.targets == params.target):
-            remove_view(host, unit, entry)
-
-
-def create_views(host: Host, params: Params, unit: str, number: int) -> None:
-    for entry in list_views(host, unit):
-        remove_view(host, unit, entry)
-    for view in sorted(wanted_views(params, number)):
-        add_view(host, unit, view)

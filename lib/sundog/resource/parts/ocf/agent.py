@@ -11,7 +11,6 @@ from sundog import platforms
 from sundog.config.ocf_fields import OCF_ROOT
 from sundog.messages import msg, msg_in
 from sundog.resource.parts.application._path_access import DEFINE_CREATE_LOG
-from sundog.resource.parts.ocf._flooded_result import FloodedResult
 from sundog.resource.parts.ocf.exit_codes import ActionResult, OcfCode
 from sundog.system._known_secrets import quote_safely
 from sundog.system._secret_scope import secrets_of
@@ -27,7 +26,6 @@ LOG_DIRECTORY = "/var/log"
 PATH = "/usr/gnu/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/ooce/bin:/opt/local/sbin:/opt/local/bin:/usr/local/bin"
 EXIT_REASON_PREFIX = "ocf-exit-reason:"
 MAX_REASON_LENGTH = 200
-MAX_OUTPUT_BYTES = Report.MAX_BYTES
 _LOG_HEADER = "sundog: action"
 _ERROR_MESSAGE = re.compile(r"(?:ERROR|CRIT): *(\S.*)")
 _STANDARD_PATH = re.compile(r"(.+)/resource\.d/([^/]+)/[^/]+")
@@ -42,6 +40,14 @@ _REQUIRE_AGENT = (
     f'require() {{ [ -f "$1" ] && [ -x "$1" ] || {{ echo "{EXIT_REASON_PREFIX}there is no executable $1" >&2; '
     f'exit $2; }}; }}; require "$agent" {OcfCode.ERR_INSTALLED.value}; cd /; umask 22; '
 )
+
+
+class FloodedResult(ActionResult):
+    """The action was killed for its output. Unlike a timeout, that does not show that the resource hangs."""
+
+    def __str__(self) -> str:
+        outcome = msg("{action} of agent {agent} was killed", action=self.action, agent=self.agent)
+        return msg("{outcome}: {output}", outcome=outcome, output=self.reason)
 
 
 def _choose_command(status_without_shell: int) -> str:

@@ -5,7 +5,7 @@ import re
 from typing import Iterator, Optional
 
 from sundog.resource.parts.application._configuration import MAX_LINE_LENGTH, MAX_NESTING, FactList, require_at_most
-from sundog.resource.parts.application._nginx_syntax import NGINX_TOKEN
+from sundog.resource.parts.application._inputs import NGINX_TOKEN
 from sundog.resource.parts.application.facts import (
     LOCAL_ONLY,
     PathRole,

@@ -24,11 +24,6 @@ class SavedSurvey(NamedTuple):
 _latest: dict[tuple[str, str], SavedSurvey] = {}  # by zone and server
 
 
-def survey_if_due(host: Host, server: Application, setup: ServerSetup, main_pid: int, timeout_s: float) -> str:
-    """Return the survey's warning. Kept for callers of version 0.3.0."""
-    return update_survey(host, server, setup, main_pid, timeout_s).warning
-
-
 def update_survey(
     host: Host, server: Application, setup: ServerSetup, main_pid: int, timeout_s: float, access: str = ""
 ) -> ServerSurvey:
