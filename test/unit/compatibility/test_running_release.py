@@ -28,9 +28,6 @@ PLUGINS = {
 NEVER_REACHED = {
     # Only `sundog check` reviews a host.
     "new sundog.config.host_review uses review_as, which the old classes lack",
-    # Only a replica's start method imports the planner.
-    "new sundog.replication.planning.removal uses sundog.replication.planning.record:has_foreign_store, "
-    "which the old module lacks",
     # Only types call `list_blockers`, and a type that is loaded has loaded the old mount_operations.
     "new sundog.resource.parts.mount_operations uses describe_holders, which the old classes lack",
     "new sundog.resource.parts.mount_operations uses sundog.resource.parts.stop_blockers:describe_holders, "
