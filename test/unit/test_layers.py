@@ -53,7 +53,7 @@ monitor:       config dns_messages linux net scripts system
 method:        control resource solaris system
 method_server: control method resource system
 peer_requests: config control net resource system
-clusterpro:    config control language resource secret system
+clusterpro:    config control language procedures resource secret system
 rehearsal:     config core incident resource
 drill:         config replication resource scripts solaris system
 trial:         config drill replicad replication resource solaris system

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from contextlib import closing, nullcontext, suppress
-from typing import TYPE_CHECKING, Callable, Collection, Mapping, Optional, Sequence
+from typing import TYPE_CHECKING, Callable, Collection, Mapping, Optional, Protocol, Sequence
 
 from sundog import runtime
-from sundog.control.client import NoDaemon, ReplyStream
+from sundog.control.client import Control, NoDaemon, ReplyStream
 from sundog.messages import msg
 from sundog.procedures import group_causes
 from sundog.procedures.group_outcome import (
@@ -37,6 +37,15 @@ _FIRST_CHECKS_S = 5.0
 _POLL_S = 0.1
 #: The owner's last report may be from before the end of the start.
 _STARTING = (group_causes.CHECK_PENDING, group_causes.RESOURCES_CHANGING, group_causes.RESOURCE_IN_TRANSITION)
+
+
+class Waiter(Protocol):
+    """The part of a session that the wait for the first health checks uses."""
+
+    @property
+    def control(self) -> Control: ...
+
+    def warn(self, text: str) -> None: ...
 
 
 def require_group(status: ClusterStatus, group: str) -> GroupStatus:
@@ -75,12 +84,18 @@ def await_outcomes(
         outcomes[goal.group] = outcome._replace(ended_at=clock.monotonic())
         report(goal, outcomes[goal.group])
     started = [goal for goal in goals if goal.request != "offline" and outcomes[goal.group].ok]
-    groups = wait_for_first_checks(session, {goal.group for goal in started}, is_last_step)
-    for goal in started:
-        if failure := find_partial_start(goal, groups.get(goal.group)):
-            outcomes[goal.group] = failure._replace(ended_at=clock.monotonic())
-            report(goal, outcomes[goal.group])
+    for goal, failure in list_partial_starts(session, started, is_last_step):
+        outcomes[goal.group] = failure._replace(ended_at=clock.monotonic())
+        report(goal, outcomes[goal.group])
     return outcomes
+
+
+def list_partial_starts(
+    session: Waiter, started: Sequence[GroupGoal], is_last_step: bool = True
+) -> list[tuple[GroupGoal, GoalOutcome]]:
+    """Wait for the first health checks of groups that are online. Return those that lack an application."""
+    groups = wait_for_first_checks(session, {goal.group for goal in started}, is_last_step)
+    return [(goal, failure) for goal in started if (failure := find_partial_start(goal, groups.get(goal.group)))]
 
 
 def await_goal(session: ProcedureSession, goal: GroupGoal, deadline: float) -> GoalOutcome:
@@ -171,7 +186,7 @@ def is_waiting_for_node(goal: GroupGoal, now: Optional[GroupStatus]) -> bool:
 
 
 def wait_for_first_checks(
-    session: ProcedureSession, groups: Collection[str], is_last_step: bool = True
+    session: Waiter, groups: Collection[str], is_last_step: bool = True
 ) -> Mapping[str, GroupStatus]:
     """Wait while a check of these groups has yet to pass, and name the groups for which the wait is too short.
 

@@ -9,12 +9,13 @@ from sundog.control.client import typed_by_operation
 from sundog.core.cause.utc_times import format_iso_time
 from sundog.messages import msg
 from sundog.procedures.group_outcome import (
+    PARTLY_ACTIVE,
     GoalOutcome,
     GroupGoal,
     is_online,
     with_owner,
 )
-from sundog.procedures.group_wait import await_outcomes
+from sundog.procedures.group_wait import await_outcomes, require_success
 from sundog.procedures.session import Failed, ProcedureSession, TimedOut
 
 if TYPE_CHECKING:
@@ -130,6 +131,9 @@ def await_groups(
             msg("these groups are not online at site {site}: {failed}", site=plan["site"], failed=", ".join(failed)),
             msg("see 'sundog explain {group}', and repeat the command if necessary", group=failed[0]),
         )
+    for goal in goals:
+        if outcomes[goal.group].code == PARTLY_ACTIVE:
+            require_success(goal, outcomes[goal.group])
     return msg(
         "site {site} runs {count} of {total} groups, after {took_s:.1f} s",
         site=plan["site"],

@@ -6,10 +6,12 @@ from functools import partial
 
 import pytest
 
+from sundog.clusterpro.commands import clpcl, clpgrp
 from sundog.monitord.health_state import BAD, ProbeResult
 from virtual.alerts import ALERTS
 from virtual.cluster import run_cluster
 from virtual.shapes import DISK, build_nodes
+from virtual.shell import run_shell
 
 pytestmark = pytest.mark.slow
 
@@ -51,6 +53,19 @@ def test_move_fails_only_for_an_application_that_it_has_stopped(tmp_path, node):
         assert "runs only in part on n2" in moved.err and "wiki: no licence" in moved.err
         await sleep(15)
         assert (await cluster[node].sundog("group", "move", "web", "--node", "n1")).status == 0
+
+    run_cluster(tmp_path, SOURCE, scene)
+
+
+@pytest.mark.parametrize("line", ["clpgrp -m web -h n1 -a n2", "clpcl -t -a && clpcl -s -a"])
+def test_clusterpro_command_fails_if_an_application_does_not_start(tmp_path, line):
+    async def scene(cluster):
+        await cluster.until(cluster.is_online, 60)
+        await sleep(15)
+        for machine in cluster.machines:
+            machine.resource("web", "wiki").start_error = "no licence"
+        ran = await run_shell(cluster["n1"], line, {"clpgrp": clpgrp.main, "clpcl": clpcl.main})
+        assert ran.status == 1 and "runs only in part" in ran.err
 
     run_cluster(tmp_path, SOURCE, scene)
 

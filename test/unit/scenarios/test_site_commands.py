@@ -144,6 +144,17 @@ def test_switchover_keeps_the_order_and_is_also_the_failback(tmp_path):
     run_on_two_sites(tmp_path, scene)
 
 
+def test_switchover_fails_if_an_application_does_not_start(tmp_path):
+    async def scene(cluster):
+        for name in ("n2", "n3"):
+            cluster[name].resource("web", "wiki").start_error = "no licence"
+        assert (await cluster.site("switchover", "west", "--yes", status=1))["code"] == "partly-active"
+        assert "n1" not in cluster.owners()
+
+    wiki = "wiki: {type: exec, start: /opt/wiki, critical: false}"
+    run_on_two_sites(tmp_path, scene, SOURCE.replace("[db], resources: {app", f"[db], resources: {{{wiki}, app", 1))
+
+
 def test_refused_commands_stop_nothing(tmp_path):
     async def scene(cluster):
         async def refusal(*words):

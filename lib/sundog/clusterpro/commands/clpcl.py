@@ -112,7 +112,7 @@ def _start(control: Control, node: str, timeout_s: float) -> None:
         automatic = [name for name in groups if states.status["groups"][name]["cause"]["code"] != "manual-start"]
         return not any(map(states.is_drained, nodes)) and all(outcomes.has_started(states, name) for name in automatic)
 
-    wait_until(control, groups, timeout_s, is_done)
+    wait_until(control, groups, timeout_s, is_done, outcomes.list_starts(groups))
 
 
 def _start_coordinator(control: Control) -> None:

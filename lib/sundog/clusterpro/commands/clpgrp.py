@@ -62,7 +62,7 @@ def change_groups(
             return all(outcomes.has_stopped(states, group) for group in groups)
         return all(outcomes.has_started(states, group, target) for group in groups)
 
-    wait_until(control, groups, timeout_s, is_done)
+    wait_until(control, groups, timeout_s, is_done, () if action == "-t" else outcomes.list_starts(groups))
 
 
 def _all_for(action: str, names: NameTable, states: ClusterStates, node: str) -> list[Named]:

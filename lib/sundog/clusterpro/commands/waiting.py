@@ -1,7 +1,7 @@
 """Waits for the result of a request, unless the caller is a script that the request itself has to wait for."""
 
 import os
-from typing import Callable, Iterable
+from typing import Callable, Iterable, NamedTuple, Sequence
 
 from sundog import runtime
 from sundog.clusterpro.commands.command_line import SUCCEEDED, write_lines
@@ -9,6 +9,8 @@ from sundog.clusterpro.commands.states import ClusterStates, Status, is_active
 from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.messages import join, msg
+from sundog.procedures.group_outcome import GroupGoal
+from sundog.procedures.group_wait import list_partial_starts, require_success
 
 DEFAULT_TIMEOUT_S = 1800.0
 _QUIET_S = 1.0
@@ -22,9 +24,16 @@ def calling_group() -> str:
 
 
 def wait_until(
-    control: Control, groups: Iterable[str], timeout_s: float, is_done: Callable[[ClusterStates], bool]
+    control: Control,
+    groups: Iterable[str],
+    timeout_s: float,
+    is_done: Callable[[ClusterStates], bool],
+    starts: Sequence[GroupGoal] = (),
 ) -> None:
-    """Wait for a change of these groups, and report it. Raises SundogError; `is_done` may raise it too."""
+    """Wait for a change of these groups, and report it. Raises SundogError; `is_done` may raise it too.
+
+    As in the command `sundog`, each of `starts` fails if its group then lacks an application.
+    """
     names = list(groups)
     deadline = runtime.current().monotonic() + timeout_s
     with control.open(op="watch") as changes:
@@ -42,7 +51,16 @@ def wait_until(
                 )
             change = changes.next(_QUIET_S)
             status = change["status"] if change and "status" in change else control.status()
+    for goal, failure in list_partial_starts(_SilentWaiter(control), starts):
+        require_success(goal, failure)
     write_lines([SUCCEEDED])
+
+
+class _SilentWaiter(NamedTuple):
+    control: Control
+
+    def warn(self, text: str) -> None:
+        """Scripts read the output of these commands, so it has nothing but the result."""
 
 
 def _waits_for_caller(status: Status, groups: list[str]) -> bool:
@@ -58,6 +76,9 @@ class GroupOutcomes:
     def __init__(self, before: Status) -> None:
         self._before = before["groups"]
         self._settled_at = runtime.current().monotonic() + _PROPAGATION_S
+
+    def list_starts(self, names: Iterable[str]) -> list[GroupGoal]:
+        return [GroupGoal("online", name, "", self._before[name]) for name in names]
 
     def has_stopped(self, states: ClusterStates, name: str) -> bool:
         """Return whether the group has left the node on which it was. Raises SundogError if it cannot."""
