@@ -13,7 +13,7 @@ from sundog.daemon.coordinator_interface import Coordinator
 
 class PlannedWait(NamedTuple):
     group: str  # the required group
-    was_suspended: bool  # unused; a released field
+    was_suspended: bool  # only for old programs
     seen_at: float  # when the work was last seen, on the loop's clock
 
 
