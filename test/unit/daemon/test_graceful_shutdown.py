@@ -29,6 +29,7 @@ class FakeComponents:
     """Stands in for the components that the daemon stops and disarms: group execution and failfast."""
 
     def __init__(self) -> None:
+        self.shutting_down = SimpleNamespace(is_set=lambda: False)
         self.leases: list[Optional[float]] = []
         self.stops: list[Optional[float]] = []
         self.set, self.set_shutdown_deadline = self.leases.append, self.stops.append
