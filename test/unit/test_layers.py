@@ -66,7 +66,7 @@ monitord:      config control core monitor resource solaris system
 support:       alert config control core fence incident joining language linux monitor net peer_requests quorum resource
                secret solaris system terminal trial
 daemon:        alert alertd config control core drill failfast fence health incident journal monitor monitord net
-               method_server peer_requests quorum replication resource scripts secret solaris system witness
+               method_server peer_requests procedures quorum replication resource scripts secret solaris system witness
 pacemaker:     alert alertd config control core daemon health incident journal monitord system
 backup:        config control core daemon journal linux net peer_requests quorum resource secret solaris system
 cli:           alertd backup codes config control core health incident joining language monitor monitord net quorum

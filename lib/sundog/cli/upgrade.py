@@ -17,9 +17,9 @@ from sundog.cli.parts._patching import print_progress
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.timeout_multiplier import FACTOR, find_multiplier, set_multiplier, timeouts_of
-from sundog.control._upgrade_conditions import find_upgrade_blockers
 from sundog.control.client import NoDaemon, Refused
 from sundog.messages import join, msg, strerror
+from sundog.procedures._upgrade_conditions import find_upgrade_blockers
 
 if TYPE_CHECKING:
     from sundog.control.replies.status import ClusterStatus

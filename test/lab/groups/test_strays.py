@@ -128,7 +128,7 @@ def test_a_pool_that_was_imported_by_hand_during_a_suspension_is_adopted(tmp_pat
         output = site.sh("n1", "sundog resume")
         owner = site.until("the group is online", lambda: site.owner("n1"), WITHIN_S)
         assert [node for node in NODES if "tank" in site.sh(node, "zpool list -H -o name")] == ["n2"] == [owner]
-        assert "pool tank is imported" in output and site.sh("n2", "cat /tank/note") == "rescued\n"
+        assert "outside the cluster on n2 (server)" in output and site.sh("n2", "cat /tank/note") == "rescued\n"
         assert {"STRAY-ACTIVE", "STRAY-ADOPTED"} <= set(codes(site, "n2"))
 
 

@@ -19,6 +19,8 @@ ENCODED_TYPES = [
     "sundog.core.lead.forced_quorum:Survivor",
     "sundog.quorum.zookeeper:ZnodeContents",
 ]
+#: The classes of private modules that have moved since the latest release.
+MOVED = {"sundog.core.ledger._power_offs:PowerOff": "sundog.core.ledger.fence_records:PowerOff"}
 REMEDY = f"""\
 Keep the order of the released fields. Put each new field last, with a default, and in format {LATEST + 1}.
 See docs/developer/formats.md#open-a-format.
@@ -44,7 +46,7 @@ def test_every_new_field_comes_last_and_belongs_to_the_open_format(library_of):
     found = [
         f"{path}.{name}"
         for path, names in released.items()
-        for name in find_misplaced_fields(resolve_name(path), names)
+        for name in find_misplaced_fields(resolve_name(MOVED.get(path, path)), names)
     ]
     assert not found, REMEDY + "\n".join(found)
 

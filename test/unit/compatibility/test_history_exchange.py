@@ -15,7 +15,7 @@ pytestmark = pytest.mark.slow
 PROGRAM = """
 import json, sys
 sys.path.insert(0, sys.argv[1])
-from sundog.daemon._history.history_store import HistoryStore
+from sundog.daemon.history_store import HistoryStore
 from sundog.incident import history_merge
 history_merge.MAX_RECORDS = 100
 store = HistoryStore(sys.argv[2], "shop")

@@ -45,7 +45,8 @@ def test_a_platform_has_what_the_package_requires(platform: str, release: str, p
 
 
 def test_every_python_that_the_package_accepts_is_looked_for() -> None:
-    looked_for = re.findall(r"/usr/bin/python3\.(\d+)", (TOP / "pkg/python").read_text())
+    (minors,) = re.findall(r"for minor in ([\d ]+);", (TOP / "pkg/python").read_text())
+    looked_for = minors.split()
     (names,) = (names for kind, names in dependencies() if kind == "type=require-any")
     assert looked_for == sorted(looked_for, key=int, reverse=True)
     assert {f"runtime/python-3{minor}" for minor in looked_for} == set(names)

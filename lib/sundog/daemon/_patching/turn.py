@@ -14,7 +14,6 @@ from typing import Any, Callable, Iterable, Iterator, Protocol
 from sundog import resource, runtime
 from sundog.config.model import Group, Resource
 from sundog.config.start_stop_timeouts import restart_s
-from sundog.control._upgrade_conditions import find_upgrade_blockers
 from sundog.control.client import APPLY_TIMEOUT_S, Control, NoDaemon, Refused
 from sundog.control.operation_table import MAX_RESTART_WAIT_S
 from sundog.control.replies.nodes import SwitchOffHazard
@@ -31,6 +30,7 @@ from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.status._patch_progress import is_drained_by_run, list_updatable
 from sundog.errors import SundogError
 from sundog.messages import join, msg
+from sundog.procedures._upgrade_conditions import find_upgrade_blockers
 from sundog.solaris import _system_update
 from sundog.solaris.host import Host
 from sundog.system.run import CommandResult

@@ -6,7 +6,6 @@ from dataclasses import replace
 from typing import Collection
 
 from sundog import runtime
-from sundog.control._upgrade_conditions import find_upgrade_blockers
 from sundog.control.operation_table import BadRequest
 from sundog.core.cause.truncation import truncate_reason
 from sundog.core.ledger import _patch_run
@@ -23,6 +22,7 @@ from sundog.daemon.status.forecast_inputs import query_conditions
 from sundog.daemon.tasks import in_thread
 from sundog.errors import NotPermitted, SundogError
 from sundog.messages import join, msg
+from sundog.procedures._upgrade_conditions import find_upgrade_blockers
 from sundog.solaris import _system_update
 from sundog.solaris.storage._state_file_system import require_own_file_system
 
