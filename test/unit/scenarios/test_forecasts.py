@@ -45,7 +45,7 @@ CASES = {
     ),
     "a hanging check ends the promise": (
         ("after", [(faults.hanging_check, "n2", "db")], "cut_power"),
-        ("daemon.standby_readiness.summarize_findings", Mock(return_value={})),
+        ("daemon._readiness.standby_readiness.summarize_findings", Mock(return_value={})),
         "disagreement",
     ),
     "an unchecked node is the last resort": (
