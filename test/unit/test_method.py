@@ -283,7 +283,7 @@ def test_a_method_imports_only_what_its_type_needs(kind: str) -> None:
 @pytest.mark.parametrize(
     "module, unwanted",
     [
-        ("resource.parts.pool_stale_check", {"dataclasses", "inspect"}),
+        ("resource.parts._pool.pool_stale_check", {"dataclasses", "inspect"}),
         ("resource.zone", {"shutil", "glob"}),
     ],
 )
