@@ -55,8 +55,8 @@ class Stack:
         self.answers_at = self.cluster.scheduler.now + 15
 
     def _ask_base(self):
-        is_active = any(machine.resource("base", "app").is_active for machine in self.cluster.machines)
-        is_ready = is_active and self.cluster.scheduler.now >= self.answers_at
+        is_running = any(machine.resource("base", "app").is_whole for machine in self.cluster.machines)
+        is_ready = is_running and self.cluster.scheduler.now >= self.answers_at
         return ProbeResult(GOOD) if is_ready else ProbeResult(BAD, "no answer")
 
     async def run(self, line):
