@@ -64,5 +64,5 @@ class ClonedNginx(ClonedWebServer, NginxServer):
 
 class ClonedApache(ClonedWebServer, ApacheServer):
     def run_test(self, setup: ServerSetup) -> tuple[bool, str]:
-        result = self.shell.run(self.build_command(setup, "-t"), setup.user)
+        result = self.shell.run(self.list_arguments(setup, "-t"), setup.user)
         return result.ok, result.said

@@ -64,7 +64,7 @@ class ApacheServer(WebServer):
     def _with_variables(self, *argv: str) -> list[str]:
         return [SH, "-c", _WITH_VARIABLES, "sh", posixpath.join(posixpath.dirname(self.subject), "envvars"), *argv]
 
-    def build_command(self, setup: ServerSetup, *options: str) -> list[str]:
+    def list_arguments(self, setup: ServerSetup, *options: str) -> list[str]:
         return self._with_variables(setup.installation.program, "-f", self.subject, *options)
 
     def _read_variables(self, setup: ServerSetup) -> dict[str, str]:
@@ -79,7 +79,7 @@ class ApacheServer(WebServer):
         for directory in _arguments(text, "DefaultRuntimeDir"):
             self.shell.create_volatile_directory(directory, setup.user)
         is_valid, dump = self.capture(
-            setup, self.build_command(setup, "-t", "-D", "DUMP_RUN_CFG", "-D", "DUMP_INCLUDES")
+            setup, self.list_arguments(setup, "-t", "-D", "DUMP_RUN_CFG", "-D", "DUMP_INCLUDES")
         )
         pid_file = re.search(r'(?m)^PidFile: "(.*)"', dump)
         if not is_valid:
@@ -112,7 +112,7 @@ class ApacheServer(WebServer):
         """Apache refuses to start if its pid file is empty or names any process. It would detach into /."""
         pid_file = setup.settings["pid_file"]
         self.shell.create_volatile_directory(posixpath.dirname(pid_file), setup.user)
-        command = self.build_command(setup, "-c", f'PidFile "{pid_file}"', "-D", "FOREGROUND")
+        command = self.list_arguments(setup, "-c", f'PidFile "{pid_file}"', "-D", "FOREGROUND")
         return self.run_in_background(setup, command, stale=[pid_file])
 
     def read_facts(self, setup: ServerSetup) -> ServerFacts:

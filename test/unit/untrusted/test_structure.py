@@ -24,22 +24,24 @@ monitor/parts/pool_forecast.py:record_sample
 resource/filesystem.py:is_mounted_at_boot
 resource/nfs_share.py:_list_restored
 resource/parts/exec_environment.py:complete_variables
+resource/parts/exec_environment.py:read_account               Sundog's own run-time file
 resource/parts/exec_environment.py:read_placeholder_pid
 resource/parts/exec_environment.py:read_zone_id
-resource/parts/_pool/first_import_after_restore.py:pending_pools
 resource/parts/iscsi/access.py:secret_problems             the operator's secret
 resource/parts/iscsi/run_state.py:load
 resource/parts/pending_update.py:_execute_if_pending
 resource/parts/pending_update.py:read_reason
 resource/parts/pending_update.py:remove
 resource/parts/pending_update.py:set_reason
-resource/parts/_pool/pool_mount_check.py:_load_expected
-resource/parts/_zone/guest_files.py:_read_checksum            named in the zone's file, and read by the brand as root
+resource/parts/_pool/first_import_after_restore.py:pending_pools
 resource/parts/_pool/mount_record.py:list_expected
+resource/parts/_pool/pool_mount_check.py:_load_expected
 resource/parts/smb_server_state.py:load_start_time
 resource/parts/tsig_key.py:_read_text                      the operator's secret
-resource/parts/_zone/zone_file.py:read_text
+resource/parts/_zone/guest_files.py:_read_checksum            named in the zone's file, and read by the brand as root
 resource/parts/_zone/host_config.py:ensure_file_with_text
+resource/parts/_zone/root_snapshot.py:_select_recorded        Sundog's marker, beside the zone's root
+resource/parts/_zone/zone_file.py:read_text
 scripts/shell_line.py:_update_copy
 solaris/zone/zones.py:read_config_xml
 support/bundle.py:for_download
