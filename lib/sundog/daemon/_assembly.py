@@ -82,7 +82,7 @@ class DaemonPaths:
 
 
 class OpenedRun(Protocol):
-    """What a run of the coordinator has opened before its components exist."""
+    """The objects that a run of the coordinator opens before its components exist."""
 
     paths: DaemonPaths
     host: HostOperations

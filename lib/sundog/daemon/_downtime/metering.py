@@ -41,7 +41,7 @@ _PROGRESS_FRACTION = 0.1
 
 
 class State(Enum):
-    """What the last sample has shown. In the first four states no outage is open."""
+    """The state of the service at the last sample. In the first four states no outage is open."""
 
     #: The service ran before the meter began, and has no record yet.
     ADOPTED = auto()
