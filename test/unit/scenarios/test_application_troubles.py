@@ -104,7 +104,9 @@ def test_neighbour_is_recovered_while_the_stop_for_a_change_hangs(tmp_path, resu
         assert ("/opt/wiki2" in n1.run.node.cluster.source) == (applied.status == 0)
         assert not n1.resets and (result == "goes offline" or not estate.interruptions["web.db"])
 
-    play(tmp_path, WITH_WIKI, scene)
+    # Without a stop command, a stop can only keep failing if a process survives SIGKILL, which ends in a reset.
+    stop_command = "stop: /opt/wiki stop, stop_timeout: 200s, " if result == "fails" else ""
+    play(tmp_path, WITH_WIKI.replace("probe: /opt/wiki", stop_command + "probe: /opt/wiki"), scene)
 
 
 def test_neighbours_are_checked_while_a_critical_application_hangs_in_the_first_start(tmp_path):
