@@ -18,6 +18,7 @@ class Network:
 
     def restore_quality(self):
         self.loss = 0.0  # the fraction of datagrams that are lost
+        self.path_loss = {}  # by the names of sender and receiver: a further fraction that is lost on that path
         self.duplication = 0.0
         self.jitter_s = 0.0004
 
@@ -40,7 +41,7 @@ class Network:
 
     def is_impaired(self, name):
         """Return whether any message from or to this host may be dropped."""
-        return self.loss > 0 or any(name in pair for pair in (*self._cuts, *self.dead_ports))
+        return self.loss > 0 or any(name in pair for pair in (*self._cuts, *self.dead_ports, *self.path_loss))
 
     def can_deliver(self, sender, receiver, address=None):
         return (
@@ -60,6 +61,11 @@ class Network:
         """Return how many copies of a datagram arrive."""
         draw = self.scheduler.random.random()
         return 0 if draw < self.loss else 1 + (draw > 1 - self.duplication)
+
+    def draw_path_loss(self, sender, receiver):
+        """Return whether a lossy path drops a datagram."""
+        loss = self.path_loss.get((sender, receiver))
+        return loss is not None and self.scheduler.random.random() < loss
 
     def choose_source(self, host, destination):
         own = [address for address, owner in self.hosts.items() if owner is host]

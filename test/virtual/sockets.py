@@ -109,6 +109,8 @@ class DatagramSocket(VirtualSocket):
         receiver = self.network.bound.get((self.type, address))
         if receiver is None or self.network.is_cut(self.host.name, receiver.host.name, address[0]):
             return
+        if self.network.draw_path_loss(self.host.name, receiver.host.name):
+            return
         if len(receiver.inbox) < _MAX_DATAGRAMS:
             receiver.deliver((datagram, self.address))
 
