@@ -5,7 +5,8 @@
 sundog.pml models the ledger, authority and leases; forced.pml models forced quorum; proof.pml models power readings and
 announced resets; long_lease.pml and inherited_lease.pml model the long lease of a lone owner; disk_relay.pml models a
 handover through the quorum disk, and relay_delay.pml the age of a lease meanwhile; voters.pml models changes of the
-voters. Debian's spin and gcc are needed.
+voters, and set_aside.pml the vote of a silent one; restarted_voter.pml models the waits that a new run inherits.
+Debian's spin and gcc are needed.
 
 With all guards, no assertion may fail. With any one guard left out, an assertion must fail. Otherwise the exit status
 is 1, and the trail of an unexpected failure is printed. --deep explores larger instances, which takes minutes and
@@ -35,6 +36,8 @@ OTHER_MODELS = {
     "RELAY_TIMEOUT": "disk_relay.pml",
     "LEASE_AGE": "relay_delay.pml",
     "VOTER_SETS": "voters.pml",
+    "SILENT_AMONG": "set_aside.pml",
+    "RUNS": "restarted_voter.pml",
 }
 SMALL = {"L": 3, "A": 1, "DELAY": 1}
 LARGE = {"L": 4, "A": 2, "DELAY": 2}
@@ -59,6 +62,10 @@ WHOLE: list[dict[str, int]] = [
     {"LEASE_AGE": 6},
     *({"VOTER_SETS": sets, "BALLOTS": 2} for sets in (1, 2, 3)),
     {"VOTER_SETS": 4, "BALLOTS": 3},
+    *({"SILENT_AMONG": 4, "AT_SITE": at_site, "BALLOTS": 2} for at_site in (1, 2)),
+    {"SILENT_AMONG": 6, "AT_SITE": 2, "BALLOTS": 1},
+    {"ENDINGS": 2, "SHUTDOWN_W": 5},
+    {"RUNS": 4},
 ]
 DEEP: list[dict[str, int]] = [
     {**SMALL, "VERSIONS": 2, "CRASHES": 1, "BALLOTS": 2},
@@ -77,6 +84,9 @@ _DELAY = {"LEASE_AGE": 6}
 _DEVICES = {"VOTER_SETS": 1, "BALLOTS": 2}
 _NODES = {"VOTER_SETS": 3, "BALLOTS": 2}
 _PING = {"VOTER_SETS": 4, "BALLOTS": 2}
+_FOUR = {"SILENT_AMONG": 4, "BALLOTS": 2}
+_SHUTDOWN = {"ENDINGS": 1, "SHUTDOWN_W": 5}
+_RUNS = {"RUNS": 3}
 
 #: For each guard: its rule, and an instance that is large enough to fail without it.
 GUARDS: dict[str, tuple[str, dict[str, int]]] = {
@@ -90,6 +100,17 @@ GUARDS: dict[str, tuple[str, dict[str, int]]] = {
     "INTRODUCTION": ("a way to a leader: a node votes for one that was added in its absence", _NODES),
     "KEPT_COPY": ("a way to a leader: a node keeps a copied configuration for the election", _DEVICES),
     "OLD_VOTERS": ("a way to a leader: the assumption that the earlier voters still answer", _DEVICES),
+    "EVEN_ONLY": ("claim 140: only an even set gives up a vote", {"SILENT_AMONG": 5, "BALLOTS": 1}),
+    "ONE_ASIDE": ("claim 141: only one vote is ever set aside", _FOUR),
+    "JOINT_EXCHANGE": ("claim 141: one voter takes the place of another only by a joint change", _FOUR),
+    "SITE_BALANCE": ("claim 142: no site gains a majority of its own", {**_FOUR, "AT_SITE": 2}),
+    "SAVED_FIRST": ("claim 121: the record is saved before an acknowledgement is sent", _RUNS),
+    "RECORD_REMOVED": ("claim 121: a record that cannot be saved is removed", _RUNS),
+    "NEXT_RUN": ("claim 121: only the next run uses the record", _RUNS),
+    "SAME_BOOT": ("claim 121: the record counts only in the same boot", _RUNS),
+    "SAME_STORE": ("claim 121: the record counts only for the same store ID", _RUNS),
+    "SAME_PROBE": ("claim 121: a sighting counts only while the device shows the same probe", _RUNS),
+    "SAME_DEVICE": ("claim 121: a sighting counts only for the device's store ID", _RUNS),
     "PROMISE": ("rule 2: a voter refuses another ballot for A after an acknowledgement", _MOVE),
     "PROBE_TIME": ("rule 2: authority counts from when the probe left", _SLOW),
     "RESTART_WAIT": ("rule 2: a voter that has just started refuses everybody for A", _CRASH),
@@ -106,6 +127,10 @@ GUARDS: dict[str, tuple[str, dict[str, int]]] = {
     "DEADLINE_AHEAD": ("rule 5: failfast has done so before that deadline", _LONG),
     "SAME_ENDING": ("rule 5: a confirmation counts only for the ending that it names", _LONG),
     "WHOLE_WAIT": ("rule 5: without a confirmation, the long wait lasts for its own length", _LONG),
+    "ONLY_GROWS": ("rule 5: a long lease does not shrink when a shutdown is called off", _SHUTDOWN),
+    "KEPT_LENGTH": ("rule 5: nor does it shrink when it is renewed during its ending", _SHUTDOWN),
+    "STOPPED_FIRST": ("rule 4: a shutdown disarms failfast only after the groups have stopped", _SHUTDOWN),
+    "DISARMED": ("rule 5: a coordinator that exits confirms only if failfast is disarmed", _SHUTDOWN),
     "OWN_BALLOT": ("rule 5: the own voter answers only for a ledger that this run has written", _INHERITED),
     "EVERY_VOTER": ("rule 5: every voter whose ledger has a long lease counts", _INHERITED),
     "STORED_FIRST": ("rule 5: a long grant rests on a majority that has stored the long lease", _INHERITED),
