@@ -4,9 +4,9 @@
 
 sundog.pml models the ledger, authority and leases; forced.pml models forced quorum; proof.pml models power readings and
 announced resets; long_lease.pml and inherited_lease.pml model the long lease of a lone owner; disk_relay.pml models a
-handover through the quorum disk, and relay_delay.pml the age of a lease meanwhile; voters.pml models changes of the
-voters, and set_aside.pml the vote of a silent one; restarted_voter.pml models the waits that a new run inherits.
-Debian's spin and gcc are needed.
+handover through the quorum disk, relay_delay.pml the age of a lease meanwhile, and relayed_votes.pml the votes that
+travel there; voters.pml models changes of the voters, and set_aside.pml the vote of a silent one; restarted_voter.pml
+models the waits that a new run inherits. Debian's spin and gcc are needed.
 
 With all guards, no assertion may fail. With any one guard left out, an assertion must fail. Otherwise the exit status
 is 1, and the trail of an unexpected failure is printed. --deep explores larger instances, which takes minutes and
@@ -35,6 +35,7 @@ OTHER_MODELS = {
     "LEDGERS": "inherited_lease.pml",
     "RELAY_TIMEOUT": "disk_relay.pml",
     "LEASE_AGE": "relay_delay.pml",
+    "RELAYED_AGE": "relayed_votes.pml",
     "VOTER_SETS": "voters.pml",
     "SILENT_AMONG": "set_aside.pml",
     "RUNS": "restarted_voter.pml",
@@ -60,6 +61,8 @@ WHOLE: list[dict[str, int]] = [
     {"RELAY_TIMEOUT": 2},
     {"RELAY_TIMEOUT": 3},
     {"LEASE_AGE": 6},
+    {"RELAYED_AGE": 15},
+    {"RELAYED_AGE": 24},
     *({"VOTER_SETS": sets, "BALLOTS": 2} for sets in (1, 2, 3)),
     {"VOTER_SETS": 4, "BALLOTS": 3},
     *({"SILENT_AMONG": 4, "AT_SITE": at_site, "BALLOTS": 2} for at_site in (1, 2)),
@@ -81,6 +84,7 @@ _LONG = {"ENDINGS": 2}
 _INHERITED = {"LEDGERS": 2}
 _RELAY = {"RELAY_TIMEOUT": 2}
 _DELAY = {"LEASE_AGE": 6}
+_VOTES = {"RELAYED_AGE": 15}
 _DEVICES = {"VOTER_SETS": 1, "BALLOTS": 2}
 _NODES = {"VOTER_SETS": 3, "BALLOTS": 2}
 _PING = {"VOTER_SETS": 4, "BALLOTS": 2}
@@ -145,6 +149,13 @@ GUARDS: dict[str, tuple[str, dict[str, int]]] = {
     "ANSWER": ("claim 114: a node also relays if only the other node asks for that", _DELAY),
     "GRANT_TEST": ("claim 114: only a grant shows that the links work, not any frame", _DELAY),
     "SECOND_PROBE": ("claim 116: the leader probes as soon as it reads a heartbeat", _DELAY),
+    "OWN_SECTION": ("rule 1: a node reads only the section with its name", _VOTES),
+    "NEW_OUTBOX": ("rule 1: the frames for an earlier run are discarded before a later one is echoed", _VOTES),
+    "SAME_BALLOT": ("rule 1: an omitted ledger is taken from a block with the same ballot", _VOTES),
+    "SAME_VERSION": ("rule 1: that block also has the same version", _VOTES),
+    "VOTE_TEST": ("claim 125: one unanswered write begins the relay", _VOTES),
+    "LEADER_PACE": ("claim 126: a leader that relays exchanges four notes in an interval", _VOTES),
+    "VOTER_PACE": ("claim 126: so does the node that it asks", _VOTES),
     "CONFIRMED_STOP": ("rule 6: the owner has confirmed the stop", _MOVE),
     "PERMIT": ("rule 7: only the owner by the ledger may start", _MOVE),
     "BOOT_ID": ("rule 7: a permit is for one boot of the owner", _CRASH),
