@@ -254,8 +254,9 @@ Exit status: 0 the group serves on this host; 1 it does not, or that is unknown;
 def serves_here(session: Session, group: str, quiet: bool, unless_suspended: bool) -> int:
     """Tell by the exit status whether GROUP serves on this host.
 
-    The status is 0 only if this node owns the group, is a member of a cluster with quorum, and all health checks of the
-    group pass. Use it for a job that is in the crontab of every node.
+    The status is 0 only if this node owns the group, is a member of a cluster with quorum, and the group's critical
+    resources run and pass their health checks. A resource with 'critical: false', such as one of several zones on a
+    pool, does not count, nor does a monitor that only reports. Use it for a job that is in the crontab of every node.
 
     \b
     Example:
@@ -264,7 +265,7 @@ def serves_here(session: Session, group: str, quiet: bool, unless_suspended: boo
     status = session.control.status()
     node = status["node"]
     owner = require_group(status, group)["owner"]
-    missing = _waiting.find_missing_service(status, group, node)
+    missing = _waiting.find_missing_service(status, group, node, is_critical_enough=True)
     if unless_suspended:
         missing = missing or _waiting.describe_suspension(status, group)
     if session.json or not quiet or (missing and owner == node):

@@ -150,7 +150,8 @@ def show_availability(
     """Show each group's downtime and failovers over 30 days.
 
     STANDBYS counts the other nodes that could take the group over now. The time during which a group is offline on
-    request is not downtime.
+    request is not downtime. A group with several zones or other applications has a further line for each, named
+    GROUP.APPLICATION.
 
     \b
     Examples:

@@ -23,6 +23,9 @@ MESSAGES: dict[str, JournalCode] = {
     "SERVICE-RECORD": JournalCode(
         819, NOTICE, "owner", "the downtime that an owner has measured so far; only in the cluster history"
     ),
+    "APPLICATION-RECORD": JournalCode(
+        829, NOTICE, "owner", "the same records for single applications of a group; only in the cluster history"
+    ),
     "LAST-HEARD": JournalCode(
         813, NOTICE, "the node", "when each owner last ran; only in the cluster history of 0.4.0 or earlier"
     ),

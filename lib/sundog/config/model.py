@@ -6,7 +6,7 @@ Only config/load.py builds the model, and it guarantees that every name exists a
 import math
 from dataclasses import field, replace
 from functools import cached_property
-from typing import Any, ClassVar, Mapping, Optional, Union
+from typing import Any, ClassVar, Iterable, Mapping, Optional, Union
 
 from sundog.config.fields import Assignment, Field
 from sundog.records import dataclass
@@ -308,6 +308,16 @@ class Resource:
         return replace(self, needs=tuple(sorted(self.needs)), params=params)
 
     @property
+    def has_clients(self) -> bool:
+        is_one_shot = getattr(self.params, "oneshot", None) == "true"
+        return self.recovery_role in ("application", "container") and not is_one_shot
+
+    @property
+    def zone_name(self) -> str:
+        """The zone that this resource is, or in which it runs; "" for the global zone."""
+        return str(getattr(self.params, "zone", None) or "")
+
+    @property
     def live_keys(self) -> tuple[str, ...]:
         """The keys whose changes the running resource follows. It does so after its health checks."""
         return tuple(self.params.live_keys()) if self.watch.on and hasattr(self.params, "live_keys") else ()
@@ -449,6 +459,14 @@ class DrillSettings:
 
 
 @dataclass(frozen=True)
+class ApplicationParts:
+    """One independent application. It serves only if all that it needs does, so a pool is a part of many."""
+
+    resources: frozenset[str]
+    interval_s: float  # the longest interval of their health checks and monitors
+
+
+@dataclass(frozen=True)
 class Group:
     name: str
     nodes: tuple[str, ...]  # in order of preference
@@ -475,8 +493,73 @@ class Group:
     def depends_on_site(self) -> bool:
         return any(resource.site_params for resource in self.resources)
 
+    @cached_property
+    def _resources_by_name(self) -> dict[str, Resource]:
+        return {resource.name: resource for resource in self.resources}
+
     def find_resource(self, name: str) -> Optional[Resource]:
-        return next((resource for resource in self.resources if resource.name == name), None)
+        return self._resources_by_name.get(name)
+
+    def with_dependencies(self, names: Iterable[str]) -> set[str]:
+        """Return these resources and all that they need, directly or indirectly."""
+        found: set[str] = set()
+        pending = list(names)
+        while pending:
+            name = pending.pop()
+            if name not in found and name in self._resources_by_name:
+                pending += self._resources_by_name[name].needs
+            found.add(name)
+        return found
+
+    @cached_property
+    def applications(self) -> Mapping[str, ApplicationParts]:
+        """The independent applications, by the names of their main resources. Empty if there is only one."""
+        members = self._list_application_members()
+        intervals_s = {resource.name: resource.watch.every_s for resource in self.resources}
+        for monitor in self.monitors:
+            intervals_s[monitor.resource] = max(intervals_s.get(monitor.resource, 0.0), monitor.watch.every_s)
+        applications = {}
+        for name in members if len(members) > 1 else ():
+            resources = frozenset(self.with_dependencies(members[name]))
+            applications[name] = ApplicationParts(resources, max(intervals_s.get(part, 0.0) for part in resources))
+        return applications
+
+    def _list_application_members(self) -> dict[str, set[str]]:
+        """An application is a zone with all that runs in it, or a server outside the zones that no other needs."""
+        servers = [resource for resource in self.resources if resource.has_clients]
+        zones = {item.zone_name: item.name for item in servers if item.recovery_role == "container" and item.zone_name}
+        needed = self.with_dependencies(name for server in servers for name in server.needs)
+        members = {
+            server.name: {server.name}
+            for server in servers
+            if server.recovery_role == "container" or not (server.name in needed or server.zone_name in zones)
+        }
+        for resource in self.resources:
+            if resource.zone_name in zones:
+                members[zones[resource.zone_name]].add(resource.name)
+            elif resource.recovery_role == "support":  # such as an address that comes up after its server
+                for name in resource.needs:
+                    if name in members and self.with_dependencies([name]).issuperset(resource.needs):
+                        members[name].add(resource.name)
+        return members
+
+    @cached_property
+    def applications_by_resource(self) -> Mapping[str, list[str]]:
+        """The applications that each resource is a part of."""
+        users: dict[str, list[str]] = {}
+        for name, application in self.applications.items():
+            for resource in application.resources:
+                users.setdefault(resource, []).append(name)
+        return users
+
+    @cached_property
+    def reporting_monitors(self) -> frozenset[str]:
+        """The monitors that only report, because they have no recovery action."""
+        return frozenset(
+            monitor.name
+            for monitor in self.monitors
+            if not (monitor.steps.restarts or monitor.steps.moves) and monitor.steps.final == "nothing"
+        )
 
     def at_site(self, site: str) -> "Group":
         """Return the group with its parameters at a site. A site that has none gets those of the first one."""

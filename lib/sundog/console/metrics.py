@@ -60,6 +60,16 @@ METRICS = {
         "group window",
         "Share of the window without downtime; an upper bound if the downtime is a lower bound",
     ),
+    "application_serving": ("group application", "Like group_serving, for each application of a group with several"),
+    "application_service_state": ("group application state", "Like group_service_state, for each such application"),
+    "application_away_seconds": (
+        "group application window cause",
+        "Like group_away_seconds, for each such application",
+    ),
+    "application_availability_ratio": (
+        "group application window",
+        "Like group_availability_ratio, for each such application",
+    ),
     "replica_state": (
         "group node state",
         "1 for the copy's current state, else 0: source, in-step, following, behind, copying, no-copy, failing "
@@ -244,6 +254,18 @@ def _status_samples(status: Answer) -> Samples:
         for node in _active_nodes(group):
             yield "group_state", 1, name, group["state"], node
         yield "group_failures", sum(failure["count"] for failure in group["failures"]), name
+        for application, service in group.get("applications", {}).items():
+            yield from _application_samples(service, name, application)
+
+
+def _application_samples(service: Answer, *names: str) -> Samples:
+    yield "application_serving", service["state"] == "serving", *names
+    yield "application_service_state", 1, *names, service["state"]
+    figures = service["availability"]
+    if figures and (figures["percent"] is not None or figures["unmeasured"]):
+        yield "application_availability_ratio", figures["percent_at_most"] / 100, *names, "30d"
+        for cause in ("planned", "unplanned"):
+            yield "application_away_seconds", round(figures[f"{cause}_s"], 1), *names, "30d", cause
 
 
 def _without_unknown(status: Answer) -> Answer:

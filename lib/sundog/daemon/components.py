@@ -70,6 +70,7 @@ from sundog.daemon.remote_events.service import RemoteEventService
 from sundog.daemon.replication.component import ReplicationComponent
 from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.daemon.service_verdicts import ServiceVerdicts
+from sundog.daemon.status._application_availability import ApplicationAvailability
 from sundog.daemon.status.cluster_status import explain_group
 from sundog.daemon.status.disk_heartbeats import DiskHeartbeatWatch
 from sundog.daemon.status.link_matrix import build_link_matrix
@@ -141,6 +142,7 @@ class Daemon(LocalNode):
         self.identity_problem = ""  # a problem with this host's name or key file; the coordinator continues despite it
         self.shutdown_wait_reason = ""  # what the shutdown of a disabled coordinator is waiting for
         self.permits = Permits(self)
+        self.application_availability = ApplicationAvailability(self)
         self._effects = EffectRunner(self, self.permits, self.requests)
 
     def attach(
@@ -235,6 +237,7 @@ class Daemon(LocalNode):
                 lambda now: reattacher.attach_if_needed(),
                 FailbackWindows(self).check_windows,
                 lambda now: self.patching.check_run(now),
+                self.application_availability.refresh_if_due,
             ),
         )
 

@@ -15,6 +15,7 @@ from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, GroupEntry
 from sundog.core.messages.events import ServiceAssessed
 from sundog.core.messages.service_assessment import ServiceAssessment
+from sundog.daemon._downtime.application_verdicts import ApplicationVerdicts
 from sundog.daemon._downtime.outage_findings import OwnerContext
 from sundog.daemon._downtime.service_meter import ServiceMeter
 from sundog.daemon._history.cluster_history import HistoryRecorder
@@ -33,10 +34,11 @@ from sundog.messages import msg
 class _Assignment:
     """One epoch of a group on this node."""
 
-    def __init__(self, entry: GroupEntry, meter: ServiceMeter, assessment: ServiceAssessment) -> None:
+    def __init__(self, owner: OwnerContext, group: str, entry: GroupEntry, assessment: ServiceAssessment) -> None:
         self.epoch = entry.epoch
         self.units = stoppages.StoppageFinder(has_run=entry.state == ONLINE)
-        self.meter = meter
+        self.meter = ServiceMeter(owner, group)
+        self.applications = ApplicationVerdicts(owner, group, assessment)
         self.assessment = assessment
         self.verdict: Optional[Verdict] = None
         self.quiet_inputs: object = None  # the inputs of the assessment, if time alone cannot change it
@@ -69,7 +71,9 @@ class ServiceVerdicts:
         """Return the present verdict, or None if the group is not assigned to this boot."""
         self.examine(group)
         assignment = self._assignments.get(group)
-        return assignment.verdict._replace(proof=assignment.meter.proof) if assignment and assignment.verdict else None
+        if assignment is None or assignment.verdict is None:
+            return None
+        return assignment.applications.add_to(assignment.verdict._replace(proof=assignment.meter.proof))
 
     def describe_failure(self, group: str) -> str:
         """Return the cause of the verdict FAILED as a sentence, or "" for any other verdict."""
@@ -93,6 +97,7 @@ class ServiceVerdicts:
         assignment = self._find_assignment(group)
         if assignment is not None:
             assignment.meter.note_method(resource, has_started=False)
+            assignment.applications.note_method(resource, has_started=False)
         if assignment is not None and self._is_expected_to_run(group, resource):
             self.record_restart(group, resource)
             assignment.units.stopped_at.setdefault(resource, self._daemon.loop.time())
@@ -119,6 +124,7 @@ class ServiceVerdicts:
         is_down = assignment.meter.has_findings
         has_started = method == "start" and ok
         assignment.meter.note_method(resource, has_started)
+        assignment.applications.note_method(resource, has_started)
         if has_started:
             assignment.units.record_start(self._daemon.loop.time(), resource)
             self.examine(group)
@@ -126,6 +132,8 @@ class ServiceVerdicts:
             known = assignment.assessment.stoppage
             if known is not None and known.resource == resource and not refused:
                 assignment.assessment = assignment.assessment._replace(stoppage=None)  # the newer error replaces it
+            if not refused:
+                assignment.applications.note_failed_start(resource)
             self.examine(group, failure=stoppages.describe_failure(resource, error))
         elif method == "stop" and self._is_expected_to_run(group, resource):
             assignment.units.stopped_at.setdefault(resource, self._daemon.loop.time())
@@ -163,19 +171,25 @@ class ServiceVerdicts:
             now = self._daemon.loop.time()
             stopped = self._list_stoppages(snapshot, assignment, failure)
             inputs = self._checks.identify_evidence(group), self._daemon.node.ledger.version
-            if inputs == assignment.quiet_inputs and not stopped and assignment.meter.extend_proof(now):
+            is_quiet = inputs == assignment.quiet_inputs and not stopped
+            if is_quiet and assignment.meter.extend_proof(now) and assignment.applications.extend_proofs(now):
                 return  # an idle node comes here twice a second for each group
             checks = self._checks.list_evidence(group)
             assessment = assess_service(assignment.assessment, stopped, checks, units.has_just_started(now))
             assignment.quiet_inputs = inputs if assessment.state == SERVING and not assessment.unsettled else None
             self._publish(group, assignment, assessment)
             stopped_at = min([now - stopping_s, *units.stopped_at.values()]) if units.has_run else None
+            assignment.applications.assess(stopped, checks)
             with self._defects.suppress(HISTORY):
+                dates = units.stopped_at if units.has_run else None
+                assignment.applications.sample(now, assignment.meter.stop_began_at, dates, now - stopping_s)
                 assignment.meter.sample(now, assessment, checks, stopped_at)
             # Every check runs at once after a start, because its first pass proves the end of the outage.
             is_unproven = assignment.meter.state != SERVES and assessment.stoppage is None
             unproven = [one.name for one in checks if is_unproven and not one.passes]
-            self._checks.await_checks(group, assessment.awaited_checks.union(unproven))
+            self._checks.await_checks(
+                group, assessment.awaited_checks.union(unproven, assignment.applications.list_unproven())
+            )
 
     def _find_assignment(self, group: str) -> Optional[_Assignment]:
         daemon = self._daemon
@@ -185,8 +199,7 @@ class ServiceVerdicts:
             self._assignments.pop(group, None)
             return None
         if group not in self._assignments or self._assignments[group].epoch != entry.epoch:
-            meter = ServiceMeter(self._owner, group)
-            self._assignments[group] = _Assignment(entry, meter, self._begin_assessment(group, entry))
+            self._assignments[group] = _Assignment(self._owner, group, entry, self._begin_assessment(group, entry))
         return self._assignments[group]
 
     def _begin_assessment(self, group: str, entry: GroupEntry) -> ServiceAssessment:

@@ -22,11 +22,16 @@ def write_report(report: NodeReport) -> dict[str, Any]:
     plain = report._asdict()
     plain["problems"] = [problem[:_REPORTED_FIELDS] for problem in report.problems]
     if report.verdicts is not None:
-        plain["verdicts"] = {
-            group: [one.state, one.cause.as_json(), one.epoch, one.resource_states, one.proof]
-            for group, one in report.verdicts.items()
-        }
+        plain["verdicts"] = {group: _write_verdict(verdict) for group, verdict in report.verdicts.items()}
     return plain
+
+
+def _write_verdict(verdict: Verdict) -> list[Any]:
+    row = [verdict.state, verdict.cause.as_json(), verdict.epoch, verdict.resource_states, verdict.proof]
+    if verdict.applications or verdict.critical:
+        row.append({name: _write_verdict(part) for name, part in verdict.applications.items()})
+        row.append(verdict.critical and _write_verdict(verdict.critical))
+    return row
 
 
 def read_report(plain: Mapping[str, Any]) -> NodeReport:
@@ -72,7 +77,9 @@ def _read_verdicts(plain: Optional[Mapping[str, Any]]) -> Optional[dict[str, Ver
 def _read_verdict(row: list[Any]) -> Verdict:
     resource_states = _texts(row[3]) if row[3:] else {}
     proof = row[4] if row[4:] and isinstance(row[4], int) else 0
-    return Verdict(str(row[0]), codes.from_json(row[1]), int(row[2]), resource_states, proof)
+    applications = {str(name): _read_verdict(part) for name, part in row[5].items()} if row[6:] else {}
+    critical = _read_verdict(row[6]) if row[6:] and row[6] else None
+    return Verdict(str(row[0]), codes.from_json(row[1]), int(row[2]), resource_states, proof, applications, critical)
 
 
 def read_drill_results(plain: Mapping[str, Any]) -> dict[str, DrillResult]:

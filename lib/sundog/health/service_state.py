@@ -6,7 +6,7 @@ run. This module only chooses between the two, and answers "unknown" if neither 
 
 from typing import Mapping, NamedTuple, Optional
 
-from sundog.config.model import Group, Resource
+from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.cause.sentences import render_cause
@@ -32,6 +32,8 @@ PROBATION = "probation"  # the verdict is SERVING, and a configuration change wa
 
 #: The label of an unverified group whose checks are expected to pass soon.
 VERIFYING = "verifying"
+#: Among the applications of a group, this name stands for its critical resources.
+CRITICAL = ""
 
 _PLANNED_IN_LEDGER = codes.PLANNED | {codes.NONE, codes.FIRST_START, codes.CLUSTER_STARTED, codes.FAILBACK}
 _STARTS_AFTER_FAILURE = (codes.FAILOVER, codes.FAILED, codes.FINAL_RESET, codes.RETRIED)
@@ -49,6 +51,7 @@ class ServiceState(NamedTuple):
     is_planned: bool = False
     resource: str = ""  # the resource that the owner's verdict names
     applications: Mapping[str, str] = {}  # the state of each, if the group has several and does not serve as a whole
+    only_reports: bool = False  # of an application: the cause is a monitor that has no recovery action
 
 
 NOT_ASSESSED = ServiceState(UNKNOWN, UNKNOWN, NO_REPORT, msg("an internal error keeps its health from being assessed"))
@@ -86,6 +89,34 @@ def read_with_quorum(group: str, evidence: Evidence) -> ServiceState:
         return service
     reason = join("; ", filter(None, (service.reason, describe_applications(applications))))
     return service._replace(reason=reason, applications=applications) if applications else service
+
+
+def read_applications(group: Group, service: ServiceState, evidence: Evidence) -> dict[str, ServiceState]:
+    """Return the state of each application, given the group's. CRITICAL is missing if it would be the whole group."""
+    names = list(group.applications)
+    if group.reporting_monitors or not all(resource.critical for resource in group.resources):
+        names.append(CRITICAL)
+    if not names or service.state in (UNKNOWN, SERVING):
+        return dict.fromkeys(names, service)
+    entry = evidence.ledger.groups.get(group.name, NEW_ENTRY)
+    verdict = _find_verdict(group.name, entry, evidence) if entry.state in (STARTING, ONLINE) else None
+    parts = {**verdict.applications, CRITICAL: verdict.critical} if verdict else {}
+    if entry.state != ONLINE:
+        others = read_ledger_entry(entry, evidence.ledger)
+        parts = {name: part for name, part in parts.items() if part and part.state in (SERVING, FAILED)}
+    elif (reported := _read_owners_report(group.name, entry, evidence)).state == UNKNOWN:
+        return dict.fromkeys(names, reported)
+    elif verdict is None or any(parts.values()):
+        others = _describe_pending(entry.owner or "")
+    else:  # the owner runs 0.5.0, or has rebooted
+        others = service._replace(applications={})
+    states = {}
+    for name in names:
+        if part := parts.get(name):
+            states[name] = read_verdict(part)._replace(only_reports=part.cause.monitor in group.reporting_monitors)
+        else:
+            states[name] = _SERVING if service.applications.get(name) == SERVING else others
+    return states
 
 
 def _read_online_group(group: str, entry: GroupEntry, evidence: Evidence) -> ServiceState:
@@ -224,6 +255,10 @@ def _read_owners_report(group: str, entry: GroupEntry, evidence: Evidence) -> Se
         return ServiceState(FAILED, _LABELS[FAILED], entry.cause.code, entry.reason)
     if entry.open_failures:
         return _recall_failure(entry.open_failures[0], entry)
+    return _describe_pending(owner)
+
+
+def _describe_pending(owner: str) -> ServiceState:
     reason = msg("{node} has not reported its health checks yet", node=owner)
     return ServiceState(UNVERIFIED, VERIFYING, codes.CHECK_PENDING, reason, is_planned=True)
 
@@ -237,7 +272,7 @@ def _assess_applications(group: Group, resource_states: Mapping[str, str]) -> di
 
     `resource_states` is that of a `Verdict`. An application serves only if everything that it needs does.
     """
-    applications = [one for one in group.resources if _has_clients(one)]
+    applications = [one for one in group.resources if one.has_clients]
     if len(applications) < 2 or not resource_states:
         return {}
     states = {}
@@ -256,8 +291,3 @@ def is_blame_uncertain(group: Group, failure: Cause) -> bool:
     return any(
         one.name == failure.monitor and one.is_resource_guessed and not one.steps.restarts for one in group.monitors
     )
-
-
-def _has_clients(resource: Resource) -> bool:
-    is_one_shot = getattr(resource.params, "oneshot", None) == "true"
-    return resource.recovery_role in ("application", "container") and not is_one_shot

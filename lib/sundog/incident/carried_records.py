@@ -9,6 +9,8 @@ from typing import Iterator, Sequence
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields
+from sundog.incident._application_records import APPLICATION_RECORD, list_meter_records, split_subject
+from sundog.incident._outage_parts import match_outages
 from sundog.incident.entry_fields import LAST_HEARD, QUORUM_LOST, SERVICE_UP, Entry
 from sundog.incident.history_merge import find_superseded
 from sundog.incident.model import Incident
@@ -16,9 +18,11 @@ from sundog.incident.outage_record import Outage, OutageIndex
 
 _LEDGER = "ledger"
 _METER = "meter"
+_NAMES = ""  # among the applications: the records that list them all
 #: The last record of each of these kinds gives the state of a group or node.
 _GROUP_STATE = (_LEDGER, "GROUP-ONLINE", SERVICE_UP, _METER)
 _NODE_STATE = (_LEDGER, "NODE-LEAVES", "ADOPTED", "LEADER-BACK")
+_BESIDE_START = ("METHOD-OUTPUT", APPLICATION_RECORD)
 #: These date the loss of an owner, which the ledger records within a few versions.
 _LOSS_EVIDENCE = (LAST_HEARD, QUORUM_LOST, "NO-LEADER", "LAST-WORDS", "NODE-LEAVES", "NODE-DOWN", "LEADER-BACK")
 _NEAR_VERSIONS = 8
@@ -33,20 +37,32 @@ def select_carried(
     """Return the records before position `end` that must be kept. The incidents in `live` stay complete."""
     selection = _Selection(history, outages)
     places = {(one["code"], one["group"], one["node"], one["time"]): place for place, one in enumerate(history)}
+    sources = {(entry["node"], entry["time"]): place for place, entry in enumerate(history)}  # of derived entries
     by_identity = {id(entry): place for place, entry in enumerate(history)}
     index = OutageIndex(outages)
     needed = {outage for outage in outages if outage.last >= end}
     for one in (entry for incident in live for entry in incident.entries):
-        place = by_identity.get(id(one), places[one["code"], one["group"], one["node"], one["time"]])
+        key = one["code"], one["group"], one["node"], one["time"]
+        place = by_identity.get(id(one), places.get(key, sources[key[2:]]))
         selection.places.add(place)
         needed.update(filter(None, [index.find(one["group"], place)]))
-    for outage in (one for one in needed if one.first < end):
+    for whole, of_applications in match_outages(outages).items():
+        if not needed.isdisjoint((whole, *of_applications)):
+            needed.update((whole, *of_applications))
+    # The outages of many applications have the same records.
+    for outage in {(split_subject(one.group)[0], one.first, one.last): one for one in needed}.values():
+        if outage.first >= end:
+            continue
+        group, application = split_subject(outage.group)
+        selection.pinned.update([outage.first] if application and outage.last >= end else [])
+        outage = outage._replace(group=group)
         selection.add_group_state(outage.group, outage.first)
         selection.add_outage(outage)
         selection.add_node_states(outage.first)
         selection.add_node_states(outage.last)
     for group in selection.list_groups(end):
         selection.add_group_state(group, end)
+        selection.pinned.update(selection.list_application_states(group, end))
     selection.add_node_states(end)
     selection.add_forced_quorum()
     return selection.list_records(end)
@@ -55,6 +71,8 @@ def select_carried(
 class _Selection:
     def __init__(self, history: Sequence[Entry], outages: Sequence[Outage]) -> None:
         self.places: set[int] = set()
+        self.pinned: set[int] = set()  # these stay even if their group has too many
+        self._of_applications: dict[str, dict[str, list[int]]] = {}  # the places by group and application
         self._history = history
         self._outages = outages
         self._superseded = find_superseded(history)
@@ -70,6 +88,10 @@ class _Selection:
             source = _METER * ("meter" in entry) if entry.get("own") else _LEDGER
             for kind in {"", entry["code"], source}:
                 kinds.setdefault(kind, []).append(place)
+            for name in {record.application for record in list_meter_records(entry)}:
+                self._of_applications.setdefault(entry["group"], {}).setdefault(name, []).append(place)
+            if "applications" in entry:
+                self._of_applications.setdefault(entry["group"], {}).setdefault(_NAMES, []).append(place)
             if entry["code"] in _LOSS_EVIDENCE:
                 self._evidence.append(place)
 
@@ -84,17 +106,25 @@ class _Selection:
         """The previous outage matters if it has left the group offline, or makes a failback unplanned."""
         kinds = self._of_groups.get(group, {})
         self.places.update(_find_last(kinds, _GROUP_STATE, place))
+        self.places.update(self.list_application_states(group, place))
         previous = next((one for one in reversed(self._outages) if one.group == group and one.last < place), None)
         if previous is not None and not (previous.is_planned and previous.target):
             self.places.update(_find_last(kinds, ["GROUP-ONLINE"], previous.first))
             self.add_outage(previous)
+
+    def list_application_states(self, group: str, place: int) -> Iterator[int]:
+        """Yield the last list of the group's applications, and the last record of each application in it."""
+        places = self._of_applications.get(group, {})
+        for listing in _find_last(places, [_NAMES], place):
+            yield listing
+            yield from _find_last(places, self._history[listing]["applications"], place)
 
     def add_outage(self, outage: Outage) -> None:
         """Add the records of an outage, and those that complete the start which ended it."""
         self.places.add(outage.last)
         places = self._of_groups.get(outage.group, {}).get("", [])
         for place in places[bisect_left(places, outage.first) :]:
-            if place > outage.last and self._history[place]["code"] not in (*_GROUP_STATE, "METHOD-OUTPUT"):
+            if place > outage.last and self._history[place]["code"] not in (*_GROUP_STATE, *_BESIDE_START):
                 break
             self.places.add(place)
 
@@ -128,7 +158,7 @@ class _Selection:
             by_group.setdefault(self._history[place]["group"], []).append(place)
         for places in by_group.values():
             del places[_MAX_GROUP_RECORDS // 2 : -_MAX_GROUP_RECORDS // 2]
-        return [self._history[place] for place in sorted(one for places in by_group.values() for one in places)]
+        return [self._history[place] for place in sorted(self.pinned.union(*by_group.values()))]
 
 
 def _find_last(places: dict[str, list[int]], kinds: Sequence[str], before: int) -> Iterator[int]:

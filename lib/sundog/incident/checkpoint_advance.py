@@ -4,13 +4,13 @@ import math
 from typing import Callable, Iterable
 
 from sundog.incident import history_merge
+from sundog.incident._outage_parts import find_all_outages
 from sundog.incident.carried_records import select_carried
 from sundog.incident.checkpoint import Checkpoint
 from sundog.incident.correlate import CORRELATION_WINDOW_S, build_incidents
 from sundog.incident.downtime_totals import add_outages, compact_spans, find_first_seen
 from sundog.incident.history_files import History, parse_bare_record
 from sundog.incident.history_merge import Mark, record_mark
-from sundog.incident.outage_record import find_outages
 from sundog.incident.recent_history import RecentHistory
 from sundog.incident.timestamps import parse_timestamp
 
@@ -30,7 +30,7 @@ def advance_checkpoint(
     )
     recent = RecentHistory(checkpoint, history)
     end = sum(record_mark(record) <= cut for record in history)
-    outages = find_outages(history, 0.0)
+    outages = find_all_outages(history, 0.0)
     ended = [one for one in outages if one.ended and one.last < end and not recent.is_counted(one)]
     totals = add_outages(checkpoint.totals, ended, math.inf)
     totals.update({group: compact_spans(totals[group]) for group in {outage.group for outage in ended}})

@@ -6,7 +6,8 @@ until the group is available again, or is offline on request. A new failure with
 incident if it has the same origin (failure_origins.py). Planned work is tracked in the same way but separately, and
 becomes an incident only if it goes wrong.
 
-The downtime of a group, and whether it serves again, come from its outages (outage_record.py).
+The downtime of a group, and whether it serves again, come from its outages (outage_record.py). While one
+application of a group stays down, each further failure or move has its own incident (_outage_parts.py).
 
 A loss of quorum (quorum_losses.py) is one incident with the nodes and groups that the next leader finds lost.
 
@@ -19,9 +20,10 @@ from typing import Iterable, Optional, Sequence
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields
+from sundog.incident._outage_parts import OutageParts, Part, find_all_outages
 from sundog.incident.drafts import IncidentDraft, OutcomeDraft
 from sundog.incident.entry_fields import QUORUM_LOST, SERVICE_DOWN, SERVICE_STOPS, SERVICE_UP, SERVICE_WAITS
-from sundog.incident.failure_origins import find_origin
+from sundog.incident.failure_origins import CHECK, METHOD, find_origin
 from sundog.incident.group_details import add_group_details
 from sundog.incident.history_merge import CONSEQUENCES, find_superseded
 from sundog.incident.incident_ids import IncidentIds
@@ -41,7 +43,7 @@ from sundog.incident.model import (
     LostNode,
 )
 from sundog.incident.node_incidents import NodeIncidents
-from sundog.incident.outage_record import Outage, OutageIndex, find_outages
+from sundog.incident.outage_record import Outage, OutageIndex
 from sundog.incident.quorum_losses import ELECTION_S, QuorumLoss, TimedRecord, find_quorum_losses
 from sundog.incident.timestamps import Stopwatch, format_timestamp, parse_timestamp
 from sundog.messages import msg
@@ -89,9 +91,10 @@ def build_incidents(
     ]
     losses = [loss for loss in find_quorum_losses(records) if not loss.is_cold_start]
     loss_of_report = {report.position: loss for loss in losses for report in loss.reports}
-    outages = find_outages(entries, now)
+    parts = OutageParts(entries, find_all_outages(entries, now))
+    outages = parts.of_groups
     ids = ids or IncidentIds()
-    correlator = _Correlator(outages, ids)
+    correlator = _Correlator(parts, ids)
     of_nodes = NodeIncidents(ids)
     effects = _find_effects_of_failed_stops(records)
     for record in records:
@@ -105,11 +108,17 @@ def build_incidents(
     if ids.skip_rotated():
         return build_incidents(entries, now, warnings, ids)
     correlator.add_presumed_outages([outage for outage in outages if outage.is_presumed])
-    of_groups = [(one.place, one.snapshot()) for one in correlator.incidents if one.is_reportable()]
+    of_groups = [(one.place, _take_snapshot(one, parts)) for one in correlator.incidents if one.is_reportable()]
     others = [
         (position, one) for position, one in of_nodes.found if warnings or not (one.finding and one.finding.warning)
     ]
     return add_group_details([one for _, one in merge(of_groups, others, key=lambda pair: pair[0])], entries)
+
+
+def _take_snapshot(draft: IncidentDraft, parts: OutageParts) -> Incident:
+    incident = draft.snapshot()
+    applications = [item for group in draft.groups.values() for item in parts.describe_applications(group.outages)]
+    return incident._replace(applications=applications) if applications else incident
 
 
 def _find_effects_of_failed_stops(records: Sequence[TimedRecord]) -> set[int]:
@@ -130,8 +139,11 @@ def _find_effects_of_failed_stops(records: Sequence[TimedRecord]) -> set[int]:
 
 
 class _Correlator:
-    def __init__(self, outages: list[Outage], ids: IncidentIds) -> None:
-        self._outages = OutageIndex(outages)
+    def __init__(self, parts: OutageParts, ids: IncidentIds) -> None:
+        self._outages = OutageIndex(parts.of_groups)
+        self._steps = parts.steps
+        self._part: Optional[Part] = None  # of the current entry, if its group's outage is divided
+        self._of_part: dict[Part, IncidentDraft] = {}  # only the open parts
         self._counted: set[Outage] = set()
         self.incidents: list[IncidentDraft] = []
         self._place = 0
@@ -150,6 +162,10 @@ class _Correlator:
         code = str(entry["code"])
         node = str(entry["node"])
         self._place = position
+        for part, own_entry in self._steps.get(position, ()):
+            self._on_entry_of_part(part, at, own_entry)
+        if entry.get("group") and position in self._steps:
+            return
         if entry.get("group") and code in _STATES:
             self._on_group_entry(str(entry["group"]), at, entry)
         elif code == SERVICE_WAITS:
@@ -292,6 +308,33 @@ class _Correlator:
 
     # ---- groups
 
+    def _on_entry_of_part(self, part: Part, at: float, entry: Entry) -> None:
+        """Handle the entry as if the part were the group's only outage."""
+        name = str(entry["group"])
+        incident = self._of_part.pop(part, None)
+        has_ended = part.last == self._place
+        if incident is not None and has_ended and incident in self._list_incidents_of_parts(name):
+            return  # another part keeps the incident open
+        if incident is not None:
+            self._of_group[name] = incident
+        elif name in self._of_group and self._of_group[name] in self._list_incidents_of_parts(name):
+            del self._of_group[name]
+        self._part = part
+        if entry["code"] in _STATES:
+            self._on_group_entry(name, at, entry)
+        elif entry["code"] == SERVICE_WAITS:
+            self._on_bad_start(name, at, entry)
+        self._part = None
+        incident = self._of_group.get(name)
+        if incident is not None and name in incident.away:
+            self._of_part[part] = incident
+
+    def _list_incidents_of_parts(self, group: str) -> list[IncidentDraft]:
+        return [incident for part, incident in self._of_part.items() if part.outage.group == group]
+
+    def _find_outage(self, group: str) -> Optional[Outage]:
+        return self._part.outage if self._part else self._outages.find(group, self._place)
+
     def _on_group_entry(self, name: str, at: float, entry: Entry) -> None:
         cause = (
             entry_fields.entry_cause(entry) if entry["code"] not in entry_fields.HEALTH_CHECK_CODES else codes.NO_CAUSE
@@ -337,7 +380,7 @@ class _Correlator:
     def _add_unregistered_owner(self, name: str, entry: Entry) -> Entry:
         """Return the entry with `was`, if its group leaves an owner that served before the ledger had it online."""
         is_leaving = "heard_s" in entry or entry["code"] in ("MOVE", "STOPPING")
-        outage = self._outages.find(name, self._place) if is_leaving else None
+        outage = self._find_outage(name) if is_leaving else None
         if outage is not None and outage.first == self._place and outage.source:
             return {"was": outage.source, **entry}
         return entry
@@ -345,7 +388,7 @@ class _Correlator:
     def _on_bad_start(self, name: str, at: float, entry: Entry) -> None:
         """Add to the group's last incident why its start has not restored the service. That may reopen it."""
         incident = self._of_group.get(name)
-        if incident is None or not self._outages.find(name, self._place):
+        if incident is None or not self._find_outage(name):
             return
         group = incident.groups[name]
         follows_start = group.state == STARTING or group.code == "GROUP-ONLINE"
@@ -376,12 +419,12 @@ class _Correlator:
         self._add(incident, at, entry)
 
     def _has_lasting_outage(self, group: str) -> bool:
-        outage = self._outages.find(group, self._place)
+        outage = self._find_outage(group)
         return outage is not None and outage.last > self._place
 
     def _count_outage(self, group: OutcomeDraft) -> Optional[Outage]:
         """Return the group's outage at the current entry. It counts for the first incident that meets it."""
-        outage = self._outages.find(group.name, self._place)
+        outage = self._find_outage(group.name)
         if outage is not None and outage not in self._counted:
             self._counted.add(outage)
             group.outages.append(outage)
@@ -416,7 +459,10 @@ class _Correlator:
                 return known
         self._recent = [one for one in self._recent if at - one.active_at <= CORRELATION_WINDOW_S]
         origin = find_origin(entry, at)
+        contained = [incident for part, incident in self._of_part.items() if not part.has_move]
         for known in reversed(self._recent):
+            if known in contained and origin.kind not in (CHECK, METHOD):
+                continue  # an application that stays down is no part of what befalls its node or its group
             if entry["code"] == "NO-LEADER" or known.is_continued_by(origin):
                 return known
         return self._open(at, entry, False, cause)

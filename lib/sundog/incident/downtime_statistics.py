@@ -2,6 +2,7 @@
 
 from sundog import runtime
 from sundog.incident import downtime_totals
+from sundog.incident._application_records import split_subject
 from sundog.incident.recent_history import read_recent_history
 from sundog.json_types import Answer
 
@@ -27,7 +28,7 @@ def read_outages(folder: str) -> Answer:
     """
     now = runtime.current().time()
     summary = read_recent_history(folder, with_totals=True).sum_up(now)
-    totals = summary.totals
+    totals = {subject: spans for subject, spans in summary.totals.items() if not split_subject(subject)[1]}
     longest_s = max(WINDOWS_S.values())
     return {
         "outages": sum_totals(totals, now),
@@ -35,6 +36,6 @@ def read_outages(folder: str) -> Answer:
         "covered_s": {
             group: now - downtime_totals.find_period_start(totals.get(group, ()), at, now, longest_s)
             for group, at in summary.first_seen.items()
-            if group
+            if group and not split_subject(group)[1]
         },
     }

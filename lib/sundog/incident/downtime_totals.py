@@ -6,6 +6,7 @@ outage_record.py decides what an outage is. Nothing here expires by a clock, whi
 from itertools import groupby
 from typing import Iterable, Iterator, NamedTuple, Sequence
 
+from sundog.incident._application_records import name_subject
 from sundog.incident.entry_fields import Entry
 from sundog.incident.outage_record import Outage
 from sundog.incident.timestamps import parse_timestamp
@@ -124,6 +125,8 @@ def find_first_seen(known: dict[str, float], history: Iterable[Entry]) -> dict[s
             oldest_at = first_seen.setdefault("", at)
             was_online = entry.get("was") and entry.get("epoch", 1)
             first_seen[entry["group"]] = min(oldest_at, at) if was_online else at
+        for application in entry.get("applications", ()):
+            first_seen.setdefault(name_subject(entry["group"], application), parse_timestamp(entry["time"]))
     return first_seen
 
 

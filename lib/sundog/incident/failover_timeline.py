@@ -211,6 +211,8 @@ def find_moves(entries: Iterable[Entry], group: str, outages: Optional[Sequence[
     stopwatch = timestamps.Stopwatch()
     for position, entry in enumerate(entries):
         at = stopwatch.read(entry)
+        if entry["code"] == "RESOURCE-ILL" and entry.get("metered") and outages and not index.find(group, position):
+            continue  # the failure of an application that was down before the move, and did not cause it
         if entry.get("group") == group or entry.get("code") == "NODE-DOWN":
             reader.read(position, at, entry)
             if entry.get("code") == entry_fields.SERVICE_UP:

@@ -22,6 +22,7 @@ def restrict_to_groups(incidents: list[Incident], groups: Optional[Sequence[str]
 def _restrict(incident: Incident, groups: Sequence[str]) -> Incident:
     if incident.finding:
         return incident
+    incident = incident._replace(applications=[item for item in incident.applications if item["group"] in groups])
     if incident.takeover:
         runs = [run for run in incident.takeover.double_runs if run.group in groups]
         takeover = incident.takeover._replace(double_runs=runs)

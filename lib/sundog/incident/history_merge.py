@@ -22,6 +22,9 @@ Records are ordered by the ledger's version, never by a clock.
 | `heard_s` | the seconds since the boot from which the group is taken was last known to run |
 | `served` | of that boot's last proof of service: its record's serial number, its age, and whether it still held |
 | `metered`, `meter` | the entry is of format 6; the owner's record (_service_records.py) |
+| `meters`, `applications` | the records of single applications (_application_records.py); all names, if new |
+| `has_applications` | this owner writes such records too |
+| `applications_served` | like `served`, by application |
 | `wait_s` | how long a leader waits for a lease |
 | `elected` | the writer is the first leader that it has had since its start, or since it lost quorum |
 | `unseen` | `heard_s` or `silent_s` is only a lower bound |
@@ -69,6 +72,7 @@ _SAME_STATE = {"STAYS": "GROUP-ONLINE", "GROUP-WELL": "GROUP-ONLINE", "TAKEOVER"
 CONSEQUENCES = (codes.FOLLOWS_PARTNER, codes.DISPLACED)
 _NUMBERS = ("silent_s", "order", "seen", "heard_s", "wait_s", "ledger_s", "down_s", "rebooted_s")
 _LARGEST = 1e11
+_METER = [0, 0, "", [0] * 4, [0] * 4, 0, 0, 0]
 
 
 def is_valid(entry: Entry) -> bool:
@@ -77,6 +81,7 @@ def is_valid(entry: Entry) -> bool:
     """
     steps = entry.get("steps", {})
     heard = entry.get("heard", {})
+    served = entry.get("applications_served", {})
     return (
         "1970" <= entry["time"] < "5000"
         and all(type(entry.get(name, 0)) is int for name in ("ledger", "generation", "epoch", "failed_starts"))
@@ -88,15 +93,23 @@ def is_valid(entry: Entry) -> bool:
         and isinstance(heard, dict)
         and all(map(_is_seconds, heard.values()))
         and "seen_as" not in entry
-        and ("meter" not in entry or _has_shape(entry["meter"], [0, 0, "", [0] * 4, [0] * 4, 0, 0, 0]))
+        and ("meter" not in entry or _has_shape(entry["meter"], _METER))
         and _has_shape(entry.get("served", [0] * 3), [0] * 3)
+        and _is_list_of(entry.get("meters", []), ["", "", 0, 0, _METER, {}])
+        and _is_list_of(entry.get("applications", []), "")
+        and isinstance(served, dict)
+        and _is_list_of(list(served.values()), [0] * 3)
     )
+
+
+def _is_list_of(value: Any, model: Any) -> bool:
+    return isinstance(value, list) and all(_has_shape(item, model) for item in value)
 
 
 def _has_shape(value: Any, model: Any) -> bool:
     if isinstance(model, list):
         return isinstance(value, list) and len(value) == len(model) and all(map(_has_shape, value, model))
-    return isinstance(value, str) if isinstance(model, str) else _is_seconds(value)
+    return isinstance(value, type(model)) if isinstance(model, (str, dict)) else _is_seconds(value)
 
 
 def _is_seconds(value: Any) -> bool:

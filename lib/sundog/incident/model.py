@@ -111,6 +111,7 @@ class Incident(NamedTuple):
     missing_votes: tuple[str, ...] = ()  # set if the cause is a loss of quorum
     silent_sites: tuple[str, ...] = ()  # the sites with missing votes from which no node was heard
     takeover: Optional[Takeover] = None
+    applications: Sequence[Mapping[str, Any]] = ()  # JSON objects: `IncidentApplication` in control/replies/history.py
 
     def list_named_groups(self) -> set[str]:
         runs = self.takeover.double_runs if self.takeover else [self.double_run]

@@ -8,6 +8,8 @@ from bisect import bisect_left
 from typing import Any, Iterator, Optional, Sequence, Union
 
 from sundog.incident import entry_fields
+from sundog.incident._application_outages import ApplicationOutages
+from sundog.incident._application_records import split_subject
 from sundog.incident._earlier_outages import EarlierOutages
 from sundog.incident._group_outages import REPORTED_AFTER_S as REPORTED_AFTER_S
 from sundog.incident._group_outages import OpenOutage, Step
@@ -23,13 +25,17 @@ from sundog.incident.quorum_losses import FOUND_WITHIN_S, find_quorum_losses
 from sundog.incident.timestamps import Stopwatch, parse_timestamp
 
 
-def find_outages(history: Sequence[Entry], now: float) -> list[Outage]:
-    """Return the outages of all groups, the oldest first. `now` is in seconds since 1970."""
+def find_outages(history: Sequence[Entry], now: float, with_applications: bool = False) -> list[Outage]:
+    """Return the outages of all groups, the oldest first. `now` is in seconds since 1970.
+
+    In the outage of an application, `group` is the result of `name_subject`.
+    """
     stopwatch = Stopwatch()
     losses = OwnerLosses()
     groups: dict[str, Union[EarlierOutages, MeteredOutages]] = {}
     steps = list(_read_steps(history, stopwatch))
     quorum_losses = find_quorum_losses(steps)
+    applications = ApplicationOutages(losses, groups, quorum_losses)
     records: dict[str, list[Step]] = {}
     for step in (one for one in steps if "meter" in one.entry):
         records.setdefault(step.entry["group"], []).append(step)
@@ -43,17 +49,23 @@ def find_outages(history: Sequence[Entry], now: float) -> list[Outage]:
                 later = (one for one in records.get(name, ()) if one.position >= step.position)
                 group = MeteredOutages(group, later, quorum_losses)
             groups[name] = group
-            group.advance(step, stopwatch.doubts_s.get(entry_fields.clock_id(entry), 0.0))
+            doubt_s = stopwatch.doubts_s.get(entry_fields.clock_id(entry), 0.0)
+            group.advance(step, doubt_s)
+            if with_applications:
+                applications.advance(name, step, doubt_s)
     now_at = stopwatch.now(now, history.now if isinstance(history, History) else None)
     found = [outage for group in groups.values() for outage in group.outages(now_at, len(history))]
+    found += applications.outages(now_at, len(history))
     counted = {outage.group for outage in found if not outage.ended}
     for loss in quorum_losses[-1:]:  # only a node without quorum reports these so far
         for name, (owner, report) in loss.find_stopped_groups(now_at).items():
             group = groups.get(name) or EarlierOutages(name, losses, groups)
-            if not (name in counted or group.is_shut_down or group.changed > report.position):
+            if not (group.is_shut_down or group.changed > report.position):
                 known_s = round(max(now_at - (report.began_at if report.entry["node"] == owner else report.at), 0.0), 3)
                 presumed = OpenOutage(Step(*report), owner).describe(name, report.began_at, known_s, True, len(history))
-                found.append(presumed._replace(is_planned=False, is_presumed=True, min_s=known_s))
+                presumed = presumed._replace(is_planned=False, is_presumed=True, min_s=known_s)
+                subjects = (name, *applications.list_subjects(name))
+                found += [presumed._replace(group=subject) for subject in subjects if subject not in counted]
     _withdraw_proofs(found, history)
     groups.clear()  # each group refers to all, which would keep the history until the next garbage collection
     return sorted(found, key=lambda outage: outage.first)
@@ -62,8 +74,12 @@ def find_outages(history: Sequence[Entry], now: float) -> list[Outage]:
 def _withdraw_proofs(outages: list[Outage], history: Sequence[Entry]) -> None:
     """Remove the lower bound of each outage that has ended in a double run, because its owner was not lost."""
     for run, _, _ in find_double_runs(history):
-        earlier = [index for index, one in enumerate(outages) if one.group == run.group and one.began <= run.since]
-        for index in earlier[-1:]:
+        latest = {
+            outage.group: index
+            for index, outage in enumerate(outages)
+            if split_subject(outage.group)[0] == run.group and outage.began <= run.since
+        }
+        for index in latest.values():
             outage = outages[index]
             is_older = outage.ended and parse_timestamp(outage.ended) < parse_timestamp(run.since) - FOUND_WITHIN_S
             if outage.min_s is not None and outage.source in run.nodes and not is_older:

@@ -12,13 +12,14 @@ from sundog.config.fields import quoted
 from sundog.errors import ConfigProblem
 from sundog.incident import correlate, history_files, id_lookup, journal_entries, render
 from sundog.incident._history_gaps import describe_completeness
+from sundog.incident._outage_parts import OutageParts, find_all_outages
 from sundog.incident._present_causes import RootCauses
 from sundog.incident.entry_parser import NoJournal
 from sundog.incident.failover_timeline import OWNER_CODES, find_moves, with_first_checks, with_handover, with_steps
 from sundog.incident.group_view import restrict_to_groups
 from sundog.incident.journal_entries import Entry, EntryFilter
 from sundog.incident.model import Incident
-from sundog.incident.outage_record import find_outages, list_unproven_times
+from sundog.incident.outage_record import list_unproven_times
 from sundog.incident.recent_history import read_sealed_ids
 from sundog.incident.timestamps import parse_timestamp
 from sundog.json_types import Answer
@@ -159,8 +160,9 @@ def timeline(folder: str, group: str, count: int, files: Sequence[str] = (), for
         known = journal_entries.merge_journals(
             [history, [one for one in own if one["code"] in OWNER_CODES or not history], *copies]
         )
-    outages = [one for one in find_outages(known, runtime.current().time()) if one.group == group]
-    found = find_moves(known, group, outages)[-count - 1 :]
+    parts = OutageParts(known, find_all_outages(known, runtime.current().time()))
+    outages = [outage for outage in parts.of_groups if outage.group == group]
+    found = find_moves(known, group, list(parts.list_moves()))[-count - 1 :]
     details = [one for one in (*known, *foreign) if one.get("group") == group and one["code"] in OWNER_CODES]
     found = [with_handover(move, foreign) if history.is_shared else move for move in found]
     found = with_first_checks([with_steps(move, foreign) for move in found], details)[-count:]

@@ -22,9 +22,9 @@ class RecentHistory(NamedTuple):
     checkpoint: Checkpoint
     records: History  # those of the checkpoint, and all after its cut
 
-    def find_outages(self, now: float) -> list[Outage]:
+    def find_outages(self, now: float, with_applications: bool = False) -> list[Outage]:
         """Return the outages that are not in the checkpoint's totals."""
-        return [one for one in find_outages(self.records, now) if not self.is_counted(one)]
+        return [one for one in find_outages(self.records, now, with_applications) if not self.is_counted(one)]
 
     def is_counted(self, outage: Outage) -> bool:
         return bool(outage.ended) and record_mark(self.records[outage.last]) <= self.checkpoint.cut
@@ -65,7 +65,7 @@ class RecentHistory(NamedTuple):
         }
         outages = [
             one._replace(ended=one.ended and format_timestamp(correct(parse_timestamp(one.ended))))
-            for one in self.find_outages(now)
+            for one in self.find_outages(now, with_applications=True)
         ]
         first_seen = find_first_seen(self.checkpoint.first_seen, self.records)
         return Checkpoint(

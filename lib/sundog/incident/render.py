@@ -1,7 +1,7 @@
 """Renders an incident for operators: the current state first, then the cause and the next steps. Pure."""
 
 from datetime import datetime
-from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
+from typing import Any, Callable, Iterable, Iterator, Mapping, Optional, Sequence
 
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
@@ -128,7 +128,7 @@ def render_headline(incident: Incident) -> str:
         parts = _describe_quorum_loss(incident)
     for state in (UNKNOWN,) if incident.leaderless else _WORST_FIRST:
         names_by_outcome: dict[tuple[str, str], list[str]] = {}
-        for item in incident.groups:
+        for item in _name_applications(incident.groups, _list_applications(incident)):
             if item.state == state:
                 names_by_outcome.setdefault(classify_outcome(item, incident.asked), []).append(item.group)
         parts += [describe_groups(kind, node, names) for (kind, node), names in names_by_outcome.items()]
@@ -143,6 +143,25 @@ def render_headline(incident: Incident) -> str:
     if with_loss:
         parts.append(msg("{groups} may have lost writes", groups=join_names(with_loss)))
     return join("; ", parts)
+
+
+def _list_applications(incident: Incident) -> list[Mapping[str, Any]]:
+    """A running daemon of 0.5.0 may load this module late, and its incidents have no applications."""
+    return list(getattr(incident, "applications", ()))
+
+
+def _name_applications(
+    outcomes: Iterable[GroupOutcome], applications: Sequence[Mapping[str, Any]]
+) -> Iterator[GroupOutcome]:
+    """Yield each group's outcome, or those of its affected applications if it did not stop or move as a whole."""
+    for outcome in outcomes:
+        affected = [item for item in applications if item["group"] == outcome.group and not item["with_group"]]
+        if not affected:
+            yield outcome
+        for item in affected:
+            own = outcome._replace(group=f"{outcome.group}.{item['application']}", was=outcome.node, max_s=None)
+            own = own._replace(away_s=item["away_s"], at_least=item["at_least"])
+            yield own if item["state"] == DOWN else own._replace(state=item["state"], since=item["ended"])
 
 
 def _describe_quorum_loss(incident: Incident) -> list[str]:
@@ -234,8 +253,8 @@ def render_report(
         if incident_json.get("missing_votes") and incident_json["leaderless"] not in owners:
             heading = msg("{node} has no quorum")
         lines.append(translate(heading.format(node=incident_json["leaderless"])))
-    for group in incident_json["groups"]:
-        outcome = GroupOutcome(**group)
+    outcomes = [GroupOutcome(**group) for group in incident_json["groups"]]
+    for outcome in _name_applications(outcomes, incident_json.get("applications", ())):
         phrases = [_describe_outcome_before_reason(outcome, planned), _describe_downtime(outcome)]
         if incident_json["leaderless"] and outcome.code == entry_fields.QUORUM_LOST and outcome.state == DOWN:
             phrases[0] = describe_presumed_loss([outcome.group])
@@ -397,6 +416,7 @@ def as_json(incident: Incident, causes: Sequence[Mapping[str, Any]] = ()) -> dic
         "leaderless": incident.leaderless,
         "missing_votes": list(incident.missing_votes),
         "groups": [outcome_as_json(one) for one in incident.groups],
+        "applications": _list_applications(incident),
         "data_risks": list(_iter_data_risks(incident)),
         "double_run": incident.double_run._asdict() if incident.double_run else None,
         "takeover": _takeover_as_json(incident.takeover) if incident.takeover else None,

@@ -14,6 +14,7 @@ from typing import Any, Callable, Optional
 
 from sundog.core.cause import codes
 from sundog.incident import entry_fields
+from sundog.incident._application_records import APPLICATION_RECORD
 
 Entry = dict[str, Any]
 
@@ -143,6 +144,9 @@ class RepeatedAttempts:
         trouble = self._troubles.get(group)
         if trouble is not None and code in _OUTCOMES:
             self._release(trouble)
+        if code == APPLICATION_RECORD and trouble and any(held["code"] in _ASSIGNMENTS for held in trouble.held):
+            trouble.held.append(entry)  # it shares the fate of its epoch
+            return True
         if trouble is None or code not in _ATTEMPT_CODES:
             return False
         if code == "SERVICE-RECORD" and entry_fields.silent_s(entry) > _IDLE_S:

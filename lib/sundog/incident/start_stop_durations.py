@@ -3,7 +3,9 @@
 from typing import Iterable, NamedTuple, Optional, Sequence
 
 from sundog.incident import history_files
+from sundog.incident._outage_parts import OutageParts, find_all_outages
 from sundog.incident.failover_timeline import NOTICED, PASSED_ON, STARTED, STOPPED, Entry, find_moves
+from sundog.incident.outage_record import Outage
 
 #: The number of recent moves to use. Older ones say little about the group as it is now.
 RECENT_MOVES = 20
@@ -29,7 +31,7 @@ class GroupDurations(NamedTuple):
 
     @property
     def away_s(self) -> Optional[float]:
-        """The expected downtime of a stop and a start.
+        """The expected downtime of a stop and a start, if no such downtime has been measured.
 
         A group that has never stopped is assumed to stop as fast as it starts.
         """
@@ -38,11 +40,40 @@ class GroupDurations(NamedTuple):
         return round(self.start_s + (self.start_s if self.stop_s is None else self.stop_s), 3)
 
 
+class DurationsWithDowntime(GroupDurations):
+    """A stop and a start take longer than their outage, so the forecast repeats the downtime that was measured."""
+
+    measured_s: Optional[float] = None
+
+    @property
+    def away_s(self) -> Optional[float]:
+        return super().away_s if self.measured_s is None else self.measured_s
+
+
 def median(values: Sequence[float]) -> Optional[float]:
     return round(sorted(values)[len(values) // 2], 3) if values else None
 
 
-def read_durations(folder: str, groups: Iterable[str]) -> dict[str, GroupDurations]:
+def read_durations_with_downtime(
+    folder: str, groups: Iterable[str]
+) -> dict[str, tuple[GroupDurations, Optional[float]]]:
+    """Return also the median downtime of each group's recent switchovers. Raises ConfigProblem."""
+    history = history_files.read_history(folder)
+    outages: dict[str, list[Outage]] = {}
+    for outage in OutageParts(history, find_all_outages(history, 0.0)).list_moves():
+        outages.setdefault(outage.group, []).append(outage)
+    return {
+        name: (durations, _find_planned_downtime_s(outages.get(name, ())))
+        for name, durations in measure_durations(history, groups).items()
+    }
+
+
+def _find_planned_downtime_s(outages: Sequence[Outage]) -> Optional[float]:
+    planned = [item for item in outages if item.is_planned and item.source and item.target not in ("", item.source)]
+    return median([item.downtime_s for item in planned[-RECENT_MOVES:] if not item.is_lower_bound])
+
+
+def read_durations(folder: str, groups: Iterable[str]) -> dict[str, GroupDurations]:  # only for old programs
     """Measure the durations from the history in a directory. Raises ConfigProblem if there is no history."""
     return measure_durations(history_files.read_history(folder), groups)
 

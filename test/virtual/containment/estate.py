@@ -126,8 +126,11 @@ class Estate:
             machine.smf.end_processes(*name.split("."))
 
 
-def play(tmp_path, groups, scene, size=2):
-    """Run `await scene(estate)` once everything has served for over a minute. In `groups`, NODES is all nodes."""
+def play(tmp_path, groups, scene, size=2, is_metered=False):
+    """Run `await scene(estate)` once everything has served for over a minute. In `groups`, NODES is all nodes.
+
+    A test of downtime sets `is_metered`, because the meter takes a slow monitord for one that has stalled.
+    """
     nodes = ", ".join(f"n{number}" for number in range(1, size + 1))
     if size == 1:
         source = "cluster: n1\nmode: single\n" + groups.replace("    nodes: [NODES]\n", "")
@@ -144,6 +147,7 @@ def play(tmp_path, groups, scene, size=2):
 
     with ExitStack() as patches:
         for name, value in _SLOW_INTERVALS.items():
-            patches.enter_context(patch(name, value))
+            if not (is_metered and name.startswith("sundog.monitord.")):
+                patches.enter_context(patch(name, value))
         types = {**resource.parameters(), "zone": ZoneWithoutFile}
         run_cluster(tmp_path, source, begin, types=types, boots=False, within_s=86400.0)

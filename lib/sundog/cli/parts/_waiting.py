@@ -77,8 +77,11 @@ def describe_suspension(status: ClusterStatus, group: str) -> str:
     return ""
 
 
-def find_missing_service(status: ClusterStatus, group: str, node: str = "") -> str:
-    """The group must serve, and on `node` if that is given. Raises Failed if there is no such group or node."""
+def find_missing_service(status: ClusterStatus, group: str, node: str = "", is_critical_enough: bool = False) -> str:
+    """The group, or else its critical resources, must serve, and on `node` if that is given.
+
+    Raises Failed if there is no such group or node.
+    """
     if missing := find_missing_membership(status):
         return missing
     entry = require_group(status, group)
@@ -89,6 +92,10 @@ def find_missing_service(status: ClusterStatus, group: str, node: str = "") -> s
     if entry.get("serving") is True and entry["owner"]:
         return ""
     service = entry.get("service")
+    if is_critical_enough and entry["state"] == "online" and "critical_service" in entry:
+        service = entry["critical_service"]
+        if service["state"] == "serving":
+            return ""
     state, why = (service["label"], describe_service_cause(service)) if service else (entry["state"], entry["why"])
     return msg("{group} is {state}: {why}", group=group, state=word(state), why=why)
 

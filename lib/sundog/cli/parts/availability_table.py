@@ -12,25 +12,18 @@ from sundog.messages import join, msg
 from sundog.terminal import formatting
 
 if TYPE_CHECKING:
-    from sundog.control.replies.availability import GroupAvailability, GroupStandbys
+    from sundog.control.replies.availability import GroupAvailability, GroupStandbys, PeriodFigures
 
 COLUMNS = ("GROUP", "SINCE", "AVAILABILITY", "UNPLANNED", "PLANNED", "FAILOVERS", "STANDBYS")
 
 
 def render_availability(groups: Sequence[GroupAvailability], is_utc: bool = False) -> str:
     """Return the table, and below it a line for each standby that is not ready."""
-    rows = [
-        (
-            group["group"],
-            time.strftime("%Y-%m-%d", (time.gmtime if is_utc else time.localtime)(group["since"])),
-            _format_availability(group),
-            _format_downtime(group["unplanned_s"], group["unmeasured"] > 0),
-            format_duration(group["planned_s"]),
-            str(group["failovers"]),
-            _count_ready(group["standbys"]),
-        )
-        for group in groups
-    ]
+    rows = []
+    for group in groups:
+        rows.append((group["group"], *_format_figures(group, is_utc), _count_ready(group["standbys"])))
+        for name, figures in group.get("applications", {}).items():
+            rows.append((f"{group['group']}.{name}", *_format_figures(figures, is_utc), "-"))
     reasons = [
         msg(
             "{group} cannot run on {node}: {reason}",
@@ -45,12 +38,22 @@ def render_availability(groups: Sequence[GroupAvailability], is_utc: bool = Fals
     return join("\n\n", filter(None, [formatting.table(COLUMNS, rows), join("\n", reasons)]))
 
 
+def _format_figures(figures: PeriodFigures, is_utc: bool) -> tuple[str, ...]:
+    return (
+        time.strftime("%Y-%m-%d", (time.gmtime if is_utc else time.localtime)(figures["since"])),
+        _format_availability(figures),
+        _format_downtime(figures["unplanned_s"], figures["unmeasured"] > 0),
+        format_duration(figures["planned_s"]),
+        str(figures["failovers"]),
+    )
+
+
 def format_percent(percent: Optional[float]) -> str:
     """Round down, so that a group that had an outage never shows 100 %."""
     return msg("unknown") if percent is None else f"{math.floor(percent * 1000) / 1000:.3f} %"
 
 
-def _format_availability(group: GroupAvailability) -> str:
+def _format_availability(group: PeriodFigures) -> str:
     if group["percent"] is None and "percent_at_most" in group:
         return msg("at most {percent}", percent=format_percent(group["percent_at_most"]))
     return format_percent(group["percent"])

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import calendar
 import re
-from typing import TYPE_CHECKING, NamedTuple, Optional
+from typing import TYPE_CHECKING, NamedTuple, Optional, TypeVar, cast
 
 from sundog.config.fields import quoted
 from sundog.errors import ConfigProblem
@@ -12,7 +12,9 @@ from sundog.incident.downtime_totals import compute_percent
 from sundog.messages import msg
 
 if TYPE_CHECKING:
-    from sundog.control.replies.availability import GroupAvailability
+    from sundog.control.replies.availability import ApplicationFigures, GroupAvailability
+
+_Figures = TypeVar("_Figures", bound="ApplicationFigures")
 
 
 class CalendarPeriod(NamedTuple):
@@ -37,6 +39,14 @@ def parse_period(text: str) -> CalendarPeriod:
 
 def restrict_to_period(group: GroupAvailability, until: float, period: CalendarPeriod) -> Optional[GroupAvailability]:
     """Return the part of the figures that lies in the period, or None if they cover none of it."""
+    part = _restrict(group, until, period)
+    if part and "applications" in group:
+        parts = {name: _restrict(figures, until, period) for name, figures in group["applications"].items()}
+        part["applications"] = {name: figures for name, figures in parts.items() if figures}
+    return part
+
+
+def _restrict(group: _Figures, until: float, period: CalendarPeriod) -> Optional[_Figures]:
     since = max(group["since"], period.begins_at)
     length_s = min(until, period.ends_at) - since
     if length_s <= 0:
@@ -46,8 +56,7 @@ def restrict_to_period(group: GroupAvailability, until: float, period: CalendarP
     unplanned_s = round(sum((day["unplanned_s"] for day in days), 0.0), 3)
     unmeasured = sum(day["unmeasured"] for day in days)
     percent = compute_percent(planned_s + unplanned_s, length_s)
-    return {
-        **group,
+    figures: ApplicationFigures = {
         "since": since,
         "percent": None if unmeasured else percent,
         "percent_at_most": percent,
@@ -57,3 +66,4 @@ def restrict_to_period(group: GroupAvailability, until: float, period: CalendarP
         "unmeasured": unmeasured,
         "days": days,
     }
+    return cast(_Figures, {**group, **figures})

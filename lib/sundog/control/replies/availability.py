@@ -34,14 +34,27 @@ class DailyDowntime(DowntimeFigures):
     day: Annotated[str, "The date in UTC, such as `2026-03-01`."]
 
 
-class GroupAvailability(DowntimeFigures):
-    """The availability of one group."""
+class PeriodFigures(DowntimeFigures):
+    """The availability of a group or an application."""
 
-    group: Annotated[str, "The group."]
     since: Annotated[float, "The start of the period, in seconds since 1970: `days` ago, or its first record."]
     percent: Annotated[Optional[float], "The share of the period without downtime; null if only a bound is known."]
     percent_at_most: NotRequired[Annotated[float, "The same as `percent`, or its upper bound if that is null."]]
+
+
+class ApplicationFigures(PeriodFigures):
+    """The availability of one application."""
+
     days: Annotated[list[DailyDowntime], "The days that had an outage."]
+
+
+class GroupAvailability(ApplicationFigures):
+    """The availability of one group."""
+
+    group: Annotated[str, "The group."]
+    applications: NotRequired[
+        Annotated[dict[str, ApplicationFigures], "Its independent applications by name; absent unless it has several."]
+    ]
     standbys: Annotated[Optional[GroupStandbys], "Null if no leader of this version has replied."]
 
 

@@ -2,7 +2,7 @@
 
 from typing import Annotated, Optional, TypedDict
 
-from sundog.control.replies.availability import GroupStandbys
+from sundog.control.replies.availability import GroupStandbys, PeriodFigures
 from sundog.control.replies.common import CheckStatus, MonitorStatus, Reply, StateCause, TextReply, UnsupportedOperation
 from sundog.control.replies.drills import NodeDrillInfo
 from sundog.control.replies.optional import NotRequired
@@ -88,9 +88,27 @@ class ServiceStatus(TypedDict):
             "`serving`, `down` or `unverified` for each application.",
         ]
     ]
+    only_reports: NotRequired[
+        Annotated[bool, "Only for an application: true if the cause is a monitor that has no recovery action."]
+    ]
     resumed: NotRequired[Annotated[str, "While it serves: when this coordinator last saw an interruption end, in UTC."]]
     resumed_s: NotRequired[Annotated[float, "Seconds since then."]]
     last_known: NotRequired[Annotated[LastKnownService, "Only if the state is `unknown`."]]
+
+
+class RecentAvailability(PeriodFigures):
+    """The availability of an application over 30 days. It is renewed within about a minute of a change."""
+
+    until: Annotated[float, "The end of the period, in seconds since 1970."]
+
+
+class ApplicationStatus(ServiceStatus):
+    """The state of one of the independent applications of a group, such as a zone."""
+
+    type: Annotated[str, "The type of its main resource, whose name it has."]
+    node: Annotated[Optional[str], "The owner of its group; null while the group is offline."]
+    resources: Annotated[list[str], "Its resources, and all that they need."]
+    availability: Annotated[Optional[RecentAvailability], "Null until this coordinator has read the history."]
 
 
 class GroupService(TypedDict):
@@ -134,6 +152,16 @@ class GroupExtras(TypedDict):
 
     limits_s: NotRequired[
         Annotated[float, "The configured timeouts for one stop and one start, added up; absent if zero."]
+    ]
+    applications: NotRequired[
+        Annotated[dict[str, ApplicationStatus], "The independent applications by name; absent unless it has several."]
+    ]
+    critical_service: NotRequired[
+        Annotated[
+            ServiceStatus,
+            "Like `service`, without resources that are not critical and monitors that only report. "
+            "Absent if the group has neither.",
+        ]
     ]
     awaited_sites: NotRequired[Annotated[list[str], "The silent sites that it waits for; absent if there are none."]]
     host_loss: NotRequired[Annotated[str, "Only after the group has cost a host: how, and what Sundog does now."]]

@@ -108,6 +108,20 @@ class IncidentGroup(TypedDict):
     double_runs: NotRequired[Annotated[list[IncidentDoubleRun], "The periods in which it then ran twice."]]
 
 
+class IncidentApplication(TypedDict):
+    """The outcome of an incident for one application of a group that has several."""
+
+    group: Annotated[str, "Its group."]
+    application: Annotated[str, "Its name."]
+    state: Annotated[str, "`serves`, `down`, or `off` if it was stopped on request or removed."]
+    began: Annotated[str, "The start of its outage, in UTC."]
+    ended: Annotated[Optional[str], "The end of its outage, in UTC; null while it lasts."]
+    away_s: Annotated[float, "Its downtime so far."]
+    at_least: Annotated[bool, "True if the downtime is a lower bound."]
+    cause: Annotated[str, "Its first failure, for people; empty if it only stopped with something else."]
+    with_group: Annotated[bool, "True if the whole group stopped or moved in this incident."]
+
+
 class IncidentNode(TypedDict):
     """A node that was lost in an incident."""
 
@@ -158,6 +172,7 @@ class IncidentReport(TypedDict):
     double_run: NotRequired[Annotated[Optional[IncidentDoubleRun], "The double run that it is about, or null."]]
     takeover: NotRequired[Annotated[Optional[IncidentTakeover], "The takeover that it is about, or null."]]
     groups: Annotated[list[IncidentGroup], "The groups affected."]
+    applications: NotRequired[Annotated[list[IncidentApplication], "The applications affected."]]
     nodes: Annotated[list[IncidentNode], "The nodes lost."]
     finding: Annotated[Optional[IncidentCheck], "The health check that it is about, or null."]
     entries: Annotated[list[HistoryRecord], "The records that belong to it."]

@@ -72,14 +72,7 @@ def _has_strict_limits(steps: Steps) -> bool:
 
 def transitive_dependencies(group: Group, resource: Resource) -> set[str]:
     """Return the names of the resources that this one depends on, directly or indirectly."""
-    dependencies: set[str] = set()
-    names = list(resource.needs)
-    while names:
-        name = names.pop()
-        if name not in dependencies:
-            dependencies.add(name)
-            names += [need for other in group.resources if other.name == name for need in other.needs]
-    return dependencies
+    return group.with_dependencies(resource.needs)
 
 
 def has_working_part(group: Group, stopped: Collection[str]) -> bool:

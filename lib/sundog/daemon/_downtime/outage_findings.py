@@ -17,7 +17,7 @@ from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.incident.entry_fields import SERVICE_DOWN, SERVICE_STOPS, SERVICE_UP, SERVICE_WAITS
 from sundog.journal.writer import Entry, make_entry
 from sundog.messages import join, msg
-from sundog.scripts.variables import RECONFIGURED
+from sundog.scripts.variables import GROUP_RESTART, RECONFIGURED, RESOURCE_RESTART
 
 
 class OwnerContext(NamedTuple):
@@ -89,6 +89,12 @@ class OutageFindings:
         text = msg("{node} records the downtime of group {group}", group=self._group, node=self._node)
         return make_entry(record.code, "notice", text, self._group, self._node)
 
+    def _is_restarted_for_recovery(self, resource: str) -> bool:
+        snapshot = self._owner.execution.snapshots.latest[self._group]
+        if not snapshot.group.applications or resource not in snapshot.restarting:
+            return False
+        return self._owner.execution.variables.return_cause(self._group) in (RESOURCE_RESTART, GROUP_RESTART)
+
     def _describe_finding(self, finding: Finding) -> Entry:
         code, cause = finding.code, finding.cause
         names = {"group": self._group, "node": self._node}
@@ -101,5 +107,7 @@ class OutageFindings:
         is_change = finding.is_change or ledger.groups[self._group].probation.endswith(f"/{ledger.config_version - 1}")
         version = ledger.config_version if is_change else 0
         more = {"unavailable": finding.unavailable, "waits_for": finding.waits_for, "config_version": version}
+        if code == SERVICE_DOWN and not finding.check and self._is_restarted_for_recovery(cause.resource):
+            fields["follows_restart"] = 1
         fields.update({name: value for name, value in more.items() if value})
         return make_entry(code, "notice", text, self._group, self._node, fields)

@@ -1,7 +1,7 @@
-"""Samples a group on its owner for the meter (metering.py), and writes the meter's records to the history."""
+"""Samples a group or an application on its owner for the meter (metering.py), and passes on the meter's records."""
 
 import math
-from typing import Optional, Sequence
+from typing import Callable, Optional, Sequence
 
 from sundog.config.model import Group
 from sundog.core.group.service_verdict import CheckEvidence
@@ -15,21 +15,33 @@ from sundog.daemon._downtime.outage_findings import OutageFindings, OwnerContext
 from sundog.daemon.groups._phases import ACTIVE, HELD, IDLE
 from sundog.incident._service_records import DOWN, RUNS, Evidence
 from sundog.incident.entry_fields import SERVICE_UP
+from sundog.journal.writer import Entry
 from sundog.system import host_speed
 
 
-def find_proof_lag_s(group: Group) -> float:
-    """Return for how long a failure of the group can go unnoticed."""
-    interval_s = max((watch.every_s for watch, _ in check_settings(group).values()), default=0.0)
+def find_proof_lag_s(group: Group, application: str = "") -> float:
+    """Return for how long a failure of the group, or of one of its applications, can go unnoticed."""
+    if application in group.applications:
+        interval_s = group.applications[application].interval_s
+    else:
+        interval_s = max((watch.every_s for watch, _ in check_settings(group).values()), default=0.0)
     return interval_s + host_speed.scale(metering.SLOW_S)
 
 
 class ServiceMeter:
-    """Follows one epoch of one group, for as long as this coordinator runs. Times are on the loop's clock."""
+    """Follows one epoch of one group, for as long as this coordinator runs. Times are on the loop's clock.
 
-    def __init__(self, owner: OwnerContext, group: str) -> None:
+    The meter of an application passes its records to `write`. That of the whole group writes them to the history.
+    """
+
+    def __init__(
+        self, owner: OwnerContext, group: str, application: str = "", write: Optional[Callable[[Entry], None]] = None
+    ) -> None:
         self._owner = owner
         self._group = group
+        self._application = application
+        self._write_entry = write
+        self._last_sample: Optional[Sample] = None
         self._findings = OutageFindings(owner, group)
         self._meter = self._begin()
         self.stop_began_at = -math.inf  # the group's own unit stops first, also after a crash
@@ -47,7 +59,7 @@ class ServiceMeter:
         if state is not State.INTERRUPTED and not ledger.is_detached(daemon.name, daemon.boot.boot_id):
             lease_s = ledger.wait_s(daemon.cluster.timing, daemon.name)
             watched_until = max((self._owner.inherited_reset_at or 0.0) - lease_s, 0.0)
-        lag_s = find_proof_lag_s(snapshot.checked_group)
+        lag_s = find_proof_lag_s(snapshot.checked_group, self._application)
         return metering.begin(daemon.boot.incarnation, state, daemon.loop.time(), lag_s, watched_until)
 
     @property
@@ -87,7 +99,7 @@ class ServiceMeter:
         reset_at = owner.reset_at() if owner.daemon.node.leader is None else None
         sample = Sample(
             now,
-            find_proof_lag_s(snapshot.checked_group),
+            find_proof_lag_s(snapshot.checked_group, self._application),
             assessment,
             checks,
             stopped_at,
@@ -95,12 +107,21 @@ class ServiceMeter:
             findings=findings,
             is_idle=snapshot.phase == IDLE,
             stop_began_at=self.stop_began_at,
-            failing_s=owner.checks.find_failing_s(group) if can_open else 0.0,
+            failing_s=owner.checks.find_failing_s(group, checks) if can_open else 0.0,
             resumed_s=owner.history.exclude_suspension(group, math.inf) if can_open else math.inf,
             silent_s=self._find_silent_s(),
             reset_at=reset_at or math.inf,
             time_scale=host_speed.scale(1.0),
         )
+        self._advance(sample)
+
+    def finish(self, now: float) -> None:
+        """Record an open outage up to now, because this meter ends."""
+        if self._last_sample is not None and self._meter.recorded_state == DOWN:
+            self._advance(self._last_sample._replace(now=now, is_idle=True))
+
+    def _advance(self, sample: Sample) -> None:
+        self._last_sample = sample
         self._meter, records = metering.advance(self._meter, sample)
         for record in records:
             if record.code == SERVICE_UP:
@@ -114,7 +135,13 @@ class ServiceMeter:
     def _write(self, record: Record) -> None:
         figures = record.figures
         entry = {**self._findings.describe(record), "silent_s": record.silent_s}
-        if supports(self._owner.daemon.node.ledger.format, Feature.SERVICE_RECORDS):
+        ledger_format = self._owner.daemon.node.ledger.format
+        definition = self._owner.execution.snapshots.latest[self._group].checked_group
+        if definition.applications and supports(ledger_format, Feature.APPLICATION_RECORDS):
+            entry["has_applications"] = 1
+        if self._write_entry is not None:
+            self._write_entry({**entry, "meter": list(figures)})
+        elif supports(ledger_format, Feature.SERVICE_RECORDS):
             self._owner.history.record_evidence({**entry, "meter": list(figures)})
         elif "fields" in entry:  # earlier releases read these
             is_unseen = bool(figures.added_s[Evidence.UNSEEN]) if figures.state == DOWN else figures.state == RUNS

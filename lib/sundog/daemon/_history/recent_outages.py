@@ -4,6 +4,7 @@ from collections import defaultdict, deque
 from typing import Callable, Optional
 
 from sundog.incident import entry_fields, history_merge
+from sundog.incident._application_records import APPLICATION_RECORD
 from sundog.incident.cluster_clock import ClusterClock
 from sundog.incident.entry_fields import Entry
 from sundog.incident.outage_record import Outage, find_outages
@@ -46,7 +47,7 @@ class RecentOutages:
             self._logged[group].append(str(record.get("fields", {}).get("ended")))
         elif not group:
             self._of_nodes.append(record)
-        elif record["code"] not in entry_fields.WARNING_SOURCES:
+        elif record["code"] not in (*entry_fields.WARNING_SOURCES, APPLICATION_RECORD):
             self._of_groups.setdefault(group, []).append(record)
             self._due[group] = float("-inf")
 

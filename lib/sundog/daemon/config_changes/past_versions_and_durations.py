@@ -11,7 +11,7 @@ from sundog.daemon.config_changes.version_list_sync import VersionListContext
 from sundog.daemon.offload.child_process import ChildRunner
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.incident.start_stop_durations import GroupDurations
+from sundog.incident.start_stop_durations import DurationsWithDowntime, GroupDurations
 from sundog.journal.audit_journal import AuditedJournal
 from sundog.messages import msg
 
@@ -25,13 +25,18 @@ async def group_durations(daemon: PastVersionContext, groups: Iterable[str]) -> 
     """Return how long each group took to stop and start, according to the cluster history."""
     try:
         durations = await daemon.child_runner.call(
-            "sundog.incident.start_stop_durations:read_durations",
+            "sundog.incident.start_stop_durations:read_durations_with_downtime",
             groups=list(groups),
             folder=os.path.dirname(daemon.journal.path),
         )
     except SundogError:  # an unreadable cluster history must not prevent a change
         durations = {}
-    return {name: GroupDurations(*durations.get(name, ())) for name in groups}
+    result: dict[str, GroupDurations] = {}
+    for name in groups:
+        phases, measured_s = durations.get(name, ((), None))
+        result[name] = times = DurationsWithDowntime(*phases)
+        times.measured_s = measured_s
+    return result
 
 
 async def get_configuration(daemon: PastVersionContext, version: int, here: bool = False) -> VersionRecord:

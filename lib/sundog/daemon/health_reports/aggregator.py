@@ -29,6 +29,7 @@ from sundog.health.evidence import ClusterView, Evidence, NodeReport
 from sundog.health.group_problems import is_planned_interruption
 from sundog.health.problem import Notice, Problem, overall_health, sort_worst_first
 from sundog.health.problem_start_times import INTERRUPTION, Onset, Onsets
+from sundog.incident._application_records import name_subject
 from sundog.json_types import Plain
 from sundog.resource.parts._inspections import find_inspection
 
@@ -85,7 +86,8 @@ class HealthAggregator:
         self._defects = defects
         self.older: set[str] = set()
         self._reports: dict[str, ReceivedReport] = {}
-        self._proofs: dict[str, tuple[int, int, float, bool]] = {}  # by group: epoch, serial, time, and if it holds
+        # By group, and by application or "": the epoch, the serial number, the time, and whether the proof holds.
+        self._proofs: dict[str, dict[str, tuple[int, int, float, bool]]] = {}
         self._view: Optional[ReceivedView] = None
         self._view_inputs: tuple[object, ...] = ()
         self._newest: dict[str, tuple[int, float]] = {}  # node -> incarnation and clock of its last message
@@ -93,6 +95,7 @@ class HealthAggregator:
         self._unheard_until = 0.0
         self._onsets = Onsets()
         self.services = ServiceTimes(daemon.history_recorder.outages.find_last_evidence)
+        self.applications = ServiceTimes(lambda group, owner: None)  # by `name_subject`
         self._standbys = StandbySearch(self._clock)
         self._latest: Optional[Assessment] = None
 
@@ -120,20 +123,25 @@ class HealthAggregator:
         for name, entry in self._daemon.node.ledger.groups.items():
             received = reports.get(entry.owner or "")
             verdict = (received.report.verdicts or {}).get(name) if received else None
-            if received and verdict and verdict.proof:
-                self._proofs[name] = verdict.epoch, verdict.proof, received.at, True
-            elif received and name in self._proofs and not (verdict and verdict.cause.code == NODE_REBOOTED):
-                self._proofs[name] = *self._proofs[name][:3], False
+            if received is None or (verdict and verdict.cause.code == NODE_REBOOTED):
+                continue
+            proofs = self._proofs[name] = {key: (*old[:3], False) for key, old in self._proofs.get(name, {}).items()}
+            for key, part in {"": verdict, **verdict.applications}.items() if verdict else ():
+                if part.proof:
+                    proofs[key] = part.epoch, part.proof, received.at, True
 
     def describe_proof(self, group: str, entry: GroupEntry, heard_s: float) -> dict[str, Any]:
-        """Return the history's field `served` for a group whose owner is lost."""
-        epoch, serial, at, holds = self._proofs.get(group, (None, 0, 0.0, False))
-        if epoch != entry.epoch or group not in self._daemon.cluster.groups:
-            return {}
+        """Return the history's fields `served` and `applications_served` for a group whose owner is lost."""
+        definition = self._daemon.cluster.groups.get(group)
         heard_at = self._clock() - heard_s
-        lag_s = find_proof_lag_s(self._daemon.cluster.groups[group])
-        age_s = round(self._clock() - min(at, heard_at) + lag_s, 3)
-        return {"served": [serial, age_s, int(holds and heard_at < at + REFRESH_S + lag_s)]}
+        served = {}
+        for name, (epoch, serial, at, holds) in self._proofs.get(group, {}).items():
+            if epoch == entry.epoch and definition is not None:
+                lag_s = find_proof_lag_s(definition, name)
+                age_s = round(self._clock() - min(at, heard_at) + lag_s, 3)
+                served[name] = [serial, age_s, int(holds and heard_at < at + REFRESH_S + lag_s)]
+        fields = {"served": served.pop("", None), "applications_served": served}
+        return {key: value for key, value in fields.items() if value}
 
     def node_uuids(self) -> dict[str, str]:
         """Return the UUID in the last report of each node, even if that report has expired."""
@@ -208,8 +216,18 @@ class HealthAggregator:
         ]
         self._onsets.follow([*(item.key for item in problems), *interruptions], moment, is_complete)
         self.services.update(services, node.ledger, moment, {name: self._reports[name].at for name in reports})
+        self.applications.update(self._read_applications(services, evidence), node.ledger, moment, {})
         self._latest = Assessment(evidence, problems)
         return self._latest
+
+    def _read_applications(
+        self, services: Mapping[str, service_state.ServiceState], evidence: Evidence
+    ) -> dict[str, service_state.ServiceState]:
+        return {
+            name_subject(group.name, name): state
+            for group in evidence.cluster.groups.values()
+            for name, state in service_state.read_applications(group, services[group.name], evidence).items()
+        }
 
     def _follow_unheard_nodes(self, now: float, has_quorum: bool) -> set[str]:
         """Return the nodes that have not reported since the quorum returned. Their old reports prove nothing.

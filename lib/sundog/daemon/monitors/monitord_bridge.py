@@ -633,9 +633,10 @@ class HealthTracker:
             return 0.0
         return self._results.failing_for_s(online, failure.by)
 
-    def find_failing_s(self, group: str) -> float:
-        """Return the seconds since the oldest confirmed failure of the group's checks began, or 0."""
-        failed = (one.name for one in self.list_evidence(group) if one.failure and not one.is_ignored)
+    def find_failing_s(self, group: str, checks: Optional[Iterable[CheckEvidence]] = None) -> float:
+        """Return the seconds since the oldest confirmed failure of these checks, or all of the group's, began, or 0."""
+        checks = self.list_evidence(group) if checks is None else checks
+        failed = (check.name for check in checks if check.failure and not check.is_ignored)
         return max((self._results.failing_for_s(self._online[group], name) for name in failed), default=0.0)
 
     def date_failure(self, group: str, failure: Cause) -> tuple[float, bool]:  # only for old programs

@@ -10,6 +10,7 @@ from sundog.daemon.operations.history import check_range
 from sundog.daemon.status import forecast_inputs
 from sundog.errors import NotPermitted
 from sundog.health.redundancy import read_faults
+from sundog.incident._application_records import name_subject
 from sundog.incident.downtime_totals import KEPT_DAYS, PERIOD_DAYS
 from sundog.messages import msg
 
@@ -19,7 +20,8 @@ async def report_availability(call: ClientCall, days: int = PERIOD_DAYS, removed
     groups = list(call.daemon.cluster.groups)
     present = read_faults(call.daemon.assess_health().evidence)
     standbys = await forecast_inputs.query_standbys(call.daemon, groups, present)
-    return await read_figures(call, groups, standbys, days, removed)
+    applications = {name: list(group.applications) for name, group in call.daemon.cluster.groups.items()}
+    return await read_figures(call, groups, standbys, days, removed, applications)
 
 
 @accepts_old_keywords("_removed")
@@ -29,6 +31,7 @@ async def read_figures(
     standbys: Mapping[str, object],
     days: int = PERIOD_DAYS,
     removed: Sequence[str] = (),
+    applications: Mapping[str, Sequence[str]] = {},
 ) -> Answer:
     check_range("days", days, 1, KEPT_DAYS)
     daemon = call.daemon
@@ -37,13 +40,18 @@ async def read_figures(
     past = await daemon.child_runner.call(
         "sundog.incident.availability:read_availability",
         folder=os.path.dirname(daemon.journal.path),
-        groups=groups + removed,
+        groups=groups
+        + removed
+        + [name_subject(group, name) for group, names in applications.items() for name in names],
         days=days,
     )
     # The figures of a group that the history does not know begin now.
     removed = [name for name in removed if past["groups"][name]["since"] < asked_at]
     for name in removed:
         past["groups"][name]["percent"] = None  # the period includes the time since the removal
+    for group in filter(applications.get, groups):
+        figures = {name: past["groups"][name_subject(group, name)] for name in applications[group]}
+        past["groups"][group]["applications"] = figures
     return {
         "ok": True,
         "until": runtime.current().time(),

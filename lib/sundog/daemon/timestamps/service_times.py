@@ -26,6 +26,8 @@ class ServiceTimes:
         self._onsets: dict[str, Onset] = {}
         self._resumed: dict[str, Onset] = {}
         self._last_known: dict[str, _Knowledge] = {}
+        self.changed_at: Optional[float] = None  # when any service last changed its state
+        self.is_any_down = False
 
     def update(
         self, services: Mapping[str, ServiceState], ledger: Ledger, now: Onset, reported_at: Mapping[str, float]
@@ -38,6 +40,7 @@ class ServiceTimes:
         for name, service in services.items():
             if name not in self._services or self._services[name].state != service.state:
                 self._onsets[name] = now
+                self.changed_at = now.at
                 if name in self._services and self._services[name].state in (FAILED, INTERRUPTED):
                     self._resumed[name] = now
             if service.state != UNKNOWN:
@@ -46,6 +49,10 @@ class ServiceTimes:
                 self._last_known[name] = _Knowledge(service, entry, now.since - (now.at - known_at))
         self._services = services
         self._ledger = ledger
+        self.is_any_down = any(service.state in (FAILED, INTERRUPTED) for service in services.values())
+
+    def has(self, name: str) -> bool:
+        return name in self._services
 
     def describe(self, group: str, now: float) -> ServiceStatus:
         """Return the group's `service` for a reply, as of the last update."""
@@ -61,6 +68,8 @@ class ServiceTimes:
             "since": format_utc(onset.since),
             "since_s": round(now - onset.at, 1),
         }
+        if service.only_reports:
+            status["only_reports"] = True
         if service.applications:
             status["applications"] = dict(service.applications)
         if service.state == SERVING and group in self._resumed:

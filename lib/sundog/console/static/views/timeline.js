@@ -8,6 +8,8 @@ import { renderReply, card, commandLine, empty } from "../base/widgets.js";
 const EARLIER = 5;
 const length = (move) => Math.max(...move.phases.map((phase) => phase.at_s + phase.took_s), 0.001);
 const way = (move) => `${move.from ?? "–"} → ${move.to ?? "–"}`;
+const formatDowntime = (move) => (move.at_least
+  ? t("at least {age}", { age: formatExactDuration(move.away_s) }) : formatExactDuration(move.away_s));
 
 function bars(move, earlier) {
   const scale = 100 / Math.max(...[move, ...earlier].map(length));
@@ -22,7 +24,8 @@ function bars(move, earlier) {
     h("p", h("strong", way(move)), ` · ${formatTime(move.begin)} · ${translate(move.why)}`),
     h("ul.bars", move.phases.map((phase) => [line("li", translate(phase.text), bar(phase), phase.took_s),
       phase.steps.map((step) => line("li.step", translate(step.text), bar(step, phase.kind), step.took_s))]),
-    line("li.total", t("Total"), move.phases.map((phase) => bar(phase)), length(move))),
+    line("li.total", t("All phases"), move.phases.map((phase) => bar(phase)), length(move))),
+    move.away_s > 0 && h("p", h("strong", t("Downtime")), " ", formatDowntime(move)),
     move.to && move.phases.at(-1).kind !== "first answer" && h("p.note",
       t("The time of the first successful health check is not recorded. The group's monitors measure it.")),
     earlier.length > 0 && [h("h3", t("Earlier moves")), h("ul.bars", earlier.map((item) =>
