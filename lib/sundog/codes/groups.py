@@ -235,7 +235,7 @@ GROUPS: dict[str, JournalCode] = {
         WARNING,
         "owner",
         "a graceful stop, requested by an operator or for a better placement, was aborted because the "
-        "group is in use or a check did not pass; all its resources keep running",
+        "group is in use or a check did not pass, or a failover was called off; all its resources keep running",
         forcing_a_stop(
             msg("remove the cause in the message, or run 'sundog group move {group} --force'", group="GROUP")
         ),
@@ -244,8 +244,8 @@ GROUPS: dict[str, JournalCode] = {
         44,
         WARNING,
         "leader",
-        "an operator's switchover or stop was aborted because the group is in use or a check did not pass; the "
-        "entry names the node where it stays",
+        "an operator's switchover or stop was aborted because the group is in use or a check did not pass, or a "
+        "failover because the fault of the host has ended; the entry names the node where the group stays",
         forcing_a_stop(
             msg("remove the cause in the message, or run 'sundog group move {group} --force'", group="GROUP")
         ),

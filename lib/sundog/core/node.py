@@ -150,6 +150,10 @@ class Node:
         """Return when each link last delivered anything from `node`."""
         return self._peers.last_heard_by_link(node)
 
+    def last_frame_at(self, node: str, boot_id: str) -> float:
+        """Return when a frame from this boot last arrived, on a link or through a quorum device."""
+        return self._peers.last_frame_at(node, boot_id)
+
     def find_relayed_node(self, now: float) -> Optional[str]:
         """Return the other member of a pair if it is alive, but no heartbeat link works (core/disk_relay.py)."""
         name = self._peers.relayed_node
@@ -433,6 +437,7 @@ class Node:
 
     def on_networks_checked(self, now: float, event: events.NetworksChecked) -> None:
         self._heartbeats.lost_networks = event.lost
+        self._state.agent.cut_off_groups = {group for loss in event.lost for group in loss.groups}
 
     def on_strays_found(self, now: float, event: events.StraysFound) -> None:
         self._heartbeats.strays = event.reports

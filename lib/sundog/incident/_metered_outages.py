@@ -205,7 +205,7 @@ class MeteredOutages(GroupOutages):
         serial, served_s, is_current = entry.get("served", (0, 0.0, False))
         heard_at = None if entry.get("unseen") or "heard_s" not in entry else step.at - entry["heard_s"]
         reset_at = self._last_at + last.reset_in_s if last and last.reset_in_s else None
-        heard_at = heard_at or reset_at
+        heard_at = max(filter(None, (heard_at, reset_at)), default=None)  # it may have served on after its last frame
         is_seen = heard_at is not None and (serial <= last.serial if last else not (serial and self._is_starting))
         if last.state != DOWN if last else not self._is_starting:
             if serial and (last is None or serial == last.serial):

@@ -60,7 +60,7 @@ MUTATIONS: tuple[Mutation, ...] = (
             "defence in depth: the coordinator and the simulated SMF report the result of only the newest order "
             "for a group",
         ),
-        ("and not (may_be_aborted and entry.graceful)", ""),
+        ("and not (may_be_aborted and entry.may_abort_stop)", ""),
         (
             "or (record.graceful and not entry.graceful)",
             "",
@@ -71,9 +71,9 @@ MUTATIONS: tuple[Mutation, ...] = (
     ),
     *of(
         "placement/state_transitions",
-        ('if current and entry.state == STOPPING and entry.graceful and report.state == "kept":', "if False:"),
+        ('if current and entry.state == STOPPING and report.state == "kept" and entry.may_abort_stop:', "if False:"),
         (
-            'if current and entry.state == STOPPING and entry.graceful and report.state == "kept":',
+            'if current and entry.state == STOPPING and report.state == "kept" and entry.may_abort_stop:',
             'if entry.state == STOPPING and report.state == "kept":',
         ),
     ),

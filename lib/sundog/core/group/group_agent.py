@@ -144,6 +144,7 @@ class GroupAgent:
         self._assessed: dict[str, ServiceAssessed] = {}
         self._interrupted: set[str] = set()  # their dependents wait
         self._devices = pool_device_records.DeviceObservations()
+        self.cut_off_groups: set[str] = set()  # this node misses their networks, if only at times
         self._held_stops: set[str] = set()  # groups whose graceful stop waits for a replica to catch up
 
     def _set_record(self, group: str, record: Optional[LocalGroup]) -> None:
@@ -634,13 +635,16 @@ class GroupAgent:
             return []
         self._reconciled = (ledger, self.reports, may_start, lags)
         effects: list[Effect] = []
+        may_call_off = may_start and supports(ledger.format, Feature.CALLED_OFF_FAILOVERS)
         for group in {**self.local, **ledger.groups}:
             entry = ledger.groups.get(group, NEW_ENTRY)
             if entry.owner == self.name or group in self.local:
-                effects += self._reconcile_group(group, entry, may_start, lags)
+                effects += self._reconcile_group(group, entry, may_start, lags, may_call_off)
         return effects
 
-    def _reconcile_group(self, group: str, entry: GroupEntry, may_start: bool, lags: bool) -> list[Effect]:
+    def _reconcile_group(
+        self, group: str, entry: GroupEntry, may_start: bool, lags: bool, may_call_off: bool
+    ) -> list[Effect]:
         record = self.local.get(group)
         if not entry.is_assigned_to(self.name, self.boot_id):
             return self._reconcile_unassigned(group, record, may_start)
@@ -661,14 +665,18 @@ class GroupAgent:
             return []
         if entry.state == STOPPING and entry.stops_by_reset and record.state in _RUNNING_STATES:
             return self.self_fence(entry.reason) if may_start else []
+        if entry.state == STOPPING and may_call_off and self._has_host_fault_ended(group, entry, record):
+            return self.abort_held_stop(group, "", msg("the fault of its host has ended, so it needs no failover"))
         if entry.state == STOPPING:
             retried = (record.state == "stop-failed" and record.blocked) or (record.graceful and not entry.graceful)
             # An outdated ledger may show a graceful stop that an earlier run of the coordinator has aborted. A stop
             # that is half done goes on even without a lease, which may spare the host a reset.
-            may_be_aborted = record.state == STOP_ABORTED or (record.state == "online" and not may_start)
+            may_be_aborted = record.state == STOP_ABORTED or (
+                record.state == "online" and entry.graceful and not may_start
+            )
             due = (
                 record.state in _RUNNING_STATES
-                and not (may_be_aborted and entry.graceful)
+                and not (may_be_aborted and entry.may_abort_stop)
                 and not entry.waits_for
                 and group not in self._held_stops
             )
@@ -678,6 +686,14 @@ class GroupAgent:
                 else []
             )
         return self._reconcile_stop_failed(group, entry, record)
+
+    def _has_host_fault_ended(self, group: str, entry: GroupEntry, record: LocalGroup) -> bool:
+        """Return whether the group serves again since the report for which the leader has ordered its failover."""
+        if entry.graceful or not entry.may_abort_stop or record.state != "online" or group in self.cut_off_groups:
+            return False
+        causes = {failure.cause for failure in entry.failures if failure.node == self.name}
+        assessment = self._find_assessment(group)
+        return causes == {failure_causes.HOST_FAULT} and assessment is not None and assessment.state == SERVING
 
     def _reconcile_unassigned(self, group: str, record: Optional[LocalGroup], may_start: bool) -> list[Effect]:
         """Handle a group that the ledger does not assign to this boot: drop its record, stop it, or self-fence."""

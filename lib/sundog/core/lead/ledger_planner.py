@@ -293,11 +293,7 @@ def node_availability(view: LeaderView, ledger: Ledger) -> group_placement.NodeC
         view.load or LoadIndex(view.cluster),
         copies,
         tuple(node for node in emptied if node not in down),
-        lost_networks={
-            node: peer.beat.lost_networks
-            for node, peer in view.peers.peers.items()
-            if peer.beat is not None and peer.beat.lost_networks
-        },
+        lost_networks=view.lost_networks,
         newcomers=tuple(
             node
             for node in (view.peers.peers if copies else ())

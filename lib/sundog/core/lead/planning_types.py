@@ -18,6 +18,7 @@ from sundog.core.member import lease_expiry
 from sundog.core.member.membership import NEVER, Membership
 from sundog.core.messages.effects import Effect, Fence
 from sundog.core.messages.frames import Told
+from sundog.core.placement.cut_off_nodes import LostNetworks
 from sundog.core.placement.manual_start import ColdStart
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery._rounds import Rounds
@@ -75,6 +76,11 @@ class LeaderView:
     site_wait: SiteWait = field(default_factory=SiteWait)
     abandoned: tuple[Abandonment, ...] = ()  # the abandoned generations that this node has heard of
     admitted_at: dict[str, float] = field(default_factory=dict)  # of the nodes that have joined under this leader
+
+    @property
+    def lost_networks(self) -> LostNetworks:
+        beats = {node: peer.beat for node, peer in self.peers.peers.items()}
+        return {node: beat.lost_networks for node, beat in beats.items() if beat is not None and beat.lost_networks}
 
     def formats_by_node(self) -> dict[str, int]:
         """Return the newest ledger format that each node has announced in its heartbeats."""

@@ -32,6 +32,7 @@ from sundog.core.ledger.timeouts import (
 )
 from sundog.core.member import join
 from sundog.core.messages.requests import ResetTimeouts, StretchTimeouts
+from sundog.core.placement.cut_off_nodes import LostNetworks, find_loss
 from sundog.core.vote import voters
 from sundog.messages import msg
 
@@ -197,7 +198,7 @@ def _find_lone_owners(view: LeaderView, ledger: Ledger, answering: Container[str
         return bool(away - {node}) and (has_no_peer or not voters.can_reach_quorum(sets, {node, *silent}))
 
     lengths = {
-        node: _long_lease_s(view.cluster, ledger, node, away, node in stopping)
+        node: _long_lease_s(view.cluster, ledger, node, away, node in stopping, view.lost_networks)
         for node in sorted(joined - (leaving - owners))
         if (node in owners or node in ledger.long_leases)  # it keeps the lease between two attempts to start a group
         and (is_split or is_alone(node))  # in a split, either lease rests on the quorum devices alone
@@ -210,10 +211,16 @@ def _find_lone_owners(view: LeaderView, ledger: Ledger, answering: Container[str
     }
 
 
-def _long_lease_s(cluster: Cluster, ledger: Ledger, owner: str, away: set[str], is_stopping: bool) -> float:
+def _long_lease_s(
+    cluster: Cluster, ledger: Ledger, owner: str, away: set[str], is_stopping: bool, lost: LostNetworks
+) -> float:
     owned = ledger.groups_assigned_to(owner, ledger.members[owner].boot_id)
     groups = [group for name, group in cluster.groups.items() if name in owned or not owned]
-    has_standby = any(node != owner and node not in away for group in groups for node in group.nodes)
+    has_standby = any(
+        node != owner and node not in away and not find_loss(group, node, lost)
+        for group in groups
+        for node in group.nodes
+    )
     if has_standby:
         return cluster.timing.timeout_s + LONG_LEASE_EXTRA_WITH_STANDBY_S
     stop_s = start_stop_timeouts.shutdown_s(cluster) / 0.9 if is_stopping else 0.0  # the guard takes a tenth

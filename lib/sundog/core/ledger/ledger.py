@@ -46,7 +46,7 @@ LEGAL_TRANSITIONS: Mapping[GroupState, frozenset[GroupState]] = {
     OFFLINE: frozenset({STARTING, OFFLINE}),
     STARTING: frozenset({ONLINE, STOPPING, OFFLINE}),
     ONLINE: frozenset({STOPPING, OFFLINE, ONLINE}),
-    STOPPING: frozenset({OFFLINE, STOP_FAILED, ONLINE}),  # ONLINE in the same epoch: a graceful stop was aborted
+    STOPPING: frozenset({OFFLINE, STOP_FAILED, ONLINE}),  # ONLINE in the same epoch: the stop was aborted
     STOP_FAILED: frozenset({OFFLINE, STOPPING}),
 }
 _FAILURES = (
@@ -206,6 +206,12 @@ class GroupEntry:
     def is_unhealthy(self) -> bool:
         """Whether the group is online and fails a health check."""
         return self.cause.code == codes.UNHEALTHY and self.state == ONLINE
+
+    @property
+    def may_abort_stop(self) -> bool:
+        """Whether the owner may keep this stopping group. It declines a failover only before the stop has begun."""
+        is_ordered = self.wanted != ONLINE or self.stops_by_reset or bool(self.replica and self.replica.accepted)
+        return self.graceful or (self.cause.code == codes.FAILOVER and not is_ordered)
 
     @property
     def awaits_recovery(self) -> bool:

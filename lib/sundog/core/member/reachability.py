@@ -138,8 +138,9 @@ def _is_flapping(gaps: list[Gap]) -> bool:
 
 def _has_kept_hearing(theirs: Contact, own_gaps: list[Gap], silent_s: float, patience_s: float) -> bool:
     """Return whether another node has heard a neighbour for long enough within the last `silent_s`."""
-    unknown = Gap(inf, theirs.changes_s[0] if theirs.changes_s else theirs.first_s)
-    shared = _gaps.intersect(own_gaps, [unknown, *_gaps.list_gaps(theirs.changes_s)])
+    # The time before a record began, as while that node was off, is no sign of a common outage.
+    their_gaps = _gaps.list_gaps(theirs.changes_s) if theirs.changes_s else [Gap(inf, theirs.first_s)]
+    shared = _gaps.intersect(own_gaps, their_gaps)
     shared_s = _gaps.sum_lengths(_gaps.clip(shared, RETURN_PATIENCE_S))
     extended_s = min(patience_s + _PATIENCE_PER_SHARED_S * shared_s, RETURN_PATIENCE_S)
     return min(theirs.first_s, silent_s) - theirs.last_s >= max(patience_s, extended_s)

@@ -24,7 +24,7 @@ from sundog.records import dataclass
 
 Ballot = tuple[int, str]  # (number, node and store ID); ballots are ordered, and no two nodes share one
 NO_BALLOT: Ballot = (0, "")
-#: "kept" means that a graceful stop was aborted; the group is online, and the report's `reason` says why.
+#: "kept" means that a stop was aborted; the group is online, and the report's `reason` says why.
 ReportedState = Literal["starting", "online", "stopping", "stopped", "failed", "stop-failed", "kept"]
 
 

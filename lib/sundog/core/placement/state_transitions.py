@@ -122,7 +122,9 @@ def apply_report(entry: GroupEntry, report: GroupReport, current: bool, resets: 
         return replace(entry, state=ONLINE, force=False)
     if entry.state in (STARTING, ONLINE) and report.state in ("failed", "stop-failed"):
         return _record_failure(replace(entry, state=STOPPING), report, entry.state == ONLINE)
-    if current and entry.state == STOPPING and entry.graceful and report.state == "kept":
+    if current and entry.state == STOPPING and report.state == "kept" and entry.may_abort_stop:
+        if not entry.graceful:
+            entry = failure_records.drop_for_retry(entry, [entry.owner or ""])  # the fault has ended
         aborted = Cause(codes.STOP_ABORTED, report.finding.node, detail=report.reason)
         return replace(entry, state=ONLINE, wanted=ONLINE, target=None).with_causes(aborted)
     if entry.state == STOPPING and report.state == "stop-failed" and current:

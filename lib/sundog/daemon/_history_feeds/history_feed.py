@@ -55,6 +55,7 @@ class HistoryFeed:
         leaving = {**dict.fromkeys(before.detached, now), **daemon.node.nodes_shutting_down}
         decides = leads or daemon.node.ledger.generation != before.generation
         with self._defects.suppress(HISTORY):
+            self._record_relayed_frames(before)
             self._find_disputed_losses(now, before)
             self._recorder.record_ledger_change(
                 before,
@@ -64,6 +65,13 @@ class HistoryFeed:
                 lambda node: self._silent_s(node, now, before, decides),
                 lambda entry: self._describe_loss(entry, now, before, decides),
             )
+
+    def _record_relayed_frames(self, ledger: Ledger) -> None:
+        """Only the core sees the frames that arrive in the notes on a quorum device."""
+        for name, member in ledger.members.items():
+            heard_at = self._daemon.node.last_frame_at(name, member.boot_id)
+            if name != self._daemon.name and heard_at > self.contacts.heard_at(name, member.boot_id):
+                self.contacts.record_frame(name, member.boot_id, heard_at)
 
     def _find_disputed_losses(self, now: float, before: Ledger) -> None:
         """Remember the nodes that another leader has just declared down, although this node has heard them lately."""

@@ -21,6 +21,8 @@ from sundog.net.echo import EchoSockets
 
 #: A ping counts as missed after this time, until a late reply arrives.
 REPLY_WAIT_S = 0.4
+#: While a group may be about to stop for a silence, the pings are repeated this often.
+REPEAT_S = 0.1
 #: A firewall is suspected after two rounds without any reply, which is before the silence is reported.
 _FILTER_AFTER_S = 4.5
 
@@ -98,7 +100,15 @@ class ContactTracker:
         """Give the neighbours that have not answered in this round another chance, and wait for their replies."""
         for key, neighbour in self._unanswered.items():
             self._ping(key, neighbour)
-        await asyncio.sleep(REPLY_WAIT_S)
+        for _ in range(round(REPLY_WAIT_S / REPEAT_S)):
+            await asyncio.sleep(REPEAT_S)
+            self.ping_silent()
+
+    def ping_silent(self) -> None:
+        """Ping the silent neighbours. Others are left out, because further tries would hide a loss of packets."""
+        for key, neighbour in self._unanswered.items():
+            if self._replies[key].last_at < self._daemon.loop.time() - SILENT_AFTER_S:
+                self._ping(key, neighbour)
 
     def find_heard_node(self, subnet: str, network: ClientNetwork) -> Optional[Neighbour]:
         """Return a node whose heartbeats arrive, although it has stopped answering pings when all neighbours did."""

@@ -32,7 +32,7 @@ from sundog.daemon.reachability._links import LINK, LINK_PREFIX, LinkTracker, Li
 from sundog.daemon.reachability._peer_comparison import PeerComparison
 from sundog.daemon.reachability._peer_contacts import PeerContacts
 from sundog.daemon.reachability.client_networks import ClientNetwork, find_client_networks, find_served_subnets
-from sundog.daemon.reachability.contacts import REPLY_WAIT_S, ContactTracker
+from sundog.daemon.reachability.contacts import REPEAT_S, REPLY_WAIT_S, ContactTracker
 from sundog.daemon.tasks import Alarm, in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.health._impaired_networks import find_network_problems
@@ -267,6 +267,16 @@ class NetworkWatch:
                 losses = self._find_losses()
             if self._tracker.is_current:
                 self._update_findings(losses, confirmed)
+            if self._may_lose_group():  # the core calls the failover off if the network returns first
+                self._tracker.ping_silent()
+                self._judge_alarm.set(daemon.loop.time() + REPEAT_S)
+
+    def _may_lose_group(self) -> bool:
+        """Return whether a finding may stop a group of this node at any moment."""
+        daemon = self._daemon
+        owned = daemon.node.ledger.groups_assigned_to(daemon.name, daemon.boot.boot_id)
+        users = (user for finding in self._findings.values() if finding.better_nodes for user in finding.users)
+        return any(group in owned for group, _ in users)
 
     def _has_better_nodes(self, key: str) -> bool:
         return key in self._findings and bool(self._findings[key].better_nodes)
