@@ -10,8 +10,6 @@ from pool_contestants import CHECK_INTERVAL_S, QUORUM_DISK
 from trouble_contestants import PacemakerApplication, SundogApplication
 from troubled_application import PORT
 
-from sunlab.demo import shop
-
 ROUTER = "10.78.0.254"
 GROUPS = ("first", "second")
 
@@ -50,9 +48,6 @@ class SundogPair(Pair, SundogApplication):
             cluster["groups"][name] = {"nodes": list(nodes), "resources": resources}
         return cluster
 
-    def find_leader(self) -> str:
-        return str(shop.status(self.lab, self.hosts[0])["leader"])
-
 
 class PacemakerPair(Pair, PacemakerApplication):
     """It has `two_node`. Without fencing, no host is reset and no failover waits, which favours Pacemaker."""
@@ -80,9 +75,6 @@ class PacemakerPair(Pair, PacemakerApplication):
             parts.append(("resources", f'<group id="{name}">{members}</group>'))
             parts.append(("constraints", f'<rsc_location id="{name}-home" rsc="{name}" node="{host}" score="50"/>'))
         return parts
-
-    def find_leader(self) -> str:
-        return self.machines[self.hosts[0]].run(["crmadmin", "--dc_lookup", "--quiet"]).stdout.strip()
 
 
 class PingingPacemakerPair(PacemakerPair):

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from contestants import PLAIN, Pacemaker, Sundog, host_addresses, primitive
+from contestants import PLAIN, Pacemaker, Sundog, host_addresses, primitive, wait_for
 from peers import Host
 from pool_contestants import CHECK_INTERVAL_S
 from troubled_application import PORT
@@ -37,6 +37,12 @@ class SundogApplication(OneService, Sundog):
     def run(self, host: str, *argv: str) -> None:
         self.lab.exec(host, list(argv))
 
+    def find_leader(self) -> str:
+        return str(shop.status(self.lab, self.hosts[0])["leader"])
+
+    def move_group(self, host: str) -> None:
+        self.run(host, "sundog", "group", "move", self.group, "--node", host)
+
 
 class PacemakerApplication(OneService, Pacemaker):
     name = "Pacemaker"
@@ -60,6 +66,16 @@ class PacemakerApplication(OneService, Pacemaker):
 
     def run(self, host: str, *argv: str) -> None:
         self.machines[host].run(list(argv)).check_returncode()
+
+    def find_leader(self) -> str:
+        return self.machines[self.hosts[0]].run(["crmadmin", "--dc_lookup", "--quiet"]).stdout.strip()
+
+    def move_group(self, host: str) -> None:
+        """Move the group, and remove the constraint, so that only the stickiness keeps it there."""
+        self.tell(["crm_resource", "--resource", "tcp", "--move", "--node", host])
+        locate = ["crm_resource", "--resource", "server", "--locate", "--quiet"]
+        wait_for(f"the group on {host}", lambda: self.machines[host].run(locate).stdout.split() == [host])
+        self.tell(["crm_resource", "--resource", "tcp", "--clear"])
 
 
 class RetryingPacemaker(PacemakerApplication):

@@ -1,4 +1,4 @@
-"""Measures a client's downtime in seven passing troubles, under Sundog and Pacemaker, without an operator.
+"""Measures a client's downtime in eight passing troubles, under Sundog and Pacemaker, without an operator.
 
 troubles:
   twice    the application dies and cannot start on its host for 20 s; two minutes later, on its next host
@@ -6,6 +6,7 @@ troubles:
   pauses   all networks pause twice for 3 s, half a minute apart
   starts   the application dies, and cannot start on any host for 90 s
   dropped  the owner's public traffic is dropped for 90 s, and its link stays up
+  crossed  the owner has lost its private cable; 30 s later the leader, or the DC, loses its public one for 90 s
 
 troubles of a pair with a group on each host, whose downtimes are added:
   cables   all cables of the leader, or of Pacemaker's DC, are pulled for 7 s
@@ -21,9 +22,9 @@ import json
 import sys
 import tempfile
 import time
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, Iterator, NamedTuple
 
 HERE = Path(__file__).resolve().parent
 TOP = HERE.parents[2]
@@ -93,10 +94,11 @@ class Arena:
         time.sleep(seconds)
         self.lab.heal()
 
-    def pull_cables(self, hosts: list[str], seconds: float) -> None:
-        cables = [network.cable_name(host, number) for host in hosts for number in (0, 1)]
+    @contextmanager
+    def without_cables(self, hosts: list[str], interfaces: list[int]) -> Iterator[None]:
+        cables = [network.cable_name(host, number) for host in hosts for number in interfaces]
         network.run_ip_batch(self.lab.places.netns, [f"link set {cable} down" for cable in cables])
-        time.sleep(seconds)
+        yield
         network.run_ip_batch(self.lab.places.netns, [f"link set {cable} up" for cable in cables])
 
     def wait_until_steady(self) -> bool:
@@ -141,7 +143,27 @@ def drop_public_traffic(arena: Arena) -> None:
 
 
 def pull_cables_of_leaders(arena: Arena) -> None:
-    arena.pull_cables([cluster.find_leader() for cluster in arena.clusters], 7)
+    with arena.without_cables([cluster.find_leader() for cluster in arena.clusters], [0, 1]):
+        time.sleep(7)
+
+
+def pull_different_cables(arena: Arena) -> None:
+    """Leave the owner and the leader without a common network. Clients reach the owner throughout."""
+    owners = list(arena.find_owners())
+    with arena.without_cables(owners, [1]):
+        time.sleep(30)
+        leaders = [cluster.find_leader() for cluster in arena.clusters]
+        if set(leaders) & set(owners):
+            raise RuntimeError(f"an owner has become the leader: {' '.join(leaders)}")
+        with arena.without_cables(leaders, [0]):
+            time.sleep(90)
+
+
+def move_groups_off_leaders(arena: Arena) -> None:
+    for cluster in arena.clusters:
+        leader = cluster.find_leader()
+        if arena.list_owners(cluster) == [leader]:
+            cluster.move_group([host for host in cluster.hosts if host != leader][-1])
 
 
 def drop_all_traffic(arena: Arena) -> None:
@@ -155,6 +177,7 @@ TROUBLES = {
     "pauses": pause_networks,
     "starts": fail_starts,
     "dropped": drop_public_traffic,
+    "crossed": pull_different_cables,
     **PAIR_TROUBLES,
 }
 
@@ -188,6 +211,10 @@ def measure(trouble: str, timeout_s: float) -> dict[str, Downtime]:
         wait_for("the client", arena.log.exists)
         if not arena.wait_until_steady():
             raise RuntimeError("polls fail even before the trouble; use a machine that is less busy")
+        if trouble == "crossed":
+            move_groups_off_leaders(arena)
+            if not arena.wait_until_steady():
+                raise RuntimeError("polls fail after the groups were moved off the leaders")
         for cluster in clusters:
             if len(set(arena.list_owners(cluster))) < len(cluster.list_services()):
                 raise RuntimeError(f"{cluster.name} has started both groups on one host")
@@ -199,13 +226,13 @@ def measure(trouble: str, timeout_s: float) -> dict[str, Downtime]:
 
 def format_row(trouble: str, downtimes: dict[str, Downtime]) -> str:
     best_peer_s = min(downtime.seconds for name, downtime in downtimes.items() if name != Sundog.name)
-    ratio = downtimes[Sundog.name].seconds / best_peer_s
-    return f"| {trouble} | {' | '.join(map(str, downtimes.values()))} | {ratio:.2f} |"
+    ratio = f"{downtimes[Sundog.name].seconds / best_peer_s:.2f}" if best_peer_s else "-"
+    return f"| {trouble} | {' | '.join(map(str, downtimes.values()))} | {ratio} |"
 
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("troubles", nargs="*", metavar="TROUBLE", help="default: all, which take about 25 minutes")
+    parser.add_argument("troubles", nargs="*", metavar="TROUBLE", help="default: all, which take about 30 minutes")
     parser.add_argument(
         "--timeout",
         type=float,
