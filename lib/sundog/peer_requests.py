@@ -5,6 +5,8 @@ must check the user's rights. A request is sent at most once. The server side is
 
 The server greets before each request. Requests come in bursts, so a connection stays open for a few seconds after a
 reply. The client asks for a new greeting before it uses the connection again, so no request is lost in a dead one.
+
+While the frames for a node travel through a forwarder (net/_forwarding.py), its requests go to that forwarder too.
 """
 
 import asyncio
@@ -12,7 +14,7 @@ import contextlib
 import hashlib
 import json
 import os
-from typing import Any, Callable, Iterable, Mapping, Optional
+from typing import Any, Callable, Iterable, Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster
 from sundog.config.sections import heartbeat_links
@@ -39,6 +41,10 @@ _NEXT_LINK_S = 0.25
 _CONNECT_TIMEOUT_S = 10.0
 #: The same for a query to a node without heartbeats. It is still tried, because only its heartbeats may be blocked.
 _DOWN_CONNECT_TIMEOUT_S = 1.0
+#: The same for each hop of a forwarded request. Frames have just passed there, so a longer wait would not help.
+_HOP_CONNECT_TIMEOUT_S = 2.0
+#: In a request, the key of the final receiver and the timeout. In a reply, that of the forwarder's own error.
+FORWARD_KEY = "forward"
 #: Changes, and the search for survivors before a forced quorum, must give even a silent node the full time.
 _QUERIES = {name for name, operation in OPERATIONS.items() if operation.right == READ}
 _QUERIES |= {"history-records", "replica-exchange", "secret-offer"}
@@ -122,6 +128,7 @@ class PeerClient:
         self._members = members
         self._is_down = is_down
         self.find_relayed_node: Callable[[], Optional[str]] = lambda: None
+        self.list_forwarders: Callable[[str], Sequence[str]] = lambda node: ()
         self._message_ids = message_ids
         self._idle: dict[tuple[object, ...], IdleConnections] = {}  # by event loop and addresses of the node
         self.paths = _path_health.PathHealth()
@@ -184,8 +191,13 @@ class PeerClient:
 
     async def _exchange(self, node: str, request: Mapping[str, Any], within_s: float) -> Answer:
         with error_texts(self._message_ids):
+            request = ask_for_ids(request) if self._message_ids else request
+            if forwarders := self.list_forwarders(node):
+                # A path that carries frames in one direction may carry no connection.
+                forwarder = min(forwarders, key=lambda name: bool(self.list_forwarders(name)))
+                return await self._send_through(forwarder, node, request, within_s)
             try:
-                return await self._send(node, ask_for_ids(request) if self._message_ids else request, within_s)
+                return await self._send(node, request, within_s)
             except Unreachable as error:
                 if isinstance(error, PeerTooOld) or node != self.find_relayed_node():
                     raise
@@ -194,7 +206,38 @@ class PeerClient:
                 msg("repair a heartbeat link, or run the command on {node}", node=node),
             )
 
-    async def _send(self, node: str, request: Mapping[str, Any], within_s: float) -> Answer:
+    async def _send_through(self, forwarder: str, node: str, request: Mapping[str, Any], within_s: float) -> Answer:
+        try:
+            reply = await self._send(forwarder, {**request, FORWARD_KEY: f"{node} {within_s}"}, within_s, is_hop=True)
+            if FORWARD_KEY not in reply:
+                return reply
+            reason = reply[FORWARD_KEY]
+        except Unreachable as error:
+            reason = error.what
+        raise Unreachable(
+            msg(
+                "{observer} reaches {node} only through {other}, and that has failed: {error}",
+                observer=self.name,
+                node=node,
+                other=forwarder,
+                error=reason,
+            ),
+            msg("repair a heartbeat link, or run the command on {node}", node=node),
+        )
+
+    async def forward(self, request: Answer) -> Answer:
+        """Send another node's request on to its receiver, but through no further node. Return the reply for that node.
+
+        Raises ValueError if the request is malformed.
+        """
+        request = await restore_ids(request)
+        node, within_s = str(request.pop(FORWARD_KEY)).split()
+        try:
+            return await self._send(node, ask_for_ids(request), float(within_s), is_hop=True)
+        except Unreachable as error:
+            return {"ok": False, FORWARD_KEY: error.what}
+
+    async def _send(self, node: str, request: Mapping[str, Any], within_s: float, is_hop: bool = False) -> Answer:
         cluster = self.cluster()
         if node not in cluster.nodes:
             raise Unreachable(msg("there is no node {node}", node=node), msg("sundog status lists the nodes"))
@@ -202,7 +245,9 @@ class PeerClient:
         addresses = [(address, ports[address]) for address in self.paths.sort(ports)]
         idle = self._idle.setdefault((asyncio.get_running_loop(), *addresses), IdleConnections())
         is_brief = request.get("op") in _QUERIES and self._is_down(node) or node == self.find_relayed_node()
-        connect_timeout_s = _DOWN_CONNECT_TIMEOUT_S if is_brief else _CONNECT_TIMEOUT_S
+        connect_timeout_s = _HOP_CONNECT_TIMEOUT_S if is_hop else _CONNECT_TIMEOUT_S
+        if is_brief:
+            connect_timeout_s = _DOWN_CONNECT_TIMEOUT_S
         try:
             return await exchange(node, addresses, self._key, request, within_s, idle, connect_timeout_s)
         except Unreachable as error:

@@ -5,6 +5,8 @@ usage: python test/bench/beats.py [--nodes 2 8 32 64] [--json FILE]
 No hosts are needed: the cores and links of all nodes run in this process on a virtual clock. CPU time is counted for
 each node (clock_gettime(2), CLOCK_THREAD_CPUTIME_ID), so a busy machine has little effect. The time of the kernel for
 sending and receiving, and that of the event loop, are not included.
+
+A second table compares the datagrams of the whole cluster with those that it would send without forwarding.
 """
 
 import argparse
@@ -14,7 +16,7 @@ import sys
 import tempfile
 import time
 from pathlib import Path
-from typing import Any, Callable
+from typing import Any, Callable, Optional
 
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test"), str(TOP / "test/bench")]
@@ -25,6 +27,7 @@ from sundog import resource  # noqa: E402
 from sundog.config.load import load  # noqa: E402
 from sundog.config.model import Cluster  # noqa: E402
 from sundog.config.sections import heartbeat_links  # noqa: E402
+from sundog.core.ledger import formats  # noqa: E402
 from sundog.core.messages.effects import Activate, Send, SendEmptyFrame, VoteState  # noqa: E402
 from sundog.core.messages.events import Activated, Adopted, Boot, Event, Tick  # noqa: E402
 from sundog.core.node import Node  # noqa: E402
@@ -49,8 +52,9 @@ class Socket:
 class Wire:
     """All nodes of a cluster, and the virtual time that they share."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: Cluster, link_format: int = formats.NEWEST) -> None:
         self.cluster = cluster
+        self.link_format = link_format
         self.now = 100.0
         self.loop = asyncio.new_event_loop()
         self.loop.time = lambda: self.now  # type: ignore[method-assign]
@@ -78,6 +82,7 @@ class Wire:
             lambda *events: self.happen(name, *events),
             lambda code, severity, text: None,
         )
+        lan.ledger_format = self.link_format
         for link, (own, _) in heartbeat_links.lan_endpoints(self.cluster, name).items():
             lan._sockets[link] = Socket(self, link, own)  # type: ignore[assignment]
         return lan
@@ -109,18 +114,47 @@ class Wire:
                 self.queue = []
                 for name, link, source, datagram in arrived:
                     self.frames[name] += 1
-                    self.timed(name, self.take_in, name, link, source, datagram)
+                    if name in self.cores:
+                        self.timed(name, self.take_in, name, link, source, datagram)
 
     def take_in(self, name: str, link: str, source: tuple[str, int], datagram: bytes) -> None:
         lan = self.lans[name]
         lan._deliver(lan._receive(link, source, datagram))
 
 
-def measure(count: int, seconds: float) -> dict[str, Any]:
+def start_cluster(count: int, link_format: int = formats.NEWEST) -> Wire:
     with tempfile.TemporaryDirectory() as folder:
         scale.lay_out(Path(folder), count)
-        wire = Wire(load(str(Path(folder) / "cluster.yaml"), resource.parameters()))
+        wire = Wire(load(str(Path(folder) / "cluster.yaml"), resource.parameters()), link_format)
     wire.run(10)
+    return wire
+
+
+def count_datagrams(count: int, seconds: float, link_format: int, dead: Optional[str] = None) -> int:
+    """Return how many datagrams all nodes send in this time, which begins with the death of the node `dead`."""
+    wire = start_cluster(count, link_format)
+    before = sum(wire.frames.values())
+    if dead is not None:
+        del wire.cores[dead]
+    wire.run(seconds)
+    wire.loop.close()
+    return sum(wire.frames.values()) - before
+
+
+def compare_traffic(count: int, seconds: float) -> dict[str, tuple[int, int]]:
+    """Return the datagrams without and with forwarding, by the state of the cluster. n1 is its first leader."""
+    states = {"healthy": None, "leader dead": "n1", "voter dead": "n2", "last node dead": f"n{count}"}
+    return {
+        state: (
+            count_datagrams(count, seconds, formats.SIXTH, dead),
+            count_datagrams(count, seconds, formats.NEWEST, dead),
+        )
+        for state, dead in states.items()
+    }
+
+
+def measure(count: int, seconds: float) -> dict[str, Any]:
+    wire = start_cluster(count)
     leader = next(name for name, core in wire.cores.items() if core.leader == name)
     for counts in (wire.cost_s, wire.frames):
         counts.update(dict.fromkeys(counts, 0))
@@ -154,6 +188,10 @@ def main() -> int:
     for found in results:
         for role, row in found["roles"].items():
             print(f"| {found['nodes']} | {role} | {row['cpu_percent']} | {row['received_per_s']} |")
+    print("\n| nodes | state | datagrams without forwarding | with it | ratio |\n| --- | --- | --- | --- | --- |")
+    for count in options.nodes:
+        for state, (without, with_it) in compare_traffic(count, options.seconds).items():
+            print(f"| {count} | {state} | {without} | {with_it} | {with_it / without:.2f} |")
     if options.json:
         Path(options.json).write_text(json.dumps(results, indent=2) + "\n", encoding="utf-8")
     return 0

@@ -147,7 +147,8 @@ def find_blockers(cluster: Cluster, here: str, own: ClusterKey, new: ClusterKey,
         if key_state == key_rotation.SILENT:
             blockers.append(
                 msg(
-                    "{node} does not answer: start its coordinator, or, if it is switched off, --without {node}",
+                    "{node} does not answer: start its coordinator or repair the links to it, "
+                    "or, if it is switched off, --without {node}",
                     node=node,
                 )
             )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
 import click
@@ -11,6 +12,7 @@ from sundog.cli.parts.command_context import FAILED, Session, json_option, pass_
 from sundog.cli.parts.node_load import format_load
 from sundog.config.load import require_valid
 from sundog.control.client import Refused
+from sundog.core.ledger import formats
 from sundog.core.placement import forecast, survivor_forecast, what_if
 from sundog.core.placement.constraints import NodeConditions
 from sundog.errors import ConfigProblem
@@ -66,11 +68,10 @@ def command(session: Session, fail: tuple[str, ...], config: str) -> None:
 
 def simulate_file(path: str, failing: list[str]) -> FailureForecast:
     cluster = require_valid(read_configuration(path))
+    ledger = replace(forecast.stable_ledger(cluster), format=formats.NEWEST)
     return cast(
         "FailureForecast",
-        what_if.simulate_failures(
-            cluster, NodeConditions(), forecast.stable_ledger(cluster), survivor_forecast.ClusterCondition(), failing
-        ),
+        what_if.simulate_failures(cluster, NodeConditions(), ledger, survivor_forecast.ClusterCondition(), failing),
     )
 
 

@@ -162,6 +162,10 @@ class Node:
             return None
         return name if now <= self._peers.last_heard(name) + self.cluster.timing.timeout_s else None
 
+    def find_carrier(self, now: float, node: str) -> Optional[str]:
+        """Return the node or quorum device through which `node` is heard, if that is the only way."""
+        return self.links.find_carrier(now, self._peers, node)
+
     def link_states(self, now: float, node: str) -> Mapping[str, str]:
         """Return the state of each link to `node`: up, lost, down or never (core/lead/link_health.py).
 

@@ -234,6 +234,7 @@ def attach_components(
         lambda: rollout.cluster, daemon.name, run.key, daemon.members, message_ids=True, is_down=daemon.is_down
     )
     daemon.peers.find_relayed_node = daemon.find_relayed_node
+    daemon.peers.list_forwarders = daemon.lan.list_forwarders
     run_replication = functools.partial(run.host.manager.set_daemon_running, "replication")
     daemon.replication = ReplicationComponent(daemon, daemon.peers, run_replication, paths.var)
     daemon.network_watch = NetworkWatch(daemon, run.host.list_next_hops, paths.var, run.host.list_links_down)
@@ -260,7 +261,7 @@ def attach_components(
         lambda: daemon.cluster.timing.timeout_s,
     )
     daemon.cluster_links = RemoteEventService(daemon, daemon.peers, paths.var)
-    rollout.server.requests = PeerRelay(control.path).serve
+    rollout.server.requests = PeerRelay(control.path, daemon.peers).serve
     daemon.monitor_queries = MonitorQueries(loop, daemon.name, daemon.peers.ask_all, daemon.health_tracker.is_verified)
     daemon.health_tracker.attach_verified(cluster, os.path.join(paths.var, check_fingerprints.FILE), daemon.peers)
     daemon.health_tracker.attach(cluster, daemon.monitor_queries.test_on_nodes, reset, daemon.journal.last(1000))

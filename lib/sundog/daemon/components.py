@@ -201,6 +201,7 @@ class Daemon(LocalNode):
         )
         rollout.link_states = lambda peer: self.node.link_states(self.loop.time(), peer)
         rollout.list_added_endpoints = lan.list_added_endpoints
+        rollout.list_forwarders = lan.list_forwarders
         self._unknown_groups = UnknownGroups(self.node, execution)
         self._connect_event_loop()
 

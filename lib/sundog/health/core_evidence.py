@@ -41,7 +41,9 @@ def heard_nodes(node: Node, now: float) -> list[str]:
         for name in node.cluster.nodes
         if name == node.name
         or any(
-            node.last_heard_by_link(name).get(link, NEVER) > since for link in node.links.links_by_peer.get(name, ())
+            at > since
+            and (link in node.links.links_by_peer.get(name, ()) or link.startswith(link_health.INDIRECT_PREFIX))
+            for link, at in node.last_heard_by_link(name).items()
         )
     ]
 
@@ -146,6 +148,7 @@ def core_report(node: Node, now: float) -> NodeReport:
         silent_links=_silent_links(node, now),
         is_distrusted=bool(node.voting.roll.distrust),
         restarts=node.count_restarts(now),
+        carriers={peer: carrier for peer in node.links.links_by_peer if (carrier := node.find_carrier(now, peer))},
     )
 
 
@@ -155,5 +158,6 @@ def _silent_links(node: Node, now: float) -> tuple[tuple[str, str], ...]:
         member = node.ledger.members.get(peer)
         if member is not None and member.joined:
             states = node.link_states(now, peer)
-            silent += [(peer, link) for link in shared if states.get(link) != link_health.UP]
+            is_indirect = node.find_carrier(now, peer) is not None
+            silent += [(peer, link) for link in shared if is_indirect or states.get(link) != link_health.UP]
     return (*silent, *sorted(node.links.lost_disk_heartbeats))

@@ -152,7 +152,8 @@ class _CauseRules:
             self._find("network-lost", "network-impaired", name=one, node=problem.node)
             for one in self._list_subnets(problem.name)
         )
-        return next(filter(None, losses), None) or self._find("all-links-lost")
+        broken_path = None if problem.node else self._find("path-indirect")
+        return next(filter(None, losses), None) or self._find("all-links-lost") or broken_path
 
     def _explain_impaired_network(self, problem: Problem) -> Optional[Problem]:
         """A network that several nodes miss has one fault, such as a switch."""

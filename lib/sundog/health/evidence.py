@@ -60,6 +60,7 @@ class NodeReport(NamedTuple):
     last_rounds: Mapping[str, str] = {}  # group -> the time of this node's copy, while no source updates it
     kept_datasets: Mapping[str, str] = {}  # only earlier releases report it
     failed_services: Mapping[str, Mapping[str, tuple[str, ...]]] = {}  # group -> check -> FMRIs in its last bad result
+    carriers: Mapping[str, str] = {}  # peer -> the node or quorum device through which alone its frames arrive
 
 
 class ClusterView(NamedTuple):

@@ -61,6 +61,7 @@ def read_report(plain: Mapping[str, Any]) -> NodeReport:
         },
         verdicts=_read_verdicts(plain.get("verdicts")),
         last_rounds=_texts(plain.get("last_rounds", {})),
+        carriers=_texts(plain.get("carriers", {})),
         failed_services={
             str(group): {str(check): tuple(map(str, fmris)) for check, fmris in by_check.items()}
             for group, by_check in plain.get("failed_services", {}).items()

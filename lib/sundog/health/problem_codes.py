@@ -80,6 +80,7 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     ),
     "node-down": ProblemType(WARNING, "node", 30, "a node is down or not in the cluster", incident=True),
     "all-links-lost": ProblemType(WARNING, "node", 15, "two nodes reach each other only through a quorum device"),
+    "path-indirect": ProblemType(WARNING, "node", 15, "two nodes reach each other only through a third"),
     "node-detached": ProblemType(WARNING, "node", 0, "a node runs its groups without a coordinator"),
     "vote-lost": ProblemType(
         WARNING, "vote", 15, "a witness, quorum disk, ping tie-breaker or running node does not vote"

@@ -1,5 +1,6 @@
 """Finds lost redundancy: all groups are available, but the cluster might not survive the next failure as configured."""
 
+from collections import Counter
 from typing import Any, Iterator, Mapping, Sequence
 
 from sundog.core.ledger import maintenance
@@ -43,6 +44,7 @@ def find_redundancy_problems(evidence: Evidence) -> Iterator[Problem]:
     yield from find_wan_problems(evidence)
     yield from _network_problems(evidence, view)
     yield from _link_problems(evidence, reports)
+    yield from _path_problems(evidence, reports)
     yield from _fence_device_problems(reports)
     yield from _standby_problems(evidence, view)
     yield from _unready_standby_problems(evidence, view)
@@ -212,6 +214,33 @@ def _link_problems(evidence: Evidence, reports: Reports) -> Iterator[Problem]:
             culprit,
             message,
             msg("check its cables, switch ports and addresses; see 'sundog link list'"),
+        )
+
+
+def _path_problems(evidence: Evidence, reports: Reports) -> Iterator[Problem]:
+    """Yield the pairs of nodes whose frames travel indirectly, under the node that has more such peers."""
+    carriers: dict[frozenset[str], set[str]] = {}
+    for node, report in reports.items():
+        for peer, carrier in report.carriers.items():
+            if evidence.is_up(peer):
+                carriers.setdefault(frozenset([node, peer]), set()).add(carrier)
+    counts = Counter(node for pair in carriers for node in pair)
+    by_node: dict[str, list[frozenset[str]]] = {}
+    for pair in carriers:
+        by_node.setdefault(max(pair, key=lambda node: (counts[node], node)), []).append(pair)
+    for node, pairs in by_node.items():
+        through = join_names(sorted({carrier for pair in pairs for carrier in carriers[pair]}))
+        peers = join_names(sorted(frozenset.union(*pairs) - {node}))
+        yield Problem(
+            "path-indirect",
+            node,
+            node,
+            msg("{node} reaches {nodes} only through {others}", node=node, nodes=peers, others=through),
+            msg(
+                "see 'sundog link list', and check the cables, switches and packet filters; "
+                "until a link works, losing {others} can reset a host",
+                others=through,
+            ),
         )
 
 

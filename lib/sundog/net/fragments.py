@@ -15,18 +15,17 @@ FRAGMENT_MARK = b"p"  # no encoded body begins with this byte
 #: The size limit of an encoded body.
 MAX_BODY_BYTES = 60_000
 _HEADER = struct.Struct(">cBB")  # MARK, index, count
-_FRAGMENT_BYTES = MAX_PAYLOAD_BYTES - _HEADER.size
 #: The number of fragments buffered per run, enough for two bodies of the maximum size. The oldest is then dropped.
-MAX_PENDING = 128
+MAX_PENDING = 144
 
 
 class FrameTooLarge(SundogError):
     """A body exceeds the size limit even after compression."""
 
 
-def split_body(packed: bytes) -> Sequence[bytes]:
+def split_body(packed: bytes, payload_bytes: int = MAX_PAYLOAD_BYTES) -> Sequence[bytes]:
     """Return the payload of each frame: the body itself if it fits, else its fragments. Raises `FrameTooLarge`."""
-    if len(packed) <= MAX_PAYLOAD_BYTES:
+    if len(packed) <= payload_bytes:
         return (packed,)
     if len(packed) > MAX_BODY_BYTES:
         raise FrameTooLarge(
@@ -37,10 +36,10 @@ def split_body(packed: bytes) -> Sequence[bytes]:
             ),
             msg("reduce the number of groups in the cluster"),
         )
-    count = -(-len(packed) // _FRAGMENT_BYTES)
+    size = payload_bytes - _HEADER.size
+    count = -(-len(packed) // size)
     return [
-        _HEADER.pack(FRAGMENT_MARK, index, count) + packed[index * _FRAGMENT_BYTES : (index + 1) * _FRAGMENT_BYTES]
-        for index in range(count)
+        _HEADER.pack(FRAGMENT_MARK, index, count) + packed[index * size : (index + 1) * size] for index in range(count)
     ]
 
 

@@ -1,7 +1,8 @@
 """Sends and receives frames on the heartbeat links: UDP networks and serial lines.
 
 Each UDP socket is bound to this node's own IPv4 or IPv6 address on its network. A frame is sent on every link that both
-nodes share. Dropped frames are counted by reason: key, stale, garbage or unknown.
+nodes share, and through other nodes while those links fail (net/_forwarding.py). Dropped frames are counted by reason:
+key, stale, garbage or unknown.
 """
 
 import asyncio
@@ -9,19 +10,29 @@ import errno
 import socket
 import sys
 from collections import Counter
-from typing import Any, Callable, Iterator, Mapping, Optional
+from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from sundog import runtime
 from sundog.config.model import Cluster, NodeSpec, SerialLink
 from sundog.config.sections import heartbeat_links
+from sundog.core.lead.link_health import INDIRECT_PREFIX
 from sundog.core.ledger import formats
+from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._node_readiness import (
     advertised_format,
 )
 from sundog.core.messages.events import FrameReceived
 from sundog.core.messages.frames import Body, Heartbeat, Refused, Told, Write
 from sundog.messages import msg, strerror
-from sundog.net.codec import BodyPacker, FrameError
+from sundog.net._forwarding import (
+    ENVELOPE_MARK,
+    FORWARDED_PAYLOAD_BYTES,
+    NOTE_MARK,
+    IndirectPaths,
+    pack_envelope,
+    unpack_envelope,
+)
+from sundog.net.codec import MAX_PAYLOAD_BYTES, BodyPacker, FrameError
 from sundog.net.fragments import split_body
 from sundog.net.frame import NO_SESSION, Frame, claimed_cluster_id, decode_frame, encode_frame, frame_overhead_bytes
 from sundog.net.frame_cluster_id import ClusterIdSelector
@@ -37,6 +48,9 @@ SO_EXCLBIND = 0x1015  # Solaris and illumos only; Python has no constant for it
 #: This is twice what 32 nodes send in one heartbeat interval.
 _CACHED_DATAGRAMS = 256
 _FINAL_LOG_MARK = b"w"  # no encoded body or fragment begins with this byte
+_MARKS = (_FINAL_LOG_MARK, ENVELOPE_MARK, NOTE_MARK)
+#: A forwarder reads each datagram at once for this many intervals, because polling would delay every hop.
+_FORWARDING_BEATS = 2
 _MAX_REPORTED_ADDRESSES = 16  # limited, because source addresses can be forged
 
 Deliver = Callable[..., None]  # takes one or more Heard events, in order
@@ -77,6 +91,7 @@ class HeartbeatLinks:
         self.ids = ClusterIdSelector(cluster)
         self.replay_filter = ReplayFilter(runtime.current().random_bytes(8))
         self.on_final_log: Callable[[str, bytes], None] = lambda sender, packed: None
+        self.indirect_paths = IndirectPaths(loop.time(), name, cluster.timing.beat_s)
         self.ledger_format = formats.FIRST
         self._peer_formats: dict[str, int] = {}  # as each node's last heartbeat advertised
         self.received = 0
@@ -109,6 +124,7 @@ class HeartbeatLinks:
             if name not in self._lines:
                 self._lines[name] = self._create_serial_line(link, link.devices[self.name])
         self._peers = {peer: dict(self._paths(spec)) for peer, spec in self.cluster.nodes.items() if peer != self.name}
+        self.indirect_paths.set_forwarders(peer for peer, links in self._peers.items() if links.keys() - named.keys())
 
     def reconfigure(self, cluster: Cluster) -> None:
         """Apply a new configuration without disturbing unchanged links and nodes."""
@@ -141,6 +157,7 @@ class HeartbeatLinks:
 
     def retime(self, beat_s: float) -> None:
         self._pace.retime(beat_s)
+        self.indirect_paths.beat_s = beat_s
 
     def _create_serial_line(self, link: SerialLink, device: str) -> SerialLine:
         def deliver(datagram: bytes) -> None:
@@ -162,6 +179,10 @@ class HeartbeatLinks:
         added = sorted(self.replay_filter.runs.keys() - self.cluster.nodes.keys())
         runs = [run for name in added for run in self.replay_filter.live_runs(name)]
         return [source[:2] for run in runs for source in run.sources.values() if isinstance(source, tuple)]
+
+    def list_forwarders(self, peer: str) -> list[str]:
+        """Return the nodes through which the peer is known to be reached, while the links to it fail."""
+        return self.indirect_paths.list_confirmed_forwarders(self.loop.time(), peer)
 
     @property
     def damaged(self) -> int:
@@ -291,29 +312,56 @@ class HeartbeatLinks:
 
     def _receive(self, link: str, source: Any, datagram: bytes) -> Optional[FrameReceived]:
         self.received += 1
+        return self._admit(link, source, datagram)
+
+    def _admit(self, link: str, source: Any, datagram: bytes, carrier: str = "") -> Optional[FrameReceived]:
+        """Return the event for a datagram, if there is one. `carrier` is the node that has forwarded the datagram."""
+        now = self.loop.time()
         try:
             frame = self._verify(datagram)
             if frame.sender == self.name:
                 raise FrameError("unknown", f"{frame.sender} is this node")
-            verdict = self.replay_filter.admit(self.loop.time(), link, source, frame)
+            verdict = self.replay_filter.admit(now, link, source, frame)
             new = verdict in (NEW, FIRST)
-            last = frame.packed.startswith(_FINAL_LOG_MARK)
-            body = self.replay_filter.reassemble(frame).body if new and not last else None
+            mark = frame.packed[:1]
+            body = self.replay_filter.reassemble(frame).body if new and mark not in _MARKS else None
         except FrameError as error:
             self.dropped[error.reason] += 1
-            if error.reason in ("key", "unknown"):
+            if error.reason in ("key", "unknown") and not carrier:
                 self._log_foreign_sender(link, source, error.reason)
             return None
-        if verdict in (GREET, FIRST):
+        if verdict in (GREET, FIRST) and carrier:
+            self._forward(frame.sender, [carrier], self._encode(frame.sender, frame.session, b""))
+        elif verdict in (GREET, FIRST):
             self._send_hello(frame.sender, link, source, frame.session)
-        if new and last:
-            self.on_final_log(frame.sender, frame.packed[1:])
-        # Final log lines do not count as a heartbeat, because they would delay the failover.
-        if verdict == GREET or last:
+        if verdict == GREET:
             return None
+        if carrier:
+            self.indirect_paths.record_indirect_frame(now, frame.sender, frame.seq, carrier, new)
+        else:
+            self.indirect_paths.record_direct_frame(now, frame.sender, frame.seq)
+        if mark == ENVELOPE_MARK:
+            return self._open_envelope(frame) if new and not carrier else None
+        if mark == _FINAL_LOG_MARK:
+            if new:
+                self.on_final_log(frame.sender, frame.packed[1:])
+            return None  # as a heartbeat, the lines would delay the failover
+        if mark == NOTE_MARK and new:
+            self.indirect_paths.record_note(frame.sender, frame.packed)
+            self._send_path_note(frame.sender)
         if isinstance(body, Heartbeat):
             self._peer_formats[frame.sender] = advertised_format(body.not_ready or {})
         return FrameReceived(link, frame.sender, frame.boot_id, frame.incarnation, body)
+
+    def _open_envelope(self, frame: Frame) -> Optional[FrameReceived]:
+        """Admit the datagram in an envelope for this node, or send the envelope on to its receiver."""
+        receiver, datagram = unpack_envelope(frame.packed)
+        if receiver == self.name:
+            return self._admit(INDIRECT_PREFIX + frame.sender, None, datagram, frame.sender)
+        self._forward(receiver, [receiver], datagram)
+        if receiver in self._peers and not self.indirect_paths.is_needed(self.loop.time(), receiver):
+            self.suspend_polling(_FORWARDING_BEATS * self.indirect_paths.beat_s)
+        return None
 
     def _log_foreign_sender(self, link: str, source: Any, reason: str) -> None:
         """Log a sender with the wrong key, or a configured node with the wrong cluster ID, once per address.
@@ -377,6 +425,7 @@ class HeartbeatLinks:
 
         Raises `FrameTooLarge`.
         """
+        forwarders = self._choose_forwarders(to, body)
         # A refusal is meant for one boot only: the legitimate node of that name must not receive it.
         runs = self.replay_filter.live_runs(to, (body.boot_id or None) if isinstance(body, Refused) else None)
         if not runs:
@@ -385,7 +434,7 @@ class HeartbeatLinks:
             return
         packed = self._pack(to, body)
         for run in runs:
-            self._send_to_run(to, run, packed, type(body).__name__)
+            self._send_to_run(to, run, packed, type(body).__name__, forwarders)
         if isinstance(body, Write):
             self._pace.record_write(self.loop.time())
             self._reschedule_poll()
@@ -410,26 +459,61 @@ class HeartbeatLinks:
     def send_final_log(self, kind: str, packed: bytes) -> None:
         """Send final log lines to every node, bypassing the core (daemon/protection/log_transfer_before_reset.py).
 
-        `packed` must fit into one datagram.
+        `packed` must fit into one datagram. It is not forwarded, because any one node that gets it is enough.
         """
         for peer in self._peers:
             for run in self.replay_filter.live_runs(peer):
                 self._send_to_run(peer, run, _FINAL_LOG_MARK + packed, kind)
 
-    def _send_to_run(self, to: str, run: PeerRun, packed: bytes, kind: str) -> None:
-        datagrams = [
-            encode_frame(self._next_frame(run.session, part), self.ids.id_for_peer(to), self.key)
-            for part in split_body(packed)
-        ]
+    def _send_to_run(self, to: str, run: PeerRun, packed: bytes, kind: str, forwarders: Sequence[str] = ()) -> None:
+        parts = split_body(packed, FORWARDED_PAYLOAD_BYTES if forwarders else MAX_PAYLOAD_BYTES)
+        datagrams = [self._encode(to, run.session, part) for part in parts]
         # A node that is not in this node's configuration is answered at its source addresses.
         for link, configured in (self._peers.get(to) or run.sources).items():
             self._transmit(link, run.sources.get(link, configured), kind, *datagrams)
+        self._forward(to, forwarders, *datagrams)
+
+    def _choose_forwarders(self, to: str, body: Optional[Body]) -> Sequence[str]:
+        """Return the forwarders of the next frame. While the links to the peer fail, a path note goes first."""
+        now = self.loop.time()
+        if len(self._peers) > 1 and supports(self.ledger_format, Feature.FORWARDING):
+            self.indirect_paths.record_sending(now, to, body)
+        if not self.indirect_paths.is_needed(now, to):
+            return ()
+        self._send_path_note(to)
+        return self.indirect_paths.list_forwarders(now, to)
+
+    def _send_path_note(self, to: str) -> None:
+        """Send a path note if one is due. Without a known run of the peer, a hello searches in its place."""
+        note = self.indirect_paths.take_note(self.loop.time(), to)
+        if note is None:
+            return
+        runs = self.replay_filter.live_runs(to)
+        for run in runs:
+            self._send_to_run(to, run, note.packed, "path", note.forwarders)
+        if not runs:
+            self._forward(to, note.forwarders, self._encode(to, NO_SESSION, b""))
+
+    def _forward(self, to: str, hops: Sequence[str], *datagrams: bytes) -> None:
+        """Send datagrams for `to` in envelopes to each of these nodes.
+
+        A serial line carries no envelope. It is too slow, and would keep the groups on a node without any network.
+        """
+        for hop in hops:
+            links = [(link, address) for link, address in self._peers.get(hop, {}).items() if link in self._sockets]
+            for run in self.replay_filter.live_runs(hop):
+                envelopes = [self._encode(hop, run.session, pack_envelope(to, datagram)) for datagram in datagrams]
+                for link, configured in links:
+                    self._transmit(link, run.sources.get(link, configured), "", *envelopes)
 
     def send_keepalive(self, to: str) -> None:
         """Send an empty frame to every live run of `to`, to show that each link works. Without a run, send a hello."""
-        for run in self.replay_filter.live_runs(to) if to in self._peers else ():
-            self._send_to_run(to, run, b"", "hail")
-        if to in self._peers and not self.replay_filter.live_runs(to):
+        if to not in self._peers:
+            return
+        forwarders = self._choose_forwarders(to, None)
+        for run in self.replay_filter.live_runs(to):
+            self._send_to_run(to, run, b"", "hail", forwarders)
+        if not self.replay_filter.live_runs(to):
             for link in self._peers[to]:
                 self.greet(link, to)
 
@@ -440,7 +524,11 @@ class HeartbeatLinks:
                 self._send_hello(peer, link, peer_links[link], NO_SESSION)
 
     def _send_hello(self, to: str, link: str, address: Any, echo: bytes) -> None:
-        self._transmit(link, address, "", encode_frame(self._next_frame(echo, b""), self.ids.id_for_peer(to), self.key))
+        self._transmit(link, address, "", self._encode(to, echo, b""))
+
+    def _encode(self, to: str, echo: bytes, packed: bytes) -> bytes:
+        """Return the signed datagram of the next frame."""
+        return encode_frame(self._next_frame(echo, packed), self.ids.id_for_peer(to), self.key)
 
     def _next_frame(self, echo: bytes, packed: bytes) -> Frame:
         self._seq += 1

@@ -35,7 +35,7 @@ class ReceivePacer:
 
     def suspend_until(self, at: float) -> None:
         """Wake for every datagram until `at`, beginning with the next poll."""
-        self._suspended_until = at
+        self._suspended_until = max(at, self._suspended_until)
 
     def record_write(self, now: float) -> None:
         """Record a write to a voter."""

@@ -47,8 +47,8 @@ class PeerRun:
         """
         if seq > self.highest_seq:
             advance = min(seq - self.highest_seq, WINDOW)
-            for name, bits in self.seen.items():
-                self.seen[name] = bits << advance & _WINDOW_MASK
+            # A link that has carried nothing within the window is forgotten, because every node may once be one.
+            self.seen = {name: kept for name, bits in self.seen.items() if (kept := bits << advance & _WINDOW_MASK)}
             self.seen[link] = self.seen.get(link, 0) | 1
             self.highest_seq = seq
             return True
@@ -76,6 +76,8 @@ class ReplayFilter:
         * `DUPLICATE`: the body has already arrived on another link.
         * `GREET`: reply with a hello and deliver nothing.
 
+        `source` is None for a frame that has come indirectly, because the address of a forwarder identifies no run.
+
         Raises FrameError("stale") for a replay, and for a run that a later run of the same boot has replaced.
         """
         runs = self.runs.setdefault(frame.sender, [])
@@ -91,7 +93,8 @@ class ReplayFilter:
         unknown = not run.seen
         first = run.record_sequence(frame.seq, link)
         run.heard_at = now
-        run.sources[link] = source
+        if source is not None:
+            run.sources[link] = source
         if len(runs) > 1:
             self._drop_replaced_runs(now, frame.sender, run)
         if unknown:

@@ -67,6 +67,9 @@ class SimulatedEnvironment:
             if link in self.links[other] and self.works(one, link) and self.works(other, link)
         ]
 
+    def shares_network(self, first: str, second: str) -> bool:
+        return any(isinstance(self.cluster.links[link], LanLink) for link in self.working_links(first, second))
+
     def reaches(self, node: str, address: str) -> bool:
         """Return whether the node reaches the address.
 

@@ -3,7 +3,9 @@
 from typing import Any, Callable, Mapping, Optional
 
 from sundog.core.group.service_verdict import assess_service
+from sundog.core.lead.link_health import INDIRECT_PREFIX
 from sundog.core.ledger import incarnation
+from sundog.core.ledger._features import Feature, supports
 from sundog.core.messages import effects, events
 from sundog.core.messages.check_result import failed_check
 from sundog.core.messages.frames import Body
@@ -147,10 +149,18 @@ class RehearsalHost:
     # ---- votes and leases
 
     def _send(self, to: str, body: Optional[Body]) -> None:
-        for link in self.site.working_links(self.name, to):
+        for link in self.site.working_links(self.name, to) or self._find_indirect_path(to):
             heard = events.FrameReceived(link, self.name, self.name, self._incarnation, body)
             self.site.later(_FRAME_S, self._hosts[to].submit_event, heard)
             body = None  # on further links, the frame only shows that the link works
+
+    def _find_indirect_path(self, to: str) -> list[str]:
+        """Return the link through the first running node that has a network to both ends, if there is one."""
+        for name, host in self._hosts.items():
+            can_forward = host.node is not None and supports(host.node.ledger.format, Feature.FORWARDING)
+            if can_forward and self.site.shares_network(self.name, name) and self.site.shares_network(name, to):
+                return [INDIRECT_PREFIX + name]
+        return []
 
     def _store(self, store: effects.Store) -> None:
         self._stored = store.stored

@@ -14,7 +14,11 @@ class NodeLiveness(TypedDict):
     state: Annotated[str, "`up`, `down`, `out` (not a member now) or `unknown`."]
     boot_id: Annotated[str, "The ID of the node's current boot; empty if unknown."]
     hostid: Annotated[str, "The host ID; empty if unknown."]
-    links: Annotated[dict[str, str], "The state of each heartbeat link to the node; empty for the replying node."]
+    links: Annotated[
+        dict[str, str],
+        "The state of each heartbeat link to the node, and of `via:NAME` while the node is heard "
+        "only that way; empty for the replying node.",
+    ]
     since_s: Annotated[float, "Seconds in this state."]
     earlier: NotRequired[Annotated[bool, "True if the state may have begun before the replying node joined."]]
 

@@ -3,6 +3,8 @@
 The result is only reported; no decision depends on it. A follower exchanges frames with the leader in every heartbeat
 interval, and greets one of the other nodes in turn. Every pair of nodes therefore tests every link at least once in
 (nodes - 1) intervals, and the traffic of a node does not grow with the cluster. Times are seconds on this node's clock.
+
+A frame that has come through another node or a quorum device shows that its sender is alive, but not that a link works.
 """
 
 from typing import Iterator, Mapping, Optional
@@ -18,6 +20,8 @@ from sundog.messages import msg
 LinkKey = tuple[str, str]  # peer, link
 _MISSED_GREETINGS = 3  # before a link counts as lost
 _CHECKS_PER_TIMEOUT = 4
+#: The link of a frame that has come indirectly is this prefix and the name of the node or quorum device.
+INDIRECT_PREFIX = "via:"
 
 UP = "up"
 LOST = "lost"
@@ -82,7 +86,8 @@ class LinkMonitor:
         entries: list[JournalMessage] = []
         for peer, links in self.links_by_peer.items():
             heard = peers.last_heard_by_link(peer)
-            alive = self._track_presence(now, peer, max((heard.get(link, NEVER) for link in links), default=NEVER))
+            times = [at for link, at in heard.items() if link in links or link.startswith(INDIRECT_PREFIX)]
+            alive = self._track_presence(now, peer, max(times, default=NEVER))
             alive |= peer == peers.relayed_node and peers.last_heard(peer) > now - self.patience_s / 2
             for link in links:
                 entries += self._check_link(now, (peer, link), heard.get(link, NEVER), alive)
@@ -143,13 +148,32 @@ class LinkMonitor:
             for (peer, link), since in (*self.lost.items(), *self.lost_disk_heartbeats.items())
         }
 
+    def find_carrier(self, now: float, peers: Membership, peer: str) -> Optional[str]:
+        """Return the node or quorum device through which the peer is heard, if no link has brought its frames for long.
+
+        Of several, this is the first by name, so that the result does not change with every frame.
+        """
+        heard = peers.last_heard_by_link(peer)
+        indirect = {link: at for link, at in heard.items() if link.startswith(INDIRECT_PREFIX)}
+        latest_at = max(indirect.values(), default=NEVER)
+        if latest_at <= now - self.patience_s:
+            return None
+        direct = [heard.get(link, NEVER) for link in self.links_by_peer.get(peer, ())]
+        since = latest_at - 2 * self._pause_s
+        if max([self._returned_at.get(peer, now), *direct]) > since:
+            return None
+        return min(link for link, at in indirect.items() if at > since).removeprefix(INDIRECT_PREFIX)
+
     def states(self, now: float, peers: Membership, peer: str) -> Mapping[str, str]:
-        """Return the state of each link to `peer`: up, lost (another link works), down (no link works) or never."""
+        """Return the state of each link to `peer`: up, lost (another link works), down (no link works) or never.
+
+        An indirect path is listed as a link only while it is the only way.
+        """
         heard = peers.last_heard_by_link(peer)
         found = {}
         unseen = [link for other, link in self.lost_disk_heartbeats if other == peer]
         for link in dict.fromkeys((*self.links_by_peer.get(peer, ()), *heard, *unseen)):
-            if link.rpartition(":")[2] in self._removed:
+            if link.rpartition(":")[2] in self._removed or link.startswith(INDIRECT_PREFIX):
                 continue
             at = heard.get(link, NEVER)
             if at > now - self.patience_s:
@@ -160,6 +184,8 @@ class LinkMonitor:
                 found[link] = UNHEARD
             else:
                 found[link] = DOWN
+        if carrier := self.find_carrier(now, peers, peer):
+            found[INDIRECT_PREFIX + carrier] = UP
         return found
 
 

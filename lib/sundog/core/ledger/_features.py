@@ -91,6 +91,7 @@ class Feature:
     RESOURCE_RELEASES = 7  # a configuration change records the removed resources that keep running
     APPLICATION_RECORDS = 7  # an owner records the downtime of each application
     CALLED_OFF_FAILOVERS = 7  # an owner declines a failover if the fault of its host has ended before the stop
+    FORWARDING = 7  # frames and requests travel through another node while the links between two nodes fail
     NAMED_STRAYS = 7  # reports and checks of strays name the resources, so that a group can follow them
 
 

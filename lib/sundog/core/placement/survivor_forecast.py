@@ -1,7 +1,8 @@
 """Forecasts which nodes stay in the cluster when nodes, links or quorum devices fail.
 
 A leader needs a majority of the votes, and a new one must be a node that becomes a candidate. Every other node needs a
-network or a serial line to that leader. In a pair, a quorum device that both nodes reach is enough.
+network or a serial line to that leader, or networks to one node that has a network to it.
+In a pair, a quorum device that both nodes reach is enough.
 """
 
 from dataclasses import field
@@ -12,6 +13,7 @@ from sundog.config.fields import quoted
 from sundog.config.model import Cluster, SerialLink
 from sundog.config.schema_shapes import closest_match
 from sundog.config.sections import heartbeat_links
+from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import ONLINE, Ledger
 from sundog.core.placement.manual_standbys import automatic_nodes
 from sundog.core.vote import quorum_devices, voter_view, voters
@@ -84,6 +86,10 @@ def forecast_outage(
     alive = [name for name in joined if name not in failed]
     electorate = ledger.voters or voters.configured_set(cluster)
     reach = _reachable_nodes(cluster, alive, failed, present)
+    if supports(ledger.format, Feature.FORWARDING) and any(len(peers) < len(alive) for peers in reach.values()):
+        lines = {link.name for link in cluster.links.values() if isinstance(link, SerialLink)}
+        by_lan = _reachable_nodes(cluster, alive, failed | lines, present)
+        reach = {node: peers.union(*(by_lan[peer] for peer in by_lan[node])) for node, peers in reach.items()}
     votes = {
         node: sum(
             voter in reach[node] if voter in cluster.nodes else _reaches_device(cluster, node, voter, failed)

@@ -2,7 +2,7 @@
 
 import os
 import threading
-from typing import Sequence
+from typing import Callable, Sequence
 
 from sundog import _incident_imports
 from sundog._old_keywords import accepts_old_keywords
@@ -58,15 +58,23 @@ class ConfigInstaller:
         return True
 
     @accepts_old_keywords("_added")
-    async def get_bundle(self, active: Cluster, order: FetchConfig, added: Sequence[tuple[str, int]] = ()) -> Bundle:
+    async def get_bundle(
+        self,
+        active: Cluster,
+        order: FetchConfig,
+        added: Sequence[tuple[str, int]] = (),
+        list_forwarders: Callable[[str], list[str]] = lambda node: [],
+    ) -> Bundle:
         """Return the bundle that `order` names. Raises FetchFailed.
 
         `added` has the addresses of the nodes that `active` lacks, because they were added while this node was down.
+        A node that is reached only through forwarders is asked last.
         """
         stored = self._bundles.get(order.digest)
         if stored is not None:
             return stored
         sources = [order.source] + [name for name in active.nodes if name not in (order.source, self._name)]
+        sources.sort(key=lambda name: bool(list_forwarders(name)))
         last_error = FetchFailed(msg("no node has configuration {digest}", digest=order.digest[:12]))
         attempts = [self._peer_addresses(active, node) for node in sources]
         if added:

@@ -105,6 +105,7 @@ class ConfigRollout:
             lambda: [address for node in self.cluster.nodes.values() for address in node.addresses],
         )
         self.link_states: LinkStates = lambda peer: {}
+        self.list_forwarders: Callable[[str], list[str]] = lambda peer: []
         self.history = ConfigHistory(
             os.path.join(os.path.dirname(shelf.directory), "configurations"), self._superseded_by
         )
@@ -491,4 +492,4 @@ class ConfigRollout:
         for config in (self.cluster, self._cache.last_parsed):
             if config.digest == order.digest:
                 return Bundle(config.source, config.files)
-        return await self._installer.get_bundle(self.cluster, order, self.list_added_endpoints())
+        return await self._installer.get_bundle(self.cluster, order, self.list_added_endpoints(), self.list_forwarders)

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+from typing import Optional
 
 from sundog import message_codec, peer_requests
 from sundog.control.operation_table import METHOD, MONITOR, OPERATIONS
@@ -23,10 +24,11 @@ def _make_refusal(request: Answer, reason: str) -> Answer:
 
 
 class PeerRelay:
-    """Serves requests from other nodes. `path` is the control socket."""
+    """Serves requests from other nodes. `path` is the control socket, and `peers` forwards those for a third node."""
 
-    def __init__(self, path: str) -> None:
+    def __init__(self, path: str, peers: Optional[peer_requests.PeerClient] = None) -> None:
         self._path = path
+        self._peers = peers
         self._active_requests = 0
 
     async def serve(self, connection: TlsStream) -> bool:
@@ -42,6 +44,8 @@ class PeerRelay:
                     reply = request
                 elif refusal := self._refusal_reason(request):
                     reply = _make_refusal(request, refusal)
+                elif peer_requests.FORWARD_KEY in request and self._peers is not None:
+                    reply = message_codec.attach(await self._peers.forward(request))
                 else:
                     reply = await wait_for(self._forward(request), peer_requests.MAX_TIMEOUT_S)
                 await wait_for(peer_requests.write(connection, reply), _TRANSFER_TIMEOUT_S)

@@ -154,7 +154,8 @@ def test_command_makes_one_step_at_a_time_and_never_cuts_off_a_node(sundog: Any,
     )
     assert accepted_keys(load_key(str(tmp_path / "key"))) == (OLD, NEW)
     code, said = sundog("change", new)
-    assert code == 1 and "n2 does not answer: start its coordinator, or, if it is switched off, --without n2" in said
+    assert code == 1 and "n2 does not answer: start its coordinator" in said
+    assert "or, if it is switched off, --without n2" in said
     assert accepted_keys(load_key(str(tmp_path / "key"))) == (OLD, NEW)
     for keys, step, changed in (((NEW, OLD), "speaks", True), ((NEW,), "over", True), ((NEW,), "over", False)):
         code, said = sundog("change", new, *away, "--json")

@@ -27,6 +27,7 @@ const ALARMS = {
   "network-lost": (p) => t("Node {node} has lost network {name}.", p),
   "network-impaired": (p) => t("Network {name} is down or unsteady for node {node}.", p),
   "all-links-lost": (p) => t("Node {node} is reached only through a quorum device.", p),
+  "path-indirect": (p) => t("Node {node} reaches some nodes only indirectly.", p),
   "link-lost": (p) => t("Heartbeat link {name} does not work.", p),
   "link-loses-data": (p) => t("Link {name} loses large packets.", p),
   "fence-device-failed": (p) => p.node ? t("Fence device {name} failed its last test.", p) : null,

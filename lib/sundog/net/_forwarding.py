@@ -1,0 +1,197 @@
+"""Decides when frames also travel through other nodes, and through which. Pure: the caller passes the time.
+
+A node *misses* a peer that has stopped answering on the links. It then sends that peer a *path note* in each interval
+in which it has a frame for it. A note is a signed frame like any other. It says whether its sender needs an indirect
+path, and which forwarders have brought the peer's frames since the previous note. The peer answers with its own note.
+Each direction thus gets forwarders that are known to work in that direction, and a cut in one direction is no special
+case.
+
+Only notes search for a path, through several nodes at once. All other frames take at most two forwarders, and none
+before one is known, so a dead node costs little traffic. Frames are always sent on the links as well.
+
+A forwarder gets each datagram unchanged in an *envelope*, which is a frame of its own with the name of the final
+receiver. It sends the envelope on to that node, and never through a further one.
+"""
+
+from dataclasses import dataclass, field
+from math import inf
+from typing import Iterable, NamedTuple, Optional
+
+from sundog.core.messages.frames import Body, Write
+from sundog.net.codec import MAX_PAYLOAD_BYTES
+from sundog.net.frame import frame_overhead_bytes
+
+# No encoded body or fragment begins with one of these bytes.
+ENVELOPE_MARK = b"e"
+NOTE_MARK = b"n"
+_LONGEST_NAME = "n" * 32  # of a node or a boot
+
+# Numbers of heartbeat intervals.
+_SILENT_BEATS = 1.5  # a leader and its member exchange frames in every interval
+_ANSWER_BEATS = 0.5
+_GREETING_BEATS_PER_NODE = 1.25  # other nodes greet each other in turn
+_LOSSY_BEATS = 10.0  # the links count as lossy for this long after a frame has come only indirectly
+_NOTE_BEATS = 0.9
+_GONE_BEATS = 10.0  # a peer that misses its greeting by this much is probably down
+_GONE_NOTE_BEATS = 5.0
+
+_REMEMBERED_FRAMES = 64  # of those that have come only indirectly
+_FORWARDERS = 2
+#: A search asks this many nodes at once, which is all of them in a cluster of eight.
+_SEARCHED_NODES = 6
+#: The search begins again after this many notes without a confirmation.
+_UNCONFIRMED_NOTES = 2
+
+
+def pack_envelope(receiver: str, datagram: bytes) -> bytes:
+    return ENVELOPE_MARK + receiver.encode() + b" " + datagram
+
+
+def unpack_envelope(packed: bytes) -> tuple[str, bytes]:
+    """Return the name of the final receiver, and the datagram."""
+    receiver, _, datagram = packed[len(ENVELOPE_MARK) :].partition(b" ")
+    return receiver.decode(errors="replace"), datagram
+
+
+#: The payload of a frame whose envelope still fits into one datagram.
+FORWARDED_PAYLOAD_BYTES = (
+    MAX_PAYLOAD_BYTES - len(pack_envelope(_LONGEST_NAME, b"")) - frame_overhead_bytes(_LONGEST_NAME, _LONGEST_NAME)
+)
+
+
+class PathNote(NamedTuple):
+    packed: bytes
+    forwarders: list[str]  # that are to carry it
+
+
+@dataclass
+class _Path:
+    """What this node knows about the ways to and from one peer."""
+
+    direct_at: float  # when a link last brought a frame
+    heard_at: float  # the same for any way
+    answer_due_at: float  # for the frames that were sent since `direct_at`
+    is_missed: bool = False
+    rescued: dict[int, float] = field(default_factory=dict)  # arrival of the frames that no link has brought, by number
+    is_asked: bool = False  # the peer's last note has asked for an indirect path
+    forwarders: list[str] = field(default_factory=list)  # towards the peer
+    trusted_notes: int = 0  # that may still be sent before `forwarders` is in doubt
+    carriers: list[str] = field(default_factory=list)  # that have brought frames since our last note, fastest first
+    noted_at: float = -inf
+    turn: int = 0  # of the search
+
+
+class IndirectPaths:
+    """The paths between the node `name` and its peers."""
+
+    def __init__(self, now: float, name: str, beat_s: float) -> None:
+        self.beat_s = beat_s
+        self._name = name
+        self._began_at = now
+        self._nodes: list[str] = []
+        self._paths: dict[str, _Path] = {}
+
+    def set_forwarders(self, nodes: Iterable[str]) -> None:
+        """Name the nodes that could forward. Each node begins its search at another one, to spread the load."""
+        self._nodes = sorted(nodes, key=lambda node: (node < self._name, node))
+
+    def _find_path(self, peer: str) -> _Path:
+        if peer not in self._paths:
+            # The links greet every peer when they open.
+            self._paths[peer] = _Path(self._began_at, self._began_at, self._began_at + _SILENT_BEATS * self.beat_s)
+        return self._paths[peer]
+
+    @property
+    def _greeting_s(self) -> float:
+        """The longest silence of a peer whose links work."""
+        return _GREETING_BEATS_PER_NODE * (len(self._nodes) + 1) * self.beat_s
+
+    # ---- evidence
+
+    def record_sending(self, now: float, peer: str, body: Optional[Body]) -> None:
+        """Record that a frame is due for the peer, and decide whether the peer is missed. A greeting has no body."""
+        path = self._find_path(peer)
+        if body is not None:
+            due_at = now + _ANSWER_BEATS * self.beat_s
+            if not isinstance(body, Write):  # only a write is answered at once
+                due_at = max(due_at, path.direct_at + _SILENT_BEATS * self.beat_s)
+            path.answer_due_at = min(path.answer_due_at, due_at)
+            path.is_missed |= now > path.answer_due_at
+        path.is_missed |= now > path.direct_at + self._greeting_s
+
+    def record_direct_frame(self, now: float, peer: str, seq: int) -> None:
+        path = self._find_path(peer)
+        path.rescued.pop(seq, None)  # the forwarded copy was only faster
+        path.direct_at = now
+        path.heard_at = now
+        path.answer_due_at = inf
+        path.is_missed = False
+        if (path.forwarders or path.carriers) and not self.is_needed(now, peer):
+            path.forwarders = []
+            path.carriers = []
+            path.trusted_notes = 0
+
+    def record_indirect_frame(self, now: float, peer: str, seq: int, carrier: str, is_new: bool) -> None:
+        """Record a frame that has come through another node. `is_new` means that no copy came before."""
+        path = self._find_path(peer)
+        path.heard_at = now
+        if is_new:
+            path.rescued[seq] = now
+            if len(path.rescued) > _REMEMBERED_FRAMES:
+                del path.rescued[next(iter(path.rescued))]
+        if carrier in self._nodes and carrier not in path.carriers:
+            path.carriers.append(carrier)
+            if not path.trusted_notes:
+                path.forwarders = path.carriers[:_FORWARDERS]  # most paths work in both directions
+
+    def record_note(self, peer: str, packed: bytes) -> None:
+        path = self._find_path(peer)
+        need, *names = packed[len(NOTE_MARK) :].decode(errors="replace").split(" ")
+        path.is_asked = need == "1"
+        confirmed = [name for name in names if name in self._nodes and name != peer]
+        if confirmed:
+            path.forwarders = confirmed[:_FORWARDERS]
+            path.trusted_notes = _UNCONFIRMED_NOTES
+
+    # ---- decisions
+
+    def _lacks_frames(self, now: float, path: _Path) -> bool:
+        rescued_at = next(reversed(path.rescued.values()), -inf)
+        return path.is_missed or now < rescued_at + _LOSSY_BEATS * self.beat_s
+
+    def is_needed(self, now: float, peer: str) -> bool:
+        """Return whether the links between this node and the peer fail in either direction."""
+        path = self._find_path(peer)
+        return path.is_asked or self._lacks_frames(now, path)
+
+    def list_forwarders(self, now: float, peer: str) -> list[str]:
+        """Return the nodes through which a frame for the peer is to travel."""
+        return self._find_path(peer).forwarders if self.is_needed(now, peer) else []
+
+    def list_confirmed_forwarders(self, now: float, peer: str) -> list[str]:
+        """Return the forwarders through which the peer has recently received frames."""
+        return self.list_forwarders(now, peer) if self._find_path(peer).trusted_notes else []
+
+    def take_note(self, now: float, peer: str) -> Optional[PathNote]:
+        """Return the next note for the peer, or None if the last one is too recent."""
+        path = self._find_path(peer)
+        is_gone = now > path.heard_at + self._greeting_s + _GONE_BEATS * self.beat_s
+        if now < path.noted_at + (_GONE_NOTE_BEATS if is_gone else _NOTE_BEATS) * self.beat_s:
+            return None
+        if is_gone:
+            path.forwarders = []
+        words = ["1" if self._lacks_frames(now, path) else "0", *path.carriers[:_FORWARDERS]]
+        forwarders = self._extend_search(peer, path) if self.is_needed(now, peer) else []
+        path.noted_at = now
+        path.carriers = []
+        path.trusted_notes = max(path.trusted_notes - 1, 0)
+        return PathNote(NOTE_MARK + " ".join(words).encode(), forwarders)
+
+    def _extend_search(self, peer: str, path: _Path) -> list[str]:
+        """Return the known forwarders, and the nodes whose turn it is to be tried. Missed nodes come last."""
+        count = (_FORWARDERS if path.trusted_notes else _SEARCHED_NODES) - len(path.forwarders)
+        others = [node for node in self._nodes if node != peer and node not in path.forwarders]
+        first = path.turn % max(len(others), 1)
+        path.turn = first + count
+        others = sorted(others[first:] + others[:first], key=lambda node: self._find_path(node).is_missed)
+        return path.forwarders + others[:count]

@@ -1,0 +1,142 @@
+"""Envelopes and path notes between the heartbeat links of several nodes, on a wire that a test controls."""
+
+import random
+from types import SimpleNamespace
+
+import pytest
+
+from sundog.config.model import Cluster, LanLink, NodeSpec, Timing
+from sundog.config.sections.heartbeat_links import lan_endpoints
+from sundog.core.ledger import formats
+from sundog.core.messages.frames import Ask
+from sundog.net._forwarding import ENVELOPE_MARK, pack_envelope, unpack_envelope
+from sundog.net.frame import decode_frame
+from sundog.net.heartbeat_links import HeartbeatLinks
+from sundog.net.key_files import ClusterKey
+
+KEY = bytes(range(32))
+ASK = Ask("first:1", "online", "web")
+
+
+class Wire:
+    """The nodes have the longest names and boot IDs. The first two have no path to each other."""
+
+    def __init__(self, size=3, keys=None):
+        self.now = 100.0
+        self.names = [f"n{number}".ljust(32, "x") for number in range(size)]
+        self.first, self.second, self.third = self.names[:3]
+        nodes = {name: NodeSpec(name, (f"192.0.2.{number}",)) for number, name in enumerate(self.names, 1)}
+        self.cluster = Cluster("shop", "", nodes, {"lan": LanLink("lan", "192.0.2.0/24")}, {}, Timing(10.0))
+        self.endpoints = {name: lan_endpoints(self.cluster, name)["lan"] for name in self.names}
+        self.cuts = {(self.first, self.second), (self.second, self.first)}
+        self.queue = []
+        self.carried = []
+        self.events = {name: [] for name in self.names}
+        self.lans = {name: self._create_links(name, key) for name, key in zip(self.names, keys or [KEY] * size)}
+        for lan in self.lans.values():
+            lan.greet("lan")
+        self.flush()
+
+    def _create_links(self, name, key):
+        def sendto(datagram, address):
+            receiver = next(other for other, endpoint in self.endpoints.items() if endpoint == address)
+            self.queue.append((name, receiver, datagram))
+
+        loop = SimpleNamespace(time=lambda: self.now)
+        lan = HeartbeatLinks(loop, self.cluster, name, ("b" * 32, 1), key, None, lambda *entry: None)
+        lan.ledger_format = formats.NEWEST
+        lan._sockets["lan"] = SimpleNamespace(sendto=sendto)
+        return lan
+
+    def flush(self):
+        while self.queue:
+            sender, receiver, datagram = self.queue.pop(0)
+            if (sender, receiver) not in self.cuts:
+                self.carried.append((sender, receiver, datagram))
+                if event := self.lans[receiver]._receive("lan", self.endpoints[sender], datagram):
+                    self.events[receiver].append(event)
+
+    def send(self, body, intervals=1):
+        """Send the body from the first node to the second in each interval. Return what the last one delivered."""
+        for _ in range(intervals):
+            self.now += 1.0
+            self.carried.clear()
+            self.events[self.second].clear()
+            self.lans[self.first].send(self.second, body)
+            self.flush()
+        return [event for event in self.events[self.second] if event.body is not None]
+
+    def list_envelopes(self, sender):
+        """Return the receiver and the payload of each envelope that this node has sent in the last interval."""
+        cluster_id = self.lans[sender].ids.own
+        sent = [(to, decode_frame(data, cluster_id, KEY).packed) for name, to, data in self.carried if name == sender]
+        return [(to, packed) for to, packed in sent if packed.startswith(ENVELOPE_MARK)]
+
+
+def test_nodes_that_have_never_met_exchange_hellos_and_frames_through_a_third():
+    wire = Wire()
+    assert [(event.link, event.body) for event in wire.send(ASK, 3)] == [(f"via:{wire.third}", ASK)]
+    assert "lan" not in {event.link for event in wire.events[wire.second]}, "no evidence for the link"
+    assert all(event.body is None for event in wire.events[wire.third])
+
+
+def test_frame_takes_two_forwarders_of_many_and_is_delivered_once():
+    wire = Wire(12)
+    wire.send(ASK, 5)
+    assert len(wire.send(ASK)) == 1
+    assert len({to for to, _ in wire.list_envelopes(wire.first)}) == 2
+
+
+def test_search_finds_the_only_forwarder_among_thirty_within_five_intervals():
+    wire = Wire(32)
+    wire.cuts |= {(name, wire.second) for name in wire.names[:-1]}
+    assert [event.link for event in wire.send(ASK, 7)] == [f"via:{wire.names[-1]}"]
+
+
+def test_fragments_leave_room_for_their_envelopes():
+    wire = Wire()
+    wire.send(ASK, 3)
+    large = Ask("first:2", "online", random.Random(1).randbytes(45_000).hex())
+    assert [event.body for event in wire.send(large)] == [large]
+    assert 1150 < max(len(datagram) for _, _, datagram in wire.carried) <= 1200
+
+
+def test_repeated_datagrams_are_neither_forwarded_nor_delivered_again():
+    wire = Wire()
+    wire.send(ASK, 3)
+    wire.events[wire.second].clear()
+    repeated = list(wire.carried)
+    wire.queue += repeated
+    wire.flush()
+    assert wire.carried == repeated * 2 and wire.events[wire.second] == []
+
+
+def test_receiver_checks_the_signature_of_the_first_sender():
+    wire = Wire()
+    wire.send(ASK, 3)
+    _, datagram = unpack_envelope(wire.list_envelopes(wire.first)[-1][1])
+    wire.events[wire.second].clear()
+    wire.lans[wire.third]._forward(wire.second, [wire.second], datagram.replace(b"web", b"www"))
+    wire.flush()
+    assert wire.events[wire.second] == [] and wire.lans[wire.second].dropped == {"key": 1}
+
+
+@pytest.mark.parametrize("kind", ["for no node", "nested", "empty"])
+def test_envelope_that_makes_no_sense_goes_no_further(kind):
+    wire = Wire()
+    wire.send(ASK, 3)
+    first = wire.lans[wire.first]
+    session = wire.lans[wire.third].replay_filter.session
+    nested = first._encode(wire.third, session, pack_envelope(wire.second, b"frame"))
+    receiver, datagram = {"for no node": ("n99", b"frame"), "nested": (wire.third, nested), "empty": ("", b"")}[kind]
+    wire.carried.clear()
+    first._forward(receiver, [wire.third], datagram)
+    wire.flush()
+    assert len(wire.carried) == 1
+
+
+def test_frames_are_forwarded_while_the_nodes_sign_with_different_keys_of_a_rotation():
+    old, new = ClusterKey(KEY), ClusterKey(bytes(32))
+    old.also = (bytes(new),)
+    new.also = (KEY,)
+    assert len(Wire(keys=[new, old, old]).send(ASK, 3)) == 1
