@@ -1,6 +1,7 @@
 """Random faults and operator commands. Each is a coroutine that lasts until the repair, or the end of the command."""
 
 import asyncio
+import itertools
 import re
 
 from sundog.monitord.health_state import BAD, UNKNOWN, ProbeResult
@@ -254,6 +255,20 @@ class Faults:
             self.cluster.partition(first, second, link=self.script.choice("link", (None, None, "private")))
         await self._last()
         self.cluster.heal()
+
+    async def break_paths(self, machine):
+        """Cut some paths between nodes, or make them lossy, each in one direction. Frames must then be forwarded."""
+        paths = list(itertools.permutations(self.cluster.config.nodes, 2))
+        broken = self.script.draw("paths", lambda random: random.sample(paths, random.randint(1, len(paths) // 2)))
+        loss = self.script.choice("loss", (None, None, 0.8))
+        for sender, receiver in broken:
+            if loss is None:
+                self.cluster.network.cut(sender, receiver)
+            else:
+                self.cluster.network.path_loss[sender, receiver] = loss
+        await asyncio.sleep(self.script.duration((5, 20, 40)))
+        self.cluster.heal()
+        self.cluster.network.path_loss.clear()
 
     async def degrade(self, machine):
         network = self.cluster.network

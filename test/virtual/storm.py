@@ -83,7 +83,8 @@ class Storm:
     async def _draw_faults(self):
         faults = self.faults
         of_resources = [*faults.of_resources, faults.lose_name_service]  # a client's checks are not injected
-        classes = [faults.harmless, of_resources, faults.of_daemons, faults.of_hardware][: self.severity + 1]
+        of_hardware = [*faults.of_hardware, faults.break_paths]
+        classes = [faults.harmless, of_resources, faults.of_daemons, of_hardware][: self.severity + 1]
         end = self.cluster.scheduler.now + STORM_S
         while self.cluster.scheduler.now < end:
             machine = await self._wait_for_occasion()

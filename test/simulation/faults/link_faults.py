@@ -22,6 +22,7 @@ class LinkFaults(FaultMixin):
             ("halves", 2, self.halves),
             ("ring", 1, self.ring),
             ("heard by some", 2, self.heard_by_some),
+            ("forwarded pair", 0, self.forwarded_pair),
             ("targets lost", 0, self.targets_lost),
         ]
 
@@ -44,6 +45,27 @@ class LinkFaults(FaultMixin):
         before = set(self.world.wire.cuts)
         self.world.cut(one, other, one_way=self.random.random() < 0.5)
         self.later(self.random_duration(), self._undo_new_cuts(before))
+        return True
+
+    def forwarded_pair(self) -> bool:
+        """Cut two nodes from each other, and let a third carry their frames."""
+        if len(self.world.machines) < 3:
+            return False
+        first, second, third = self.random.sample(sorted(self.world.machines), 3)
+        wire = self.world.wire
+        before = set(wire.cuts)
+        self.world.cut(first, second, one_way=self.random.random() < 0.3)
+        self.world.note(third, f"forwards between {first} and {second}")
+        directions = ((first, second), (second, first))
+        wire.forwarders.update(dict.fromkeys(directions, self.world.machines[third]))
+        undo_cuts = self._undo_new_cuts(before)
+
+        def repair() -> None:
+            undo_cuts()
+            for direction in directions:
+                wire.forwarders.pop(direction, None)
+
+        self.later(3 * self.random_duration(), repair)
         return True
 
     def cut_one_link(self) -> bool:

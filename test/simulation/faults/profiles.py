@@ -374,6 +374,13 @@ PROFILES = {
             links=(1,),
             weights=SITES,
         ),
+        Profile(
+            "forwarding",
+            "nodes that reach each other only through a third, among other faults of links and hosts",
+            (3, 3, 4, 5, 7),
+            (3.0,),
+            weights={"forwarded pair": 20, "operator": 6, "apply": 2, **dict.fromkeys((*HOSTS, *LINKS), 1)},
+        ),
         Profile("large", "8 to 32 nodes, of which 5 or 7 vote", (8, 12, 16, 32), (2.0,), links=(1,)),
     )
 }
@@ -405,6 +412,7 @@ NIGHTLY = (
     "replicas-upkeep",
     "power",
     "sites",
+    "forwarding",
 )
 
 

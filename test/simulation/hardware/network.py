@@ -2,6 +2,9 @@
 
 The link layer's replay protection is modelled by its result. A frame arrives once on each link, and its body only once.
 Frames from a replaced run of the sender, and frames for an earlier run of the receiver, are dropped.
+
+Forwarding is modelled by its result too, but only where a test or a fault names a forwarder. The other cuts thus show
+that the core is safe while no forwarder is found.
 """
 
 from dataclasses import dataclass, field
@@ -9,6 +12,7 @@ from random import Random
 from typing import TYPE_CHECKING, Optional
 
 from simulation.timeline import Timeline
+from sundog.core.lead.link_health import INDIRECT_PREFIX
 from sundog.core.messages.frames import Body
 
 if TYPE_CHECKING:
@@ -47,6 +51,7 @@ class Network:
         self.ways: dict[tuple[str, str, str], LinkQuality] = {}  # overrides for one direction between two machines
         self.machines: dict[str, list["Machine"]] = {}  # by node name
         self.wan_s: dict[tuple[str, str], float] = {}  # from, to -> the usual extra delay between their sites
+        self.forwarders: dict[tuple[str, str], "Machine"] = {}  # from, to: machine keys
         self.frames = 0
 
     def send(self, sender: "Machine", to: str, body: Optional[Body]) -> None:
@@ -65,6 +70,23 @@ class Network:
                 self._carry(quality, link, receiver, frame)
                 if quality.duplicate and self._random() < quality.duplicate:
                     self._carry(quality, link, receiver, frame)
+            if self.forwarders and (sender.key, receiver.key) in self.forwarders:
+                self._forward(sender, self.forwarders[sender.key, receiver.key], receiver, frame)
+
+    def _forward(self, sender: "Machine", forwarder: "Machine", receiver: "Machine", frame: Frame) -> None:
+        """Carry a copy through a running coordinator, as if on one link that is as slow and lossy as both hops."""
+        if forwarder.node is None or forwarder.frozen or forwarder.stalled or not forwarder.is_compatible_with(sender):
+            return
+        both = LinkQuality(0.0, 0.0)
+        for ends in ((sender.key, forwarder.key), (forwarder.key, receiver.key)):
+            link = next((link for link in self.qualities if (link, *ends) not in self.cuts), None)
+            if link is None:
+                return
+            hop = self.ways.get((link, *ends), self.qualities[link])
+            if self._random() < hop.loss:
+                return
+            both = LinkQuality(both.shortest_s + hop.shortest_s, both.spread_s + hop.spread_s)
+        self._carry(both, INDIRECT_PREFIX + forwarder.name, receiver, frame)
 
     def _carry(self, quality: LinkQuality, link: str, receiver: "Machine", frame: Frame) -> None:
         self.frames += 1
@@ -83,4 +105,5 @@ class Network:
     def heal(self) -> None:
         self.cuts.clear()
         self.ways.clear()
+        self.forwarders.clear()
         self.qualities = {link: LinkQuality() for link in self.qualities}
