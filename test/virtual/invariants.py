@@ -5,6 +5,7 @@ class Invariants:
     def __init__(self, cluster):
         self.cluster = cluster
         self.waived = set()  # the rules that a scene breaks on purpose
+        self.kept_off = set()  # by group and name: an operator has stopped these, and has not asked for their start
 
     def fail(self, rule, text):
         if rule not in self.waived:
@@ -15,6 +16,14 @@ class Invariants:
         for other in self.cluster.machines:
             if other is not machine and unit.group in other.active_groups() and not other.failfast.has_expired:
                 self.fail("I1", f"{unit.group} starts on {machine.name} while it is active on {other.name}")
+
+    def forget_removed(self, labels):
+        """A resource that is removed from the configuration and added again is a new one."""
+        self.kept_off = {key for key in self.kept_off if ".".join(key) not in labels}
+
+    def check_requested_stop(self, machine, unit):
+        if (unit.group, unit.resource) in self.kept_off:
+            self.fail("kept off", f"{unit.group}.{unit.resource} starts on {machine.name} after a requested stop")
 
     def check_effect(self, resource, effect):
         """Called before a step of a start causes an effect."""

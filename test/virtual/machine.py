@@ -258,8 +258,16 @@ class Machine(Host):
         return sorted({group for (group, _), one in self.resources.items() if one.is_active})
 
     def runs(self, group="web"):
-        """Return whether all resources of the group have started, and the group has not stopped since."""
+        """Return whether all resources of the group have started, and the group has not stopped since.
+
+        The group's unit waits for those that are stopped on request, and they do not count.
+        """
         status = self.smf.now.get(Unit(group), UnitStatus(STOPPED))
+        if status == UnitStatus(WAITING) and group in self.smf.defined.groups:
+            configured = self.smf.defined.groups[group]
+            running = self.cluster.entry(self.name, group).without_stopped(configured)
+            states = (self.smf.now[config.unit(group)].state for config in running.resources)
+            return running is not configured and all(state is RUNNING for state in states)
         return status.state is RUNNING or status == UnitStatus(WAITING, in_transition=True)
 
     def set_link(self, has_link):

@@ -37,6 +37,7 @@ class ModelledType:
 
     def start(self, host: Host, params: Params, permit: Permit) -> None:
         self._machine.cluster.invariants.check_resource_start(self._machine, self._unit, permit)
+        self._machine.cluster.invariants.check_requested_stop(self._machine, self._unit)
         self._resource.permit = permit
         self._start(host, permit)
 

@@ -51,6 +51,8 @@ class VirtualServiceManager(FakeManager):
         kept = {unit: status for unit, status in self.now.items() if status != UnitStatus(STOPPED)}
         self.now = {**dict.fromkeys(needs, UnitStatus(STOPPED)), **kept}
         self._needs = needs
+        if self.defined is not None:
+            self.machine.cluster.invariants.forget_removed(self.defined.parts - cluster.parts)
         self.defined = cluster
         self._advance()
 

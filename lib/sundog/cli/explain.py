@@ -112,6 +112,7 @@ def _describe_recovery(group: str, explanation: GroupExplanation) -> Iterator[st
             comment=suspension["reason"],
             user=suspension["by"],
         )
+    yield from formatting.stopped_resource_lines(group, explanation.get("stopped_resources", {}))
     for restarts in explanation.get("restarts", ()):
         yield msg(
             "recent restarts of {group}.{resource} on {node}: {count}",

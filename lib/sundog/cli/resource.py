@@ -1,33 +1,35 @@
-"""`sundog resource`: lists resources, and restarts or suspends one while the rest of its group keeps running."""
+"""`sundog resource`: lists resources, and operates one while the rest of its group keeps running."""
 
 import contextlib
 import os
+import sys
 from functools import partial
 from typing import Sequence
 
 import click
 
 from sundog.cli.group import wait_options
-from sundog.cli.parts import completion, recovery_suspension, resource_table
-from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
+from sundog.cli.parts import completion, dialogue, maintenance, recovery_suspension, resource_table
+from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.cli.parts.group_patterns import match_groups
 from sundog.control.client import Refused
 from sundog.control.operation_table import MAX_RESTART_WAIT_S
 from sundog.errors import SundogError
-from sundog.messages import msg
-from sundog.procedures import resource_restart
+from sundog.messages import join, msg
+from sundog.procedures import _resource_switch, resource_restart
 
 
 @click.group(epilog=EXITS)
 def command() -> None:
-    """List resources, restart one, or suspend its recovery.
+    """List resources; stop, start or restart one; or suspend its recovery.
 
-    A resource starts, stops and moves with its group. For those operations, and to clear failures (cleanup), see
-    'sundog group --help'.
+    A resource moves with its group. For that, and to clear failures (cleanup), see 'sundog group --help'.
 
     \b
     Examples:
       sundog resource list
+      sundog resource stop hosting.mail --reason "restoring from backup"
+      sundog resource start hosting.mail
       sundog resource restart shop.db
       sundog resource suspend shop.db --for 1h --reason "index rebuild"
       sundog resource resume shop.db --json
@@ -54,6 +56,80 @@ def list_resources(session: Session, groups: Sequence[str]) -> None:
         session, match_groups(groups, session.control.status()["groups"]) if groups else ()
     )
     session.print_result(resource_table.format_table(answer), answer)
+
+
+@command.command(epilog=EXITS)
+@click.argument("resource", shell_complete=completion.complete_resources)
+@click.option(
+    "--reason",
+    metavar="TEXT",
+    callback=maintenance.parse_reason,
+    help="The reason, which 'sundog status' shows until the start.",
+)
+@click.option("-n", "--dry-run", is_flag=True, help="Only show what would stop.")
+@click.option("-y", "--yes", is_flag=True, help="Stop the dependents too without asking.")
+@wait_options
+def stop(session: Session, resource: str, reason: str, dry_run: bool, yes: bool, wait: bool, timeout: float) -> None:
+    """Stop RESOURCE and its dependents, and keep them stopped.
+
+    RESOURCE is a name, or GROUP.NAME. It stays stopped through moves, failovers and reboots, until 'sundog resource
+    start'. The rest of the group keeps running, and counts as healthy. A pool or replica stops only with its group.
+
+    \b
+    Examples:
+      sundog resource stop hosting.mail --reason "restoring from backup"
+      sundog resource stop shop.db --dry-run
+      sundog resource stop shop.db --yes --json
+    """
+    _switch(session, "stop", resource, dry_run, yes, wait, timeout, reason)
+
+
+@command.command(epilog=EXITS)
+@click.argument("resource", shell_complete=completion.complete_resources)
+@click.option("-n", "--dry-run", is_flag=True, help="Only show what would start.")
+@wait_options
+def start(session: Session, resource: str, dry_run: bool, wait: bool, timeout: float) -> None:
+    """Start RESOURCE again, with the dependents that stopped with it.
+
+    RESOURCE is a name, or GROUP.NAME. If the start fails, the group is recovered as after any other failure.
+
+    \b
+    Examples:
+      sundog resource start hosting.mail
+      sundog resource start shop.db --no-wait --json
+    """
+    _switch(session, "start", resource, dry_run, True, wait, timeout)
+
+
+def _switch(
+    session: Session,
+    request: str,
+    resource: str,
+    dry_run: bool,
+    yes: bool,
+    wait: bool,
+    timeout: float,
+    reason: str = "",
+) -> None:
+    group, name = recovery_suspension.resolve_active_name(session, "resource", resource)
+    with resource_table.explain_older_coordinator("sundog upgrade"):
+        plan = _resource_switch.prepare(session, request, group, name)
+    text = join("\n", _resource_switch.describe_plan(plan, request, group, name))
+    session.record_change(False)
+    if not dry_run:
+        if not yes and _resource_switch.list_dependents(plan, name):
+            _confirm(session, text)
+        text = _resource_switch.carry_out(session, request, group, name, timeout, wait, reason)
+    session.print_result(text, {"ok": True, **session.facts})
+
+
+def _confirm(session: Session, plan: str) -> None:
+    """Show the plan. Raises Failed unless the operator agrees."""
+    session.warn(plan)
+    if session.json or not sys.stdin.isatty():
+        raise Failed(msg("nothing was stopped, because other resources would stop too"), msg("add --yes to confirm"))
+    if not dialogue.confirm(msg("Stop them all?"), err=True):
+        raise Failed(msg("nothing was changed"))
 
 
 @command.command(epilog=EXITS)

@@ -1,4 +1,4 @@
-"""Journal codes of timeout multipliers and detached nodes."""
+"""Journal codes of timeout multipliers, detached nodes, and resources that are stopped on request."""
 
 from sundog.codes.code_definition import ERROR, NOTICE, WARNING, JournalCode
 from sundog.messages import msg
@@ -39,4 +39,8 @@ MAINTENANCE: dict[str, JournalCode] = {
         "a suspension has ended while a group still runs without its coordinator",
         msg("run 'svcadm enable -r sundog' on that host; if it is powered off, run 'sundog fence confirm NODE'"),
     ),
+    "RESOURCE-OFF": JournalCode(
+        277, NOTICE, "leader", "a resource stays stopped on request; the entry gives the operator and the reason"
+    ),
+    "RESOURCE-ON": JournalCode(278, NOTICE, "leader", "a resource that was stopped on request may start again"),
 }

@@ -40,7 +40,7 @@ CONSOLE_USER = "sundogui"
 MAX_NAME_LENGTH = 200
 #: The administrator of a zone may request these for the zone's group.
 #: daemon/_clients/authorisation.py checks the resource.
-_ZONE_OPERATIONS = ("resource-restart", "resource-switch", "freeze", "explain", "instances")
+_ZONE_OPERATIONS = ("resource-restart", "resource-switch", "preview-switch", "freeze", "explain", "instances")
 #: The replies in which that user sees the group. Logs and incidents are missing, because they quote other zones.
 _ZONE_REPLIES = ("status", "watch", "node-statuses", "standbys", "availability", "monitors", "replicas", "resources")
 _PUBLIC_STATUS_KEYS = ("timeouts", "cluster", "node", "leader", "version", "config_version", "waits", "lease_s", "mode")

@@ -94,7 +94,10 @@ class GroupHandlers:
         if not self._agent.has_adopted:
             return  # wait until the running groups are adopted, because a refusal is final
         until = self._may_start_until(self._state.now) if self._standing.at is not None else None
-        self._out += self._applicants.take_replies(self._state.now, self._state.ledger, until, self._agent.is_stopping)
+        state = self._state
+        self._out += self._applicants.take_replies(
+            state.now, state.ledger, until, self._agent.is_stopping, state.cluster.groups
+        )
 
     def _may_start_until(self, now: float) -> Optional[float]:
         """Return the end of the lease under which groups may start here, or None if our ledger may be outdated."""

@@ -122,6 +122,11 @@ class Node:
         return self._following.lease_until
 
     @property
+    def has_newest_ledger(self) -> bool:
+        """Whether the leader has confirmed, with a lease, that it has no ledger newer than this node's."""
+        return self._following.may_start_until(self.ledger.version) is not None
+
+    @property
     def leased_from(self) -> float:
         """The send time of the heartbeat that earned the current lease."""
         return self._following.leased_from

@@ -12,6 +12,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STOPPING
 from sundog.daemon._history.history_store import HistoryStore
 from sundog.daemon._history_feeds.history_sync import HistorySync
 from sundog.daemon._patching.scheduler import PatchScheduler
+from sundog.daemon._resource_stops import ResourceStops
 from sundog.daemon.components import Daemon
 from sundog.daemon.config.bundle_store_and_transfer import BundleStore
 from sundog.daemon.config.rollout import ConfigRollout
@@ -284,6 +285,7 @@ def _attach_reports(run: OpenedRun, daemon: Daemon) -> None:
 
 def _create_group_runner(run: OpenedRun, daemon: Daemon, cluster: Cluster) -> GroupRunner:
     variables = ScriptVariables(daemon.name, lambda: daemon.rollout.cluster, lambda: daemon.node.ledger)
+    stops = daemon.resource_stops = ResourceStops(daemon, run.host)
     # The components that answer are created later, because they need the runner.
     collaborators = Collaborators(
         has_leader=lambda: daemon.node.leader is not None,
@@ -293,6 +295,10 @@ def _create_group_runner(run: OpenedRun, daemon: Daemon, cluster: Cluster) -> Gr
         check_target=TargetChecker(daemon).find_objection,
         confirm_stop=lambda group, is_graceful: daemon.confirmer.after_stop(group, is_graceful),
         without_released=lambda group: daemon.releases.without_released(group),
+        list_stopped=stops.list_stopped,
+        take_disable=stops.take_disable,
+        record_commands=stops.catch_up,
+        has_newest_ledger=lambda: daemon.node.has_newest_ledger,
     )
     runner = GroupRunner(
         daemon.loop,

@@ -25,6 +25,7 @@ from sundog.daemon._history_feeds.history_sync import HistorySync
 from sundog.daemon._history_feeds.quorum_loss_reports import QuorumLossReporter
 from sundog.daemon._patching.scheduler import PatchScheduler
 from sundog.daemon._readiness.standby_readiness import Readiness
+from sundog.daemon._resource_stops import ResourceStops
 from sundog.daemon._vote_file.vote_store import VoteStore
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.secret_replication import SecretReplicator
@@ -115,6 +116,7 @@ class Daemon(LocalNode):
     survey: StraySurvey
     confirmer: StopConfirmer
     releases: Releases
+    resource_stops: ResourceStops
     patching: PatchScheduler
     ledger_changed: Callable[[], None]
     network_changed: Callable[[], None]

@@ -3,6 +3,7 @@
 from typing import Callable, Protocol
 
 from sundog.config.model import Cluster
+from sundog.daemon._resource_stops import ResourceStops
 from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.config_changes._release import Releases
 from sundog.daemon.coordinator_interface import Coordinator
@@ -25,6 +26,7 @@ class PropagationContext(Coordinator, Protocol):
     quorum_devices: QuorumDevices
     releases: Releases
     replication: ReplicationComponent
+    resource_stops: ResourceStops
     secrets: SecretReplicator
     suspensions: Suspensions
     timeout_multipliers: TimeoutMultipliers
@@ -36,6 +38,7 @@ def propagate_config(daemon: PropagationContext, old: Cluster) -> None:
     daemon.lan.ledger_format = daemon.node.ledger.format
     daemon.timeout_multipliers.follow()
     daemon.suspensions.follow()
+    daemon.resource_stops.follow()
     daemon.releases.follow()
     daemon.host_services.follow()
     daemon.secrets.wake()

@@ -142,7 +142,7 @@ class ServiceVerdicts:
         snapshot = self._groups.get(group)
         if snapshot is None or snapshot.find_phase(resource) != ACTIVE or resource in self._list_suspended(snapshot):
             return False
-        return resource in snapshot.names.values() and resource not in snapshot.adding
+        return resource in snapshot.names.values() and resource not in snapshot.absent
 
     def _list_suspended(self, snapshot: GroupSnapshot) -> set[str]:
         """Return the resources that are suspended, and those that stop with them."""

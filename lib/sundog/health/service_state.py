@@ -10,6 +10,7 @@ from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.cause.sentences import render_cause
+from sundog.core.group.permits import stop_refusal
 from sundog.core.group.service_verdict import FAILED, INTERRUPTED, SERVING, UNVERIFIED, Verdict
 from sundog.core.lead import config_change_probation
 from sundog.core.ledger import maintenance
@@ -84,7 +85,7 @@ def read_with_quorum(group: str, evidence: Evidence) -> ServiceState:
         return service
     if is_blame_uncertain(evidence.cluster.groups[group], verdict.cause):
         return service
-    applications = _assess_applications(evidence.cluster.groups[group], verdict.resource_states)
+    applications = _assess_applications(entry.without_stopped(evidence.cluster.groups[group]), verdict.resource_states)
     if entry.state == STARTING and set(applications.values()) <= {DOWN}:
         return service
     reason = join("; ", filter(None, (service.reason, describe_applications(applications))))
@@ -93,6 +94,18 @@ def read_with_quorum(group: str, evidence: Evidence) -> ServiceState:
 
 def read_applications(group: Group, service: ServiceState, evidence: Evidence) -> dict[str, ServiceState]:
     """Return the state of each application, given the group's. CRITICAL is missing if it would be the whole group."""
+    states = _read_running_applications(group, service, evidence)
+    entry = evidence.ledger.groups.get(group.name, NEW_ENTRY)
+    verdict = _find_verdict(group.name, entry, evidence)
+    for name in entry.find_stopped(group).keys() & states.keys():
+        has_failed_stop = verdict is not None and verdict.resource_states.get(name) == FAILED
+        if states[name].state != UNKNOWN and not has_failed_stop:
+            reason = stop_refusal(entry, group, name) or ""
+            states[name] = ServiceState(STOPPED, "off", codes.OFFLINE_REQUESTED, reason, True, name)
+    return states
+
+
+def _read_running_applications(group: Group, service: ServiceState, evidence: Evidence) -> dict[str, ServiceState]:
     names = list(group.applications)
     if group.reporting_monitors or not all(resource.critical for resource in group.resources):
         names.append(CRITICAL)

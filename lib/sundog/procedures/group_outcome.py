@@ -151,6 +151,7 @@ def find_partial_start(goal: GroupGoal, now: Optional[GroupStatus]) -> Optional[
 
 def _list_stopped(group: GroupStatus) -> set[str]:
     stopped = {name for name, state in group["resources"].items() if state != "online"}
+    stopped.difference_update(group.get("stopped_resources", ()))
     # The ledger has the failure before the owner's report reaches other nodes.
     failed = group["cause"].get("resource") if group["ill"] else None
     return stopped | {failed} if failed else stopped

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import sys
-from datetime import date, datetime
+from datetime import date, datetime, timezone
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Collection, Iterator, Mapping, NamedTuple, Optional, Sequence, cast
 
@@ -21,7 +21,13 @@ from sundog.text import shorten
 
 if TYPE_CHECKING:
     from sundog.control.replies.common import MonitorStatus
-    from sundog.control.replies.groups import GroupPlacement, GroupStatus, LastKnownService, ServiceStatus
+    from sundog.control.replies.groups import (
+        GroupPlacement,
+        GroupStatus,
+        LastKnownService,
+        ServiceStatus,
+        StoppedResource,
+    )
     from sundog.control.replies.history import JournalEntry
     from sundog.control.replies.status import ClusterStatus, NodeStatus
 
@@ -385,6 +391,8 @@ def abnormal_resources(group: GroupStatus) -> dict[str, str]:
     """Return a description of each resource that is not online or is unhealthy."""
     states: dict[str, str] = group.get("resources") or {}
     abnormal = {name: f"{name} " + word(state) for name, state in states.items() if state != "online"}
+    for name in group.get("stopped_resources", ()):
+        abnormal[name] = f"{name} " + word("stopped" if states.get(name) == "disabled" else "stopping")
     for name, result in (group.get("watch") or {}).items():
         if result["state"] == "bad" and states.get(name) == "online":
             abnormal[name] = msg(
@@ -393,6 +401,29 @@ def abnormal_resources(group: GroupStatus) -> dict[str, str]:
                 result=printable(result.get("said") or msg("its health check failed")),
             )
     return abnormal
+
+
+def describe_stop(stop: StoppedResource, name: str) -> str:
+    """Say who has stopped the resource `name`, when and why."""
+    if stop["resource"] != name:
+        return msg("stopped with {resource}", resource=stop["resource"])
+    template = (
+        msg("halted at {time}, during a suspension by {user}") if stop["halted"] else msg("stopped by {user} at {time}")
+    )
+    time = format_clock_time(datetime.fromtimestamp(stop["since"], timezone.utc).isoformat())
+    return printable(join(": ", filter(None, (template.format(user=stop["by"], time=time), stop["reason"]))))
+
+
+def stopped_resource_lines(group: str, stops: Mapping[str, StoppedResource]) -> list[str]:
+    """Return a line for each request that keeps resources of the group off."""
+    lines = []
+    for name in sorted({stop["resource"] for stop in stops.values()}):
+        text = f"{group}.{name}: " + describe_stop(stops[name], name)
+        dependents = ", ".join(other for other, stop in stops.items() if stop["resource"] == name != other)
+        lines.append(
+            msg("{text}; with its dependents {dependents}", text=text, dependents=dependents) if dependents else text
+        )
+    return lines
 
 
 def health_check_notes(group: GroupStatus, abnormal: Mapping[str, str]) -> Iterator[str]:

@@ -59,7 +59,7 @@ def render_overview(
         lines += render_section(msg("PROBLEMS"), derived, page, "red")
     lines += render_section(
         msg("MAINTENANCE"),
-        [*_patch_lines(status), *maintenance_lines(status), *detached_node_lines(status)],
+        [*_patch_lines(status), *maintenance_lines(status), *_stop_lines(status), *detached_node_lines(status)],
         page,
         "yellow",
     )
@@ -192,6 +192,14 @@ def _patch_lines(status: ClusterStatus) -> list[str]:
 
 def maintenance_lines(status: ClusterStatus) -> list[str]:
     return describe_records(status.get("maintenance") or ())
+
+
+def _stop_lines(status: ClusterStatus) -> list[str]:
+    return [
+        line
+        for name, group in status["groups"].items()
+        for line in formatting.stopped_resource_lines(name, group.get("stopped_resources", {}))
+    ]
 
 
 def describe_records(records: Iterable[MaintenanceEntry]) -> list[str]:

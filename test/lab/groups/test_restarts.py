@@ -203,6 +203,9 @@ def test_svcadm_on_a_resource_is_an_operators_act(site: ServingSite, command: st
     bring_up(site, "db", "n2", "app", "other")
     before = count_failures()
     site.sh("n2", f"svcadm {command} {EXEC}db,server")
+    if command == "disable":
+        site.until("the dependent is off too", lambda: site.state("n2", f"{EXEC}db,app") == "disabled")
+        site.sh("n2", f"svcadm enable -st {EXEC}db,server")
     site.until("the group runs again", lambda: len(log(site, "n2", "app")) == 2 and is_up(site, "n2", "db"))
     assert count_entries(site, "ASKED", f"svcadm: {action} resource db.server") == 1
     assert count_failures() == before and log(site, "n2", "other") == ["start"]

@@ -225,7 +225,7 @@ def test_commands_change_groups_and_scripts_learn_the_cause(tmp_path):
         await shop.out("n2", "clprsc -s app -f")
         assert last_run(two) == "start online-requested START GROUPSTART"
         await shop.shows("n3", states, "Online\nOnline\nOnline")
-        await shop.until(lambda: not shop["n2"].run.node.ledger.maintenance)
+        await shop.until(lambda: not shop["n2"].run.node.ledger.groups["web"].stop_records)
 
         await shop["n2"].ask(op="resource-restart", group="web", resource="db", wait_s=30)
         assert last_run(two) == "start restart-requested START RESOURCERESTART"

@@ -55,7 +55,7 @@ class FakeDaemon:
                 for one in self.now["groups"]
             }
         )
-        self.node = SimpleNamespace(leader=None, ledger=SimpleNamespace(maintenance={}))
+        self.node = SimpleNamespace(leader=None, ledger=SimpleNamespace(maintenance={}, groups={}))
         self.requests = []
         self.loop = asyncio.new_event_loop()
 

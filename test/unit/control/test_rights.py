@@ -15,6 +15,8 @@ from sundog.config.model import Rules
 from sundog.control import client
 from sundog.control.operation_table import COMMAND, MANAGE, OPERATIONS, READ, ROOT, TEXT, Operation
 from sundog.control.rights import Denied, Rights, check_permission, derive_rights, filter_reply
+from sundog.core.ledger._resource_stops import StopRecord
+from sundog.core.ledger.ledger import GroupEntry
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.daemon import control_server
 from sundog.daemon._clients.authorisation import check_request
@@ -332,6 +334,13 @@ def test_zone_administrator_acts_only_on_the_parts_in_that_zone(hosting, is_allo
     names = ["", "data", "www", "httpd", "wiki", "db", "shop", "www-port", "wiki-port"]
     assert [name for name in names if is_allowed("guest", {**request_, field: name})] == allowed.split()
     assert not is_allowed("guest", {**request_, field: "www", "group": "payroll"})
+
+
+@pytest.mark.parametrize("author, is_own", [("guest", True), ("guest from 192.0.2.7", True), ("root", False)])
+def test_zone_administrator_cannot_end_or_replace_the_stop_of_another_user(shop, hosting, is_allowed, author, is_own):
+    shop.node.ledger.groups["web"] = GroupEntry(stop_records={"www": StopRecord("compromised", author, 1)})
+    assert [is_allowed("guest", {**request, "resource": "www"}) for request in (STOP, START)] == [is_own] * 2
+    assert is_allowed("operator", {**START, "resource": "www"})
 
 
 def test_zone_administrator_sees_the_state_of_the_group_but_cannot_operate_it(shop, hosting, is_allowed):

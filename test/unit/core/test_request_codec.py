@@ -6,6 +6,7 @@ import pytest
 
 from sundog.core.cause import codes
 from sundog.core.ledger._patch_run import PatchRun
+from sundog.core.ledger._resource_stops import StopRecord
 from sundog.core.ledger.fence_records import FenceRecord, PowerOff
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
@@ -57,6 +58,14 @@ WIRE = [
     (
         requests.RestoreKeptData("web", "n2", 3, 4, 5, dry_run=True),
         b'j["Ask",["n1:1","replica-restore-check","web","n2","3,4,5",[],"old"]]',
+    ),
+    (
+        requests.SwitchResource("web", "db", True, StopRecord("restore", "ann", 10), may_overrule=True),
+        b'j["Ask",["n1:1","resource-stop","web","","db",["restore","ann","10","0","overrule"],"old"]]',
+    ),
+    (
+        requests.SwitchResource("web", "db", False, StopRecord("", "ann", 10, 3)),
+        b'j["Ask",["n1:1","resource-start","web","","db",["","ann","10","3",""],"old"]]',
     ),
     (requests.PauseReplica("web"), b'j["Ask",["n1:1","replica-pause","web","","",[],"old"]]'),
     (requests.PauseReplica("web", paused=False), b'j["Ask",["n1:1","replica-resume","web","","",[],"old"]]'),

@@ -72,4 +72,6 @@ def format_health(row: ResourceRow) -> str:
     service = row.get("service")
     if service is not None and _is_overruled(row, service):
         result = word(service["label"]) + ": " + formatting.describe_service_cause(service)
+    if "stopped" in row and (service is None or service["resource"] != row["resource"]):
+        result = formatting.describe_stop(row["stopped"], row["resource"])
     return join("; ", filter(None, (result, word("suspended") if row["suspended"] else ""))) or "-"

@@ -3,7 +3,6 @@
 import sys
 from typing import Iterator
 
-from sundog.clusterpro.commands.clprsc import LONGEST_SUSPENSION_S
 from sundog.clusterpro.commands.command_line import FLAG, SUCCEEDED, VALUE, Arguments, ClpCommand, write_lines
 from sundog.clusterpro.commands.names import Named, NameTable, find
 from sundog.clusterpro.commands.states import ClusterStates
@@ -13,6 +12,8 @@ from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.messages import msg
 
+#: CLUSTERPRO's suspensions have no end, and Sundog's longest is a year.
+LONGEST_SUSPENSION_S = 365 * 86400
 USAGE = msg("""\
 usage: clpmonctrl -s [-m MONITOR]   suspend the monitor, or all monitors, on every server
        clpmonctrl -r [-m MONITOR]   resume

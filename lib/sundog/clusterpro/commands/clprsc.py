@@ -1,7 +1,4 @@
-"""clprsc: stops and starts single resources of a running group.
-
-A stopped resource is a suspended one: only a suspension keeps the cluster from recovering it.
-"""
+"""clprsc: stops and starts single resources of a running group, as `sundog resource stop` and `start` do."""
 
 import sys
 from typing import Mapping, Sequence
@@ -19,7 +16,7 @@ from sundog.clusterpro.commands.names import Named, NameTable, find
 from sundog.clusterpro.commands.states import OFFLINE, ONLINE, UNKNOWN, ClusterStates
 from sundog.clusterpro.commands.waiting import DEFAULT_TIMEOUT_S, calling_group
 from sundog.control.audit_user_name import current_user_label
-from sundog.control.client import REPLY_TIMEOUT_S, Control, Refused
+from sundog.control.client import REPLY_TIMEOUT_S, Control
 from sundog.control.operation_table import MAX_RESTART_WAIT_S
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -29,8 +26,6 @@ usage: clprsc -s RESOURCE [-h SERVER] [-f] [--apito SECONDS]   start; with -f al
        clprsc -t RESOURCE [-h SERVER] [-f] [--apito SECONDS]   stop; with -f also the resources that need it
        clprsc -n RESOURCE                                      print the resource's server
 example: clprsc -t exec1""")
-#: CLUSTERPRO's suspensions have no end, and Sundog's longest is a year.
-LONGEST_SUSPENSION_S = 365 * 86400
 
 
 def operate(arguments: Arguments, control: Control) -> None:
@@ -71,7 +66,7 @@ def operate(arguments: Arguments, control: Control) -> None:
     wait_s = 0 if calling_group() == group and action == "-t" else wait_s
     client = Control(control.path, wait_s + REPLY_TIMEOUT_S, message_ids=True)
     if action == "-t":
-        _stop(client, states, group, order, wait_s)
+        _stop(client, group, order, wait_s)
     else:
         _start(client, states, group, order, wait_s)
 
@@ -126,37 +121,32 @@ def _plan(
     return due or [resource["resource"]]
 
 
-def _stop(control: Control, states: ClusterStates, group: str, order: Sequence[str], wait_s: int) -> None:
-    suspended = []
-    try:
-        for name in order:
-            _freeze(control, "suspend", group, name)
-            suspended += [] if states.is_frozen(f"{group}.{name}") else [name]
-        is_done = _request(control, "stop", group, order[0], wait_s)
-    except Refused:
-        for name in suspended:
-            _freeze(control, "resume", group, name)
-        raise
+def _stop(control: Control, group: str, order: Sequence[str], wait_s: int) -> None:
+    """Each dependent gets a record of its own, because `clprsc -s` starts only the resource that it names."""
+    is_done = _request(control, "stop", group, order[0], wait_s)
+    for name in order[1:]:
+        _request(control, "stop", group, name, 0)
     write_lines([SUCCEEDED if is_done else "The request is accepted, and continues in the background."])
 
 
 def _start(control: Control, states: ClusterStates, group: str, order: Sequence[str], wait_s: int) -> None:
     for name in order:
-        if states.resource(group, name) == OFFLINE:
-            _request(control, "start", group, name, max(wait_s, 1))
-        _freeze(control, "resume", group, name)
+        _request(control, "start", group, name, max(wait_s, 1))
+        if states.is_frozen(f"{group}.{name}"):  # earlier versions suspended what they stopped
+            control.ask(op="freeze", request="resume", group=group, name=name, by=current_user_label())
     write_lines([SUCCEEDED])
 
 
-def _freeze(control: Control, request: str, group: str, name: str) -> None:
-    suspension = {"reason": "stopped with clprsc", "for_s": LONGEST_SUSPENSION_S} if request == "suspend" else {}
-    control.ask(op="freeze", request=request, group=group, name=name, by=current_user_label(), **suspension)
-
-
 def _request(control: Control, request: str, group: str, name: str, wait_s: int) -> bool:
-    """Stop or start a suspended resource, and return whether that is complete. Raises SundogError."""
+    """Stop or start a resource, and return whether that is complete. Raises SundogError."""
     reply = control.ask(
-        op="resource-switch", request=request, group=group, resource=name, wait_s=wait_s, by=current_user_label()
+        op="resource-switch",
+        request=request,
+        group=group,
+        resource=name,
+        wait_s=wait_s,
+        reason="stopped with clprsc",
+        by=current_user_label(),
     )
     if reply["result"] == "failed" or reply["result"] == "running" and wait_s:
         reason = reply["reason"] or msg("no result within {wait_s} s; the operation continues", wait_s=wait_s)

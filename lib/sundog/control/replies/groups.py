@@ -147,6 +147,16 @@ class GroupFailover(TypedDict):
     age_s: Annotated[float, "Seconds since then, by a monotonic clock."]
 
 
+class StoppedResource(TypedDict):
+    """The request that keeps a resource off. The resource's state shows whether it has stopped."""
+
+    resource: Annotated[str, "The resource that the request names: this one, or one that it needs."]
+    by: Annotated[str, "The operator, or `svcadm on NODE`."]
+    reason: Annotated[str, "The operator's reason; may be empty."]
+    since: Annotated[int, "The time of the request, in seconds since 1970."]
+    halted: Annotated[bool, "True for a zone that was halted during its suspension. It starts when that ends."]
+
+
 class GroupExtras(TypedDict):
     """Fields that only some groups have."""
 
@@ -165,6 +175,9 @@ class GroupExtras(TypedDict):
     ]
     awaited_sites: NotRequired[Annotated[list[str], "The silent sites that it waits for; absent if there are none."]]
     host_loss: NotRequired[Annotated[str, "Only after the group has cost a host: how, and what Sundog does now."]]
+    stopped_resources: NotRequired[
+        Annotated[dict[str, StoppedResource], "The resources that are off on request; absent if there are none."]
+    ]
     start_error: NotRequired[Annotated[str, "The reason why a resource of the running group is in SMF maintenance."]]
     replica: NotRequired[Annotated[ReplicaInfo, "The group's replicated dataset; absent if it has none."]]
     drills: NotRequired[Annotated[dict[str, NodeDrillInfo], "The drills by node; absent if no node reports one."]]
@@ -229,6 +242,9 @@ class ExplanationExtras(TypedDict):
     host_loss: NotRequired[Annotated[str, "Only after the group has cost a host: how, and what Sundog does now."]]
     local_failure: NotRequired[Annotated[str, "Only while the owner recovers the group by itself: what has failed."]]
     restarts: NotRequired[Annotated[list[LocalRestarts], "Only after recent local restarts."]]
+    stopped_resources: NotRequired[
+        Annotated[dict[str, StoppedResource], "The resources that are off on request; absent if there are none."]
+    ]
     suspensions: NotRequired[Annotated[list[GroupSuspension], "Only while something is suspended or frozen."]]
     replica: NotRequired[Annotated[ReplicaInfo, "Only for a group with a `zfs-replica`: the state of its copies."]]
 
@@ -308,6 +324,7 @@ class ResourceRow(GroupService):
     health: Annotated[Optional[str], "The health state; null without a current result."]
     said: Annotated[str, "The output of the last health check."]
     suspended: Annotated[bool, "True if the resource or its group is in maintenance."]
+    stopped: NotRequired[Annotated[StoppedResource, "Only if the resource is off on request."]]
 
 
 class ResourcesReply(Reply):
@@ -324,6 +341,16 @@ class ResourceRestartReply(Reply):
     resources: Annotated[list[str], "The resource and its dependents."]
     result: Annotated[str, "`done`, `failed`, or `running` if `wait_s` has passed."]
     reason: Annotated[str, "The reason for a failure; empty otherwise."]
+
+
+class ResourceSwitchReply(Reply):
+    """The result of a stop or start of one resource."""
+
+    node: Annotated[Optional[str], "The owner; null if the group is offline, so that only the record has changed."]
+    resources: Annotated[list[str], "The resource and the dependents that stop or start with it, in that order."]
+    result: Annotated[str, "`done`, `failed`, `running` if `wait_s` has passed, or `planned` in a preview."]
+    reason: Annotated[str, "The reason for a failure, or why the owner did not reply; empty otherwise."]
+    changed: NotRequired[Annotated[bool, "False if the resource was already stopped on request, or was not."]]
 
 
 class GroupRequestReply(TextReply):

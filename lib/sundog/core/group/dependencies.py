@@ -11,9 +11,10 @@ from typing import Mapping, NamedTuple, Optional
 
 from sundog.config.model import Group
 from sundog.core.ledger import maintenance
-from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, Ledger
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, GroupEntry, Ledger
 from sundog.core.placement.constraints import is_owner_lost
 from sundog.core.recovery._applications import is_critical
+from sundog.core.recovery.retries import has_working_part
 from sundog.messages import msg
 
 
@@ -86,10 +87,16 @@ def list_awaited(group: Group, ledger: Ledger, groups: Mapping[str, Group]) -> l
     return sorted(found, key=lambda awaited: (awaited.state, depths[awaited.name]))
 
 
+def _has_stopped_all_applications(group: Group, entry: GroupEntry) -> bool:
+    return has_working_part(group, ()) and not has_working_part(group, entry.find_stopped(group))
+
+
 def _examine_dependency(name: str, ledger: Ledger, groups: Mapping[str, Group]) -> Optional[AwaitedGroup]:
     entry = ledger.groups.get(name, NEW_ENTRY)
     if entry.state != ONLINE or is_owner_lost(entry, ledger):
         return AwaitedGroup(name, DependencyState.DOWN)
+    if entry.stop_records and name in groups and _has_stopped_all_applications(groups[name], entry):
+        return AwaitedGroup(name, DependencyState.DOWN_FOR_MAINTENANCE)
     suspended = min((f"{name}.{part}" for part in maintenance.suspended_parts(ledger.maintenance, name)), default="")
     if maintenance.find_suspension(ledger.maintenance, name) is not None:
         suspended = name

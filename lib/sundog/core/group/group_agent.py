@@ -461,7 +461,8 @@ class GroupAgent:
             self._track_external_fault(now, group, False)
             self._recovery.forget(group)
             return []
-        configured = self._cluster.groups[group]
+        configured = entry.without_stopped(self._cluster.groups[group])
+        self._recovery.forget_resources(group, entry.find_stopped(self._cluster.groups[group]))
         assessment = self._find_assessment(group)
         if assessment is not None:
             self._recovery.end_waits(group, assessment.unsettled)

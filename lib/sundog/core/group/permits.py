@@ -1,7 +1,8 @@
 """Grants or refuses the permit that every resource needs before it starts (rule 7)."""
 
-from typing import Callable, Optional
+from typing import Callable, Mapping, Optional
 
+from sundog.config.model import Group
 from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group import pool_device_records
 from sundog.core.ledger import replicas
@@ -43,6 +44,13 @@ def copy_refusal(entry: GroupEntry, resource: str) -> Optional[str]:
     return None if copy is None else msg("it is {state}", state=str(copy))
 
 
+def stop_refusal(entry: GroupEntry, group: Optional[Group], resource: str) -> Optional[str]:
+    """Return why the resource stays off on request, or None."""
+    origin = resource if group is None else entry.find_stopped(group).get(resource, resource)
+    record = entry.list_stop_records().get(origin)
+    return None if record is None else msg("{resource} is stopped on request: {record}", resource=origin, record=record)
+
+
 def make_permit(group: str, node: str, entry: GroupEntry) -> Permit:
     identities = pool_device_records.identities_with_devices(entry)
     return Permit(group, node, entry.epoch, entry.force, entry.reason, identities, _replica_permit(node, entry))
@@ -82,7 +90,12 @@ class PermitQueue:
         self._pending.append((now + self._patience_s, event))
 
     def take_replies(
-        self, now: float, ledger: Ledger, lease_until: Optional[float], stopping: Callable[[str], bool]
+        self,
+        now: float,
+        ledger: Ledger,
+        lease_until: Optional[float],
+        stopping: Callable[[str], bool],
+        groups: Mapping[str, Group] = {},
     ) -> list[Effect]:
         """Return the replies that are due now.
 
@@ -95,6 +108,7 @@ class PermitQueue:
             entry = ledger.groups.get(event.group, GroupEntry())
             is_stopping = stopping(event.group)
             refusal = permit_refusal(now, self._node, self._boot_id, entry, lease_until, is_stopping)
+            refusal = refusal or stop_refusal(entry, groups.get(event.group), event.resource)
             refusal = refusal or copy_refusal(entry, event.resource)
             if refusal is None:
                 effects.append(AnswerPermit(event.request_id, make_permit(event.group, self._node, entry)))

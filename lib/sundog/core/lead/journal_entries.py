@@ -45,6 +45,7 @@ def describe_changes(old: Ledger, new: Ledger) -> list[JournalMessage]:
         entries += _health_entries(name, before, entry)
         entries += _displacement_and_wait_entries(name, before, entry)
         entries += _replica_entries(name, before, entry)
+        entries += _stop_record_entries(name, before, entry)
         on_its_way = entry.state == OFFLINE and bool(entry.waits_for) and before.state != ONLINE
         quiet = on_its_way or (entry.state == ONLINE and entry.cause.code != codes.WAITS_FOR_FENCE)
         if quiet or (entry.state, entry.epoch, entry.causes) == (before.state, before.epoch, before.causes):
@@ -114,6 +115,22 @@ def _health_entries(name: str, before: GroupEntry, entry: GroupEntry) -> list[Jo
             )
         ]
     return []
+
+
+def _stop_record_entries(group: str, before: GroupEntry, entry: GroupEntry) -> list[JournalMessage]:
+    """Return the entries for the resources that are stopped on request from now on, or no longer."""
+    if not (before.stop_records or entry.stop_records):
+        return []
+    old = before.list_stop_records()
+    new = entry.list_stop_records()
+    stopped = msg("{group}.{resource} is stopped on request: {record}")
+    started = msg("{group}.{resource} is no longer kept stopped, after: {record}")
+    changes = [("RESOURCE-OFF", stopped, name, record) for name, record in new.items() if old.get(name) != record]
+    changes += [("RESOURCE-ON", started, name, record) for name, record in old.items() if name not in new]
+    return [
+        JournalMessage(code, "notice", text.format(group=group, resource=name, record=record), group)
+        for code, text, name, record in changes
+    ]
 
 
 def _displacement_and_wait_entries(name: str, before: GroupEntry, entry: GroupEntry) -> list[JournalMessage]:

@@ -18,6 +18,7 @@ from sundog.core.group import exclusive_resources, pool_device_records
 from sundog.core.lead import (
     _host_loss_records,
     _releases,
+    _resource_stops,
     abandoned_takeover,
     cluster_stop,
     config_change_probation,
@@ -146,6 +147,8 @@ def make_plan(
     if draft.confirmed:
         fencing.plan_fencing(view, draft)
     draft.ledger = config_change_probation.update_probations(ledger, draft.ledger)
+    is_agreed = present.agreed and not away and draft.ledger.config_version == before.config_version
+    draft.ledger = _resource_stops.prune_stop_records(view.cluster, draft.ledger, is_agreed)
     draft.ledger = pending_restart_marks.advance_restarts(
         view.cluster.groups, ledger, draft.ledger, partial(fencing.describe_loss, view, draft.ledger)
     )

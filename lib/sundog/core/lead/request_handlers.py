@@ -9,6 +9,7 @@ from typing import Any, Callable, Mapping, Optional, Union
 
 from sundog.core.group import exclusive_resources
 from sundog.core.lead import (
+    _resource_stops,
     abandoned_takeover,
     cluster_stop,
     config_change_probation,
@@ -75,6 +76,7 @@ from sundog.core.messages.requests import (
     StartDespiteSilentSite,
     StopCluster,
     StretchTimeouts,
+    SwitchResource,
     UnknownRequest,
     VacateNodes,
 )
@@ -156,6 +158,10 @@ def _restore_kept_data(request: RestoreKeptData, context: RequestContext) -> Req
 
 def _pause_replica(request: PauseReplica, context: RequestContext) -> RequestOutcome:
     return replica_requests.pause_or_resume(request, context.ledger, context.view.cluster.groups.get(request.group))
+
+
+def _switch_resource(request: SwitchResource, context: RequestContext) -> RequestOutcome:
+    return _resource_stops.switch_resource(request, context.view.cluster, context.ledger)
 
 
 def _stop_or_start_cluster(request: Union[StopCluster, StartCluster], context: RequestContext) -> RequestOutcome:
@@ -356,6 +362,7 @@ _HANDLERS: Mapping[type, Callable[[Any, RequestContext], RequestOutcome]] = {
     AcceptDataLoss: _accept_data_loss,
     RestoreKeptData: _restore_kept_data,
     PauseReplica: _pause_replica,
+    SwitchResource: _switch_resource,
     OnlineGroups: _handle_batch,
     OfflineGroups: _handle_batch,
     ClearGroups: _clear_groups,

@@ -93,6 +93,7 @@ class Feature:
     CALLED_OFF_FAILOVERS = 7  # an owner declines a failover if the fault of its host has ended before the stop
     FORWARDING = 7  # frames and requests travel through another node while the links between two nodes fail
     NAMED_STRAYS = 7  # reports and checks of strays name the resources, so that a group can follow them
+    RESOURCE_STOPS = 7  # the ledger keeps single resources stopped
 
 
 def supports(format_number: int, since: int) -> bool:

@@ -8,7 +8,7 @@ changes.
 from dataclasses import field, replace
 from typing import Final, Literal, Mapping, Optional
 
-from sundog.config.model import Cluster, Timing
+from sundog.config.model import Cluster, Group, Timing
 from sundog.core.cause import codes, legacy, sentences
 from sundog.core.cause.codes import Cause, Causes
 from sundog.core.cause.truncation import truncate_details
@@ -18,6 +18,7 @@ from sundog.core.ledger._features import is_newest
 from sundog.core.ledger._host_loss import HostLoss
 from sundog.core.ledger._patch_run import PatchRun
 from sundog.core.ledger._release import Release
+from sundog.core.ledger._resource_stops import StopRecord, find_stop_origins, without_resources
 from sundog.core.ledger.fence_records import FenceRecord
 from sundog.core.ledger.forced_quorum_generations import ForcedQuorum
 from sundog.core.ledger.maintenance import MaintenanceRecord
@@ -192,6 +193,8 @@ class GroupEntry:
     # The failures since which the group has not served: its checks that must pass again, as its owners report them,
     # or a cause that an operator's request has replaced.
     open_failures: tuple[Cause, ...] = field(default=(), metadata=formats.IN_SIXTH)
+    # By resource: who has stopped it, and why (_resource_stops.py). Read them with `list_stop_records`.
+    stop_records: Mapping[str, StopRecord] = field(default_factory=dict, metadata=formats.IN_SEVENTH)
 
     @property
     def causes(self) -> Causes:
@@ -234,6 +237,18 @@ class GroupEntry:
     def is_assigned_to(self, node: str, boot_id: str) -> bool:
         """Return whether the group is assigned to this boot of the node."""
         return self.owner == node and self.boot_id == boot_id and self.state != OFFLINE
+
+    def list_stop_records(self) -> dict[str, StopRecord]:
+        """Return the records that keep their resources off in this epoch."""
+        return {name: record for name, record in self.stop_records.items() if not 0 < record.halted_in == self.epoch}
+
+    def find_stopped(self, group: Group) -> dict[str, str]:
+        """Map each resource that is off on request to the one whose record says so: itself, or one that it needs."""
+        return find_stop_origins(group, self.list_stop_records()) if self.stop_records else {}
+
+    def without_stopped(self, group: Group) -> Group:
+        """Return the part of the group that should run."""
+        return without_resources(group, self.find_stopped(group))
 
     def find_copy(self, resource: str) -> Optional[Stray]:
         """Return the stray on another node that keeps the owner from starting this resource, or None (rule 14)."""

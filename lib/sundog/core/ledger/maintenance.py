@@ -95,6 +95,11 @@ def find_suspension(entries: MaintenanceRecords, group: str) -> Optional[Mainten
     return next(iter(_records_for_group(entries, group)), None)
 
 
+def find_part_suspension(entries: MaintenanceRecords, group: str, name: str) -> Optional[MaintenanceRecord]:
+    """Return the record that suspends a resource: by itself, or with its group or the cluster."""
+    return entries.get(record_key(f"{group}.{name}")) or find_suspension(entries, group)
+
+
 def find_failover_block(entries: MaintenanceRecords, group: str) -> Optional[MaintenanceRecord]:
     """Return the suspension that keeps the group from starting anywhere, even if its owner is lost, or None."""
     return next((record for record in _records_for_group(entries, group) if not record.fails_over), None)

@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import Any, Callable, Mapping, Optional
 
 from sundog.core.cause.truncation import truncate_reason
+from sundog.core.ledger._resource_stops import StopRecord
 from sundog.core.ledger.fence_records import FenceRecord, PowerOff
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
@@ -133,6 +134,28 @@ def _decode_maintenance(values: tuple[str, ...]) -> Optional[MaintenanceRecord]:
         return None
 
 
+def _encode_switch(request: requests.SwitchResource) -> Ask:
+    record = request.record
+    values: tuple[str, ...] = ()
+    if record is not None:
+        texts = truncate_reason(record.reason, _MAX_REASON), truncate_reason(record.by, _MAX_AUTHOR)
+        values = (*texts, str(record.since), str(record.halted_in), "overrule" if request.may_overrule else "")
+    return Ask(
+        "", "resource-stop" if request.is_stop else "resource-start", request.group, "", request.resource, values
+    )
+
+
+def _decode_switch(ask: Ask) -> requests.SwitchResource:
+    request = requests.SwitchResource(ask.group, ask.digest, ask.op == "resource-stop", None)
+    try:
+        reason, by, since, halted_in, may_overrule = ask.voters
+        return replace(
+            request, record=StopRecord(reason, by, int(since), int(halted_in)), may_overrule=bool(may_overrule)
+        )
+    except ValueError:
+        return request
+
+
 def _encode_fence_record(record: FenceRecord) -> tuple[str, ...]:
     return (record.uuid, *map(_join, (record.running_on, record.stale_on, record.distrusted, record.seen_by)))
 
@@ -231,6 +254,7 @@ _ENCODERS: Mapping[type, Callable[[Any], Ask]] = {
     requests.PauseReplica: lambda request: Ask(
         "", "replica-pause" if request.paused else "replica-resume", request.group
     ),
+    requests.SwitchResource: _encode_switch,
     requests.OnlineGroups: lambda request: _encode_batch("online-each", request.nodes, request.restarter),
     requests.OfflineGroups: lambda request: _encode_batch(
         "offline-each", dict.fromkeys(request.groups, ""), request.restarter
@@ -327,6 +351,8 @@ _DECODERS: Mapping[str, Callable[[Ask], LeaderRequest]] = {
     "replica-restore-check": lambda ask: replace(_decode_restore(ask), dry_run=True),
     "replica-pause": lambda ask: requests.PauseReplica(ask.group),
     "replica-resume": lambda ask: requests.PauseReplica(ask.group, paused=False),
+    "resource-stop": _decode_switch,
+    "resource-start": _decode_switch,
     "online-each": lambda ask: requests.OnlineGroups(_decode_batch(ask), restarter=ask.digest),
     "offline-each": lambda ask: requests.OfflineGroups(tuple(_decode_batch(ask)), restarter=ask.digest),
     "clear-each": lambda ask: requests.ClearGroups(_decode_batch(ask), restarter=ask.digest),

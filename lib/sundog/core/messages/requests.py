@@ -9,6 +9,7 @@ from typing import Mapping, Optional, Union
 
 from sundog.core.ledger._patch_run import PatchRun
 from sundog.core.ledger._release import Release
+from sundog.core.ledger._resource_stops import StopRecord
 from sundog.core.ledger.fence_records import FenceRecord
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
@@ -114,6 +115,17 @@ class PauseReplica:
 
     group: str
     paused: bool = True
+
+
+@dataclass(frozen=True)
+class SwitchResource:
+    """Keep one resource stopped, or let it start again."""
+
+    group: str
+    resource: str
+    is_stop: bool
+    record: Optional[StopRecord]  # for a start, it names the author; None if it is unreadable
+    may_overrule: bool = False  # the author may replace or remove the record of another user
 
 
 # ---- many groups, in one change of the ledger
@@ -400,6 +412,7 @@ LeaderRequest = Union[
     BatchRequest,
     AcceptDataLoss,
     PauseReplica,
+    SwitchResource,
     RestoreKeptData,
     StopCluster,
     StartCluster,

@@ -16,7 +16,7 @@ docs/developer/subsystems.md, Recovery.
 
 from collections import defaultdict
 from dataclasses import replace
-from typing import AbstractSet, Callable, Mapping, NamedTuple, Optional
+from typing import AbstractSet, Callable, Iterable, Mapping, NamedTuple, Optional
 
 from sundog.config.model import Group, Resource, Steps
 from sundog.core.cause.codes import NO_CAUSE, RESOURCE_FAILED, Cause
@@ -275,6 +275,14 @@ class LocalRecovery:
         }
         self._restarting.pop(group, None)
         self._reported_groups.discard(group)
+
+    def forget_resources(self, group: str, names: Iterable[str]) -> None:
+        """Forget the failures of resources that are stopped on request."""
+        for name in names:
+            self._unsuccessful_restarts.pop((group, name), None)
+            self._retries.get(group, {}).pop(name, None)
+            if self.has_failed(group, name):
+                self._drop(group, name)
 
     def forget_restarts(self, is_replaced: Callable[[str, str], bool]) -> None:
         """Reset the restart limit of each resource that a configuration has changed.

@@ -33,10 +33,12 @@ class ClusterFacts(NamedTuple):
     """What the rules need to know about the cluster.
 
     `find_author` returns who has suspended GROUP, GROUP.NAME, or with "" the cluster. It returns None if nobody has.
+    `find_stopper` returns who has stopped a resource of a group on request, or None.
     """
 
     groups: Mapping[str, Any]
     find_author: Callable[[str], Optional[str]]
+    find_stopper: Callable[[str, str], Optional[str]] = lambda group, name: None
 
 
 class _Effect(NamedTuple):
@@ -70,6 +72,17 @@ def check_request(
     check_affected_groups(user, rights, request, facts.groups)
     for subject in effect.suspensions:
         check_group_suspension(user, request, facts.find_author(subject))
+    stopper = facts.find_stopper(fields["group"], effect.part) if name == "resource-switch" else None
+    if stopper is not None and stopper.partition(" from ")[0] != user:
+        raise Denied(
+            msg(
+                "{user} may not ask for '{action}', because another user has stopped it: {other_user}",
+                user=user,
+                action=f"{effect.request} {fields['group']}.{effect.part}",
+                other_user=stopper,
+            ),
+            msg("ask that user or an operator to start it"),
+        )
 
 
 def _check_zone_parts(user: str, rights: Rights, name: str, effect: _Effect, facts: ClusterFacts) -> None:

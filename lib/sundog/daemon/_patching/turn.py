@@ -179,7 +179,8 @@ class Turn:
         elif not self._is_owner(group):
             self._record(node=owner(ledger, group.name))
         else:
-            count = sum(self._update_resource(group, one) for one in list_updatable(group))
+            running = ledger.groups[group.name].without_stopped(group)
+            count = sum(self._update_resource(group, one) for one in list_updatable(running))
             self._record(last_group=group.name, updated_resources=self._run.updated_resources + count)
 
     def _update_resource(self, group: Group, one: Resource) -> bool:

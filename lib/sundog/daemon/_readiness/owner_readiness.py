@@ -12,6 +12,7 @@ from typing import Callable, Collection, Iterator, Optional, Protocol
 from sundog.config.model import Group, Resource
 from sundog.core.group import readiness
 from sundog.core.group.readiness import Finding
+from sundog.core.ledger.ledger import NEW_ENTRY
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups._phases import ACTIVE, RESTARTING, RETURNING
@@ -136,7 +137,7 @@ class OwnerReadiness:
         online = {name for name, state in self._daemon.execution.states(group.name).items() if state == "online"}
         return [
             one
-            for one in group.resources
+            for one in self._daemon.node.ledger.groups.get(group.name, NEW_ENTRY).without_stopped(group).resources
             if online.issuperset(one.needs) and (one.name in online or trait(one.type, "RECOVERY_ROLE") != "storage")
         ]
 

@@ -29,7 +29,7 @@ from sundog.core.ledger._node_readiness import (
     encode_switchover_reason,
     encode_unchecked,
 )
-from sundog.core.ledger.ledger import ONLINE
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.messages.events import PreflightChecked
 from sundog.daemon._readiness import node_findings
 from sundog.daemon._readiness.owner_readiness import OwnerReadiness
@@ -100,6 +100,7 @@ class Readiness:
         self._reported: dict[str, str] = {}
         self._reported_at = float("-inf")
         self._online: set[str] = set()
+        self._stopped: set[tuple[str, str]] = set()  # the groups and resources with a stop record
         self._with_unit_faults: set[str] = set()  # only these groups are compared with each poll
         self._without_network: set[str] = set()  # groups to check again when their network returns
         self._service_objections: dict[str, str] = {}
@@ -134,6 +135,12 @@ class Readiness:
         before = self._online
         self._online = {name for name, entry in self.daemon.node.ledger.groups.items() if entry.state == ONLINE}
         self._follow_host_services(before - self._online)
+        stopped = self._stopped
+        self._stopped = {
+            (name, item) for name, entry in self.daemon.node.ledger.groups.items() for item in entry.stop_records
+        }
+        if stopped != self._stopped:
+            self.start_preflight()
 
     def _follow_host_services(self, changed_groups: set[str]) -> None:
         objections = self.daemon.execution.service_watch.find_objections(self.name, self.daemon.node.ledger)
@@ -223,13 +230,21 @@ class Readiness:
         return list_standby_groups(self.daemon.rollout.cluster, self.name, self.daemon.execution.active())
 
     def _plan_checks(self) -> list[GroupCheck]:
-        """Leave out the strays that a start would adopt, which a preflight would report as problems."""
+        """Leave out the strays that a start would adopt, which a preflight would report as problems.
+
+        What a host lacks for a resource that is stopped on request does not keep the group from it.
+        """
+        entries = self.daemon.node.ledger.groups
         adoptable = self.daemon.strays.register.adoptable()
         return [
             GroupCheck(
                 group,
                 known=self.daemon.node.resource_identities(group.name),
-                only=[one for one in group.resources if (group.name, one.name) not in adoptable],
+                only=[
+                    one
+                    for one in entries.get(group.name, NEW_ENTRY).without_stopped(group).resources
+                    if (group.name, one.name) not in adoptable
+                ],
             )
             for group in self._standby_groups()
         ]

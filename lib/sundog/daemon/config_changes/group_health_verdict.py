@@ -44,11 +44,17 @@ class GroupHealth(NamedTuple):
     doubt: str = ""
 
 
+def read_wanted_states(status: OwnerStatus) -> dict[str, str]:
+    """Return the state of each resource that is not off on request."""
+    stopped = status.get("stopped_resources", {})
+    return {name: state for name, state in status.get("resources", {}).items() if name not in stopped}
+
+
 def is_healthy(status: OwnerStatus) -> bool:
     """Return whether all resources are online and no check has failed. This is the test before a change."""
     if _read_outage(status):
         return False
-    return all(state == RUNNING.label for state in status.get("resources", {}).values()) and all(
+    return all(state == RUNNING.label for state in read_wanted_states(status).values()) and all(
         row["state"] != BAD for _, row in _effective_checks(status)
     )
 
@@ -77,7 +83,7 @@ def evaluate_group(
     `online_s` is the time since all its resources came online. `has_started` is true if some of them started for this
     change. The checks in `ignored` count only if their result is bad.
     """
-    states = status.get("resources", {})
+    states = read_wanted_states(status)
     broken = [name for name, state in states.items() if state == FAILED.label]
     if broken:
         return GroupHealth(failure=msg("{broken} does not start", broken=", ".join(broken)))

@@ -15,12 +15,12 @@ from typing import Any, Collection, Mapping, Optional, Sequence
 
 from sundog._old_keywords import accepts_old_keywords
 from sundog.config.diff import ConfigDiff, resources_to_stop
-from sundog.config.model import Cluster
+from sundog.config.model import Cluster, Resource
 from sundog.core.lead import _releases, ledger_size, operator_requests
 from sundog.core.ledger import maintenance
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._release import GroupRelease, Release
-from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
 from sundog.core.placement import pending_restart_marks
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config_changes import impact
@@ -192,7 +192,7 @@ def _evaluate(
         groups_to_stop=tuple(groups),
         resources_to_stop=resources,
         conflict=_releases.refuse_if_pending(ledger) or _find_conflict(rollout, ledger, own_groups),
-        invalid=_validate(rollout, new, base, diff),
+        invalid=_validate(rollout, new, base, diff) or _find_renamed_stop(ledger, old, new),
         blocked=_find_blocker(ledger, diff, stopping_groups, {name: each for name, each in stopping.items() if each}),
         keep=keep,
         resources=outcome,
@@ -252,6 +252,33 @@ def _validate(rollout: ConfigRollout, new: Cluster, base: Optional[int], diff: C
         rollout.validate_change(diff, new)
     except SundogError as error:
         return error
+    return None
+
+
+def _find_renamed_stop(ledger: Ledger, old: Cluster, new: Cluster) -> Optional[SundogError]:
+    """Return an error if a resource that is stopped on request would start under another name."""
+
+    def identify(resource: Resource) -> set[str]:
+        return {*resource.holds, getattr(resource.params, "start", None) or ""} - {""}
+
+    stopped = {
+        f"{name}.{resource.name}": identify(resource)
+        for name, group in old.groups.items()
+        for resource in group.resources
+        if resource.name in ledger.groups.get(name, NEW_ENTRY).stop_records
+    }
+    for label in sorted(stopped.keys() - new.parts):
+        for name, group in new.groups.items():
+            for resource in group.resources:
+                if f"{name}.{resource.name}" not in old.parts and identify(resource) & stopped[label]:
+                    return ConfigProblem(
+                        msg(
+                            "{resource} is stopped on request, and would start as {other}",
+                            resource=label,
+                            other=f"{name}.{resource.name}",
+                        ),
+                        msg("keep its name until it is started again"),
+                    )
     return None
 
 

@@ -50,6 +50,9 @@ async def wait_for_resources(
                 if node == daemon.name
                 else replies.get(node, {}).get("status", {}).get("groups", {}).get(name, {}).get("resources", {})
             )
+            group = daemon.rollout.cluster.groups.get(name)
+            stopped = daemon.node.ledger.groups[name].find_stopped(group) if group else {}
+            waiting[name] = [resource for resource in waiting[name] if resource not in stopped]
             broken = [resource for resource in waiting[name] if states.get(resource) == "maintenance"]
             for failure in daemon.node.ledger.groups[name].failures:
                 if (failure.node, failure.count) not in failures[name]:

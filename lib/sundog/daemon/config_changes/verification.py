@@ -189,7 +189,9 @@ class Verification:
         now = self._daemon.loop.time()
         if entry.state != ONLINE:
             return ""
-        if progress.online_at is None and all(state == ONLINE for state in status.get("resources", {}).values()):
+        if progress.online_at is None and all(
+            state == ONLINE for state in group_health_verdict.read_wanted_states(status).values()
+        ):
             progress.online_at = now
         result = group_health_verdict.evaluate_group(
             group, status, now - (progress.online_at or now), has_started, progress.ignored

@@ -1,8 +1,11 @@
 """The questions that the runner of the groups asks the rest of the coordinator."""
 
-from typing import Any, Callable, Coroutine, NamedTuple, Optional
+import asyncio
+from typing import Any, Callable, Collection, Coroutine, NamedTuple, Optional
 
 from sundog.config.model import Group
+from sundog.errors import SundogError
+from sundog.units import Unit
 
 
 class Collaborators(NamedTuple):
@@ -20,3 +23,10 @@ class Collaborators(NamedTuple):
     confirm_stop: Callable[[Group, bool], Optional[Coroutine[Any, Any, str]]]
     #: Returns the group without the resources that keep running when their units stop (config_changes/_release.py).
     without_released: Callable[[Group], Group]
+    #: Returns the group's resources that are stopped on request. See daemon/_resource_stops.py for the next two also.
+    list_stopped: Callable[[str], Collection[str]] = lambda group: ()
+    #: Takes an operator's disabling of a resource's unit as such a request. Returns the refusal, if any.
+    take_disable: Callable[[Unit], Optional[SundogError]] = lambda unit: SundogError("")
+    #: Returns whether the ledger has all that operators have done to the group's resources, after a wait for that.
+    record_commands: Callable[[str], Coroutine[Any, Any, bool]] = lambda group: asyncio.sleep(0, True)
+    has_newest_ledger: Callable[[], bool] = lambda: True

@@ -40,6 +40,11 @@ class StopServices(Protocol):
     def stop_first_layer(self, track: GroupStateMachine, units: tuple[Unit, ...], is_permanent: bool) -> None: ...
 
 
+def _has_suspended_zone(track: GroupStateMachine) -> bool:
+    suspended = track.starts.suspended
+    return any(item.recovery_role == "container" and item.name in suspended for item in track.group.resources)
+
+
 class GroupStop:
     """One order to stop a group."""
 
@@ -51,7 +56,9 @@ class GroupStop:
         self._order = order
         self._script = recovery_script.call_for_stop(track.group, order.cause)
         self._units_stopped = asyncio.Event()
-        self.is_preparing = track.phase == ACTIVE and (order.graceful or self._script is not None)
+        self.is_preparing = track.phase == ACTIVE and (
+            order.graceful or self._script is not None or _has_suspended_zone(track)
+        )
 
     def begin(self, tasks: TaskSet) -> None:
         """Start the task. A stop that needs no preparation takes effect at once, so that nothing else starts."""
@@ -112,12 +119,21 @@ class GroupStop:
             if obstacles.holders:
                 return obstacles
         await recovery_script.run_script(runner.loop, runner.log, self._script, runner.variables)
+        return await self._await_check(self._check_own_host())
+
+    async def _check_own_host(self) -> StopObstacles:
+        """Have the ledger record what an operator has just stopped, so that the next owner leaves it stopped."""
+        runner = self._runner
+        recording = runner.collaborators.record_commands(self._order.group)
         if not self._order.graceful:
+            await recording
             return _NO_OBSTACLES
         stopping = runner.collaborators.without_released(self._track.group)
-        return await self._await_check(
-            runner.stop_checker.check_before_stop(stopping, runner.collaborators.list_stopping())
+        obstacles, is_recorded = await asyncio.gather(
+            runner.stop_checker.check_before_stop(stopping, runner.collaborators.list_stopping()), recording
         )
+        unrecorded = [] if is_recorded else [msg("the stop of one of its resources is not in the ledger yet")]
+        return StopObstacles(obstacles.lost, [*obstacles.holders, *unrecorded])
 
     async def _find_target_obstacles(self) -> StopObstacles:
         """Check the target of a move. That can take minutes, so a new failure of the group ends the wait."""

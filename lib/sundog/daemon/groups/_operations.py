@@ -1,4 +1,4 @@
-"""The operations of a group on this node: Start, Stop, Restart and Change. Pure.
+"""The operations of a group on this node: Start, Stop, Restart, Change and SwitchOff. Pure.
 
 An operation has one step at a time, which stops units (daemon/groups/_stop_step.py) or starts them
 (daemon/groups/_start_step.py). The operation decides what follows a step, and how the core learns the result.
@@ -16,11 +16,12 @@ from typing import Collection, Optional, Union
 from sundog.core.messages import events
 from sundog.core.recovery._applications import can_start_without
 from sundog.core.recovery.retries import has_working_part
-from sundog.daemon.groups._partial_group import PartialGroup
+from sundog.daemon.groups._partial_group import PartialGroup, StopFailure
 from sundog.daemon.groups._phases import ACTIVATING, ACTIVE, DEACTIVATING, HELD, IDLE, PAUSED, RESTARTING, RETURNING
 from sundog.daemon.groups._start_step import StartResult, StartStep
 from sundog.daemon.groups._stop_step import StopStep
 from sundog.daemon.groups.layered_stop import STUCK_S, StopResult
+from sundog.daemon.groups.leftover_resources import METHOD_FAILED, NO_KNOWN_START
 from sundog.daemon.groups.state_machine_types import GroupAction, ResourcesResumed
 from sundog.messages import msg
 from sundog.system import host_speed
@@ -30,6 +31,8 @@ from sundog.units import RUNNING, Unit
 Progress = Union[StartResult, StopResult, list[GroupAction]]
 #: An operation may be detached when its step has lasted this long.
 DETACH_AFTER_S = 5.0
+#: The failed stop of a resource that is off is repeated after this long.
+_STOP_RETRY_S = 60.0
 
 
 class Operation(ABC):
@@ -224,7 +227,7 @@ class Start(Operation):
         return step.poll(now)
 
     def _can_do_without(self, names: set[str]) -> bool:
-        return names.issubset(self._dispensable) and can_start_without(self._units.group, names)
+        return names.issubset(self._dispensable) and can_start_without(self._units.checked_group, names)
 
     def _may_detach(self) -> bool:
         """A start that waits for a service of the host may stall, so that another node takes over."""
@@ -317,6 +320,41 @@ class Restart(Operation):
         has_started = units.has_failed(result.resource) and all(units.states[unit].state == RUNNING for unit in own)
         ok = (result.ok or has_started) and not self._stop_failure
         return [events.Restarted(units.group.name, self.epoch, self._resource, ok, self._stop_failure or result.reason)]
+
+
+class SwitchOff(Operation):
+    """The stop of resources that are off on request. It is detached from its beginning, and starts nothing again."""
+
+    def __init__(self, units: PartialGroup, epoch: int, due: Collection[Unit]) -> None:
+        affected = units.list_affected(due)
+        super().__init__(units, epoch, tuple(unit for unit in units.names if unit in affected))
+        self.is_detached = True
+        self._polled_at = 0.0
+        self.step = StopStep(units, epoch, self.scope, must_finish=False, leaving=())
+        # Nothing starts elsewhere, so a unit that has stopped or never started needs no direct stop yet.
+        codes = units.outcomes.leftover_codes
+        for unit in self.scope:
+            units.left_disabled.discard(unit)
+            if codes.get(unit) == NO_KNOWN_START and unit in units.stop_failures:
+                codes[unit] = METHOD_FAILED
+            elif codes.get(unit) == NO_KNOWN_START:
+                del codes[unit]
+
+    def poll(self, now: float) -> Progress:
+        self._polled_at = now
+        return super().poll(now)
+
+    def _finish_stop(self, result: StopResult) -> list[GroupAction]:
+        self.final_phase = ACTIVE
+        for unit in self.scope:
+            self._units.stop_failures.pop(unit, None)
+        if not result.ok:
+            failure = StopFailure(result.reason, self._polled_at + host_speed.scale(_STOP_RETRY_S))
+            self._units.stop_failures.update(dict.fromkeys(self._units.off.intersection(self.scope), failure))
+        return []
+
+    def _finish_start(self, result: StartResult) -> list[GroupAction]:
+        return []  # another operation has taken its units over
 
 
 class Change(Operation):

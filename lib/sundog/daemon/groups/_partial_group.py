@@ -1,9 +1,14 @@
-"""Tracks the resources without which a group counts as online: those kept stopped, and those being added. Pure."""
+"""Tracks the resources without which a group counts as online: those kept stopped, and those being added. Pure.
 
-from dataclasses import replace
-from typing import Collection, Mapping
+A resource that is stopped on request is `off` with its dependents. The coordinator never requests their start, stops
+them if they run, and neither checks nor awaits them. When the request ends they are `resuming`: they are started, and
+count as a part of the group again once they run or have failed.
+"""
+
+from typing import Collection, Mapping, NamedTuple
 
 from sundog.config.model import Group
+from sundog.core.ledger._resource_stops import find_stop_origins, without_resources
 from sundog.core.messages.events import OperatorDisabled
 from sundog.daemon.groups.layered_stop import STUCK_S
 from sundog.daemon.groups.method_outcomes import MethodOutcomes
@@ -17,20 +22,32 @@ from sundog.daemon.groups.state_machine_types import (
     with_dependents,
 )
 from sundog.daemon.groups.unit_states import GroupUnits
-from sundog.units import FAILED, RUNNING, STOPPED, Unit, UnitStatus
+from sundog.units import FAILED, RUNNING, STOPPED, WAITING, Unit, UnitStatus
+
+
+class StopFailure(NamedTuple):
+    reason: str
+    retry_at: float
 
 
 class PartialGroup(GroupUnits):
-    """The base of the state machine. `checked_group` is the group without the resources that are being added."""
+    """The base of the state machine. `checked_group` is the group without the absent resources."""
 
     def __init__(self, group: Group, wording: Wording) -> None:
         super().__init__(group, wording)
         self.outcomes = MethodOutcomes(self.names)
         self.starts = StartHistory()
+        self.stopped_on_request: Collection[str] = frozenset()  # without their dependents
+        self.off: set[Unit] = set()
+        self.resuming: set[Unit] = set()
+        # These are off and known to be disabled, so their next start method shows that an operator has enabled them.
+        self.left_disabled: set[Unit] = set()
+        self.stop_failures: dict[Unit, StopFailure] = {}  # of units that are off
         self.forget_absent()
         self.unaccepted: set[Unit] = set()  # still disabled, because the request to start them has failed
         self.reported_failures: set[Unit] = set()  # the failed units that the core knows of
         self.is_disable_reported = False  # the core knows that an operator has disabled the group's unit
+        self.questioned: set[Unit] = set()  # these have stopped, and the service manager is being asked why
         self.commanded: set[Unit] = set()  # these stop and start because an operator has told the service manager
 
     def list_units(self, names: Collection[str]) -> tuple[Unit, ...]:
@@ -71,6 +88,55 @@ class PartialGroup(GroupUnits):
             self.commanded.clear()
         return []
 
+    def set_stopped_on_request(self, names: Collection[str]) -> None:
+        """Take the resources that are stopped on request. Also called when the group's definition changes."""
+        self.stopped_on_request = names
+        off = set(self.list_units(find_stop_origins(self.group, names)))
+        self.starts.record_order(unit.resource for unit in off ^ self.off)
+        self.resuming = (self.resuming | self.off).intersection(self.names) - off
+        self.off = off
+        self.left_disabled &= off
+        self.stop_failures = {unit: failure for unit, failure in self.stop_failures.items() if unit in off}
+        self.commanded -= off
+        self.reported_failures -= off
+        self._not_added -= off
+        for unit in off:
+            self.starts.withheld.pop(unit.resource, None)
+        self.set_adding(tuple(unit for unit in self.adding if unit not in off))
+
+    def list_stops_due(self, now: float) -> set[Unit]:
+        """Update `left_disabled` after a poll, and return the units that are off but may be active."""
+        idle = self.off - self.list_held_down()
+        unproven = {*self.outcomes.leftovers(), *self.stop_failures, *self.enabling}
+        for unit in idle:
+            status = self.states[unit]
+            needs = self.list_units(next(item.needs for item in self.group.resources if item.name == unit.resource))
+            # An operator has enabled it, and its start method will pass that on, unless it cannot run.
+            awaits_method = status.state == WAITING and self.off.isdisjoint(needs)
+            if status == UnitStatus(STOPPED) and unit not in unproven:
+                self.left_disabled.add(unit)
+            elif not (status.in_transition or awaits_method):
+                self.left_disabled.discard(unit)
+        if any(now < failure.retry_at for unit, failure in self.stop_failures.items() if unit in idle):
+            idle -= self.stop_failures.keys()
+        return idle - self.left_disabled
+
+    def poll_resuming(self, now: float) -> list[GroupAction]:
+        """Start the units that are no longer off. One that does not start is left to the group's recovery."""
+        idle = self.resuming - self.list_held_down()
+        stopped = tuple(
+            unit for unit in self.names if unit in idle - self.enabling and self.states[unit] == UnitStatus(STOPPED)
+        )
+        if stopped:
+            self.unchanged_since = None
+            return [self.enable(stopped)]
+        ended = {unit for unit in idle if self.states[unit] == UnitStatus(RUNNING)}
+        ended |= idle if self.is_stuck(now, STUCK_S) else idle & self.list_affected(self.failed_units())
+        if ended:
+            self.resuming -= ended
+            self.set_adding(self.adding)
+        return []
+
     def report_disable(self) -> list[GroupAction]:
         """Return the event for the group's disabled unit, unless it has been reported."""
         was_reported = self.is_disable_reported
@@ -78,7 +144,10 @@ class PartialGroup(GroupUnits):
         return [] if was_reported else [OperatorDisabled(self.group.name)]
 
     def forget_absent(self) -> None:
-        """Forget which resources are left out, so that the next start includes the whole group."""
+        """Forget which resources are left out, so that the next start includes all that are not off."""
+        self.resuming.clear()
+        self.left_disabled.clear()
+        self.stop_failures.clear()
         self._not_added: set[Unit] = set()  # added units whose start has failed
         self.starts.withheld.clear()
         self.set_adding(())
@@ -90,17 +159,8 @@ class PartialGroup(GroupUnits):
         group.
         """
         self.adding = adding
-        group = self.group
-        absent = {self.names[unit] for unit in adding}
-        self.checked_group = (
-            group
-            if not absent
-            else replace(
-                group,
-                resources=tuple(one for one in group.resources if one.name not in absent),
-                monitors=tuple(one for one in group.monitors if one.resource not in absent),
-            )
-        )
+        absent = {unit.resource for unit in (*adding, *self.off, *self.resuming)}
+        self.checked_group = without_resources(self.group, absent)
 
     def is_being_added(self, resource: str) -> bool:
         """Return whether the resource was added to the running group and has never started."""
@@ -108,7 +168,7 @@ class PartialGroup(GroupUnits):
 
     def kept_stopped(self) -> set[Unit]:
         """Return the units that a restart of other resources does not start."""
-        return {unit for unit, name in self.names.items() if name in self.starts.withheld} | self._not_added
+        return {unit for unit, name in self.names.items() if name in self.starts.withheld} | self._not_added | self.off
 
     def list_held_down(self) -> set[Unit]:
         """Return the units that an operation has yet to start again."""
@@ -120,13 +180,8 @@ class PartialGroup(GroupUnits):
         The resource `restarted` is awaited even if it is being added.
         """
         absent = {self.names[unit] for unit in self.adding if self.names[unit] != restarted}
-        names = set().union(
-            *(
-                with_dependents(self.group, name)
-                for name in absent.union(self.starts.withheld)
-                if self.has_resource(name)
-            )
-        )
+        absent.update(self.starts.withheld, (unit.resource for unit in self.off | self.resuming))
+        names = find_stop_origins(self.group, absent)
         return {unit for unit in self.all_units if self.names.get(unit) in names or names and unit not in self.names}
 
     def release(self, restarted: Collection[str], retried: Collection[str]) -> None:
@@ -171,6 +226,7 @@ class PartialGroup(GroupUnits):
         return [Disable(units, "")] if units else []
 
     def enable(self, units: tuple[Unit, ...]) -> Enable:
+        units = tuple(unit for unit in units if unit not in self.off)
         self.enabling.update(units)
         self.starts.record_order(
             [

@@ -1,28 +1,38 @@
 """Finds out whether an operator has told the service manager to restart or stop a resource of an online group.
 
 The states do not tell such a stop from a crash, but the service manager records its reason. It is asked once for each
-stop that the coordinator has not ordered. The work is then planned: the resource and its dependents are not checked
-until they have started again, and nothing counts as a failure. A stopped resource is started again, because only a
-suspension releases it from the cluster's control.
+stop that the coordinator has not ordered. The work is then planned, and nothing counts as a failure. A stop becomes a
+request to keep the resource stopped (daemon/_resource_stops.py). After a restart, or a stop that the cluster refuses,
+the resource and its dependents are not checked until they have started again.
+
+The service manager records the same reason for three stops that no operator has requested. Each is ruled out here:
+the coordinator's own, the one after a refused restart, and those of the host's shutdown.
 """
 
 import asyncio
+from collections import Counter
 from concurrent.futures import Executor
-from typing import Callable, Mapping, Optional
+from typing import Callable, Container, Mapping, Optional
 
 from sundog import platforms
 from sundog.daemon.groups._phases import ACTIVE
-from sundog.daemon.groups._snapshots import Step
+from sundog.daemon.groups._snapshots import GroupSnapshot, Step
 from sundog.daemon.groups.state_machine import GroupStateMachine
 from sundog.daemon.tasks import TaskSet
 from sundog.errors import SundogError
 from sundog.messages import msg
-from sundog.platforms.service_manager import RESTART_COMMAND, STOP_COMMAND, ServiceManager, StartRecord
+from sundog.platforms.service_manager import STOP_COMMAND, ServiceManager, StartRecord
 from sundog.units import RUNNING, STOPPED, Unit, UnitStatus
+
+_DISABLED = UnitStatus(STOPPED)
+_STOPPING = UnitStatus(RUNNING, in_transition=True)
 
 
 class ResourceCommands:
-    """`on_command` is called with the name of a group after a command has been recorded in its state machine."""
+    """`on_command` is called with the name of a group after a command has been recorded in its state machine.
+
+    `ordered_stops` has the units that the coordinator has disabled. `take_disable` is as in `Collaborators`.
+    """
 
     def __init__(
         self,
@@ -33,6 +43,8 @@ class ResourceCommands:
         tracks: Callable[[], Mapping[str, GroupStateMachine]],
         on_command: Callable[[str], None],
         log: Callable[..., None],
+        ordered_stops: Container[Unit],
+        take_disable: Callable[[Unit], Optional[SundogError]],
     ) -> None:
         self._loop = loop
         self._pool = pool
@@ -41,35 +53,54 @@ class ResourceCommands:
         self._tracks = tracks
         self._on_command = on_command
         self._log = log
-        self._running: dict[str, set[Unit]] = {}  # by group: the resources that ran without an operation
+        self._ordered_stops = ordered_stops
+        self._take_disable = take_disable
+        self._enabled: dict[str, dict[Unit, UnitStatus]] = {}  # by group: its enabled resources without an operation
+        self._starts: "Counter[Unit]" = Counter()
 
     def follow_step(self, step: Step) -> None:
-        """Examine each resource that has just ceased to run."""
+        """Examine each resource that has just ceased to run, or has been disabled while it was down."""
         snapshot = step.snapshot
         group = snapshot.group.name
-        before = self._running.pop(group, set())
+        before = self._enabled.pop(group, {})
         if not snapshot.is_checked:
             return
-        undisturbed = {unit for unit, name in snapshot.names.items() if snapshot.find_phase(name) == ACTIVE}
-        running = self._running[group] = {one for one in undisturbed if snapshot.states.get(one) == UnitStatus(RUNNING)}
-        stopped = sorted((before - running) & undisturbed)
+        states = {
+            unit: snapshot.states.get(unit, _DISABLED) for unit in snapshot.names if _is_undisturbed(snapshot, unit)
+        }
+        self._enabled[group] = {unit: status for unit, status in states.items() if status not in (_DISABLED, _STOPPING)}
+        stopped = sorted(
+            unit
+            for unit, status in before.items()
+            if states.get(unit, status) != status and (status == UnitStatus(RUNNING) or states[unit] == _DISABLED)
+        )
         if stopped:
-            self._tasks.start_task(self.examine(*stopped))
+            self._tracks()[group].questioned.update(stopped)
+            self._tasks.start_task(self._question(self._tracks()[group], stopped))
+
+    async def _question(self, track: GroupStateMachine, units: list[Unit]) -> None:
+        await self.examine(*units)
+        track.questioned.difference_update(units)
+
+    def record_start(self, unit: Unit) -> None:
+        """Record that a start method has begun. A stop that is being examined is then no longer the last command."""
+        self._starts[unit] += 1
 
     async def examine(self, *units: Unit, is_starting: bool = False) -> None:
         """Record any command for these units of one group. `is_starting` means that a start method is waiting."""
         if not any(map(self._is_expected_to_run, units)):
             return
+        starts = [self._starts[unit] for unit in units]
         try:
             records = await self._loop.run_in_executor(self._pool, self._read_records, units)
         except SundogError:
             return  # the stop then counts as a failure
-        for unit in units:
+        for unit, count in zip(units, starts):
             record = records.get(self._manager.name_of(unit), StartRecord())
             # The reason outlasts the restart, so a unit that is starting may have been dealt with.
-            is_current = is_starting or record.status in (UnitStatus(RUNNING, in_transition=True), UnitStatus(STOPPED))
+            is_current = is_starting or record.status in (_STOPPING, _DISABLED)
             if record.stop_command and is_current and not record.is_refreshing and self._is_expected_to_run(unit):
-                self._record(unit, record.stop_command)
+                self._record(unit, record.stop_command, has_returned=is_starting or self._starts[unit] != count)
 
     def _read_records(self, units: tuple[Unit, ...]) -> Mapping[str, StartRecord]:
         records = self._manager.read_starts([self._manager.name_of(unit) for unit in units])
@@ -80,21 +111,33 @@ class ResourceCommands:
         track: Optional[GroupStateMachine] = self._tracks().get(unit.group)
         if track is None or unit not in track.names or track.states.get(track.group.unit) == UnitStatus(STOPPED):
             return False
-        snapshot = track.take_snapshot()
-        name = unit.resource
-        is_absent = name in snapshot.adding or name in snapshot.withheld or name in snapshot.suspended
-        return snapshot.find_phase(name) == ACTIVE and not is_absent
+        return _is_undisturbed(track.take_snapshot(), unit)
 
-    def _record(self, unit: Unit, command: str) -> None:
-        template = (
-            msg("requested with {program}: restart resource {group}.{resource}")
-            if command == RESTART_COMMAND
-            else msg(
-                "requested with {program}: stop resource {group}.{resource}; it is started again, because it is not "
-                "suspended"
+    def _record(self, unit: Unit, command: str, has_returned: bool) -> None:
+        track = self._tracks()[unit.group]
+        names = {"program": platforms.current().commands.program(), "group": unit.group, "resource": unit.resource}
+        text = msg("requested with {program}: restart resource {group}.{resource}", **names)
+        if command == STOP_COMMAND and not has_returned:
+            if unit in self._ordered_stops:
+                return
+            refusal = self._take_disable(unit)
+            if refusal is None:
+                track.left_disabled.add(unit)
+                self._on_command(unit.group)
+                return
+            text = msg(
+                "requested with {program}: stop resource {group}.{resource}; it is started again: {reason}",
+                reason=refusal.what,
+                **names,
             )
-        )
-        text = template.format(program=platforms.current().commands.program(), group=unit.group, resource=unit.resource)
-        self._log("ASKED", "notice", text, group=unit.group)
-        self._tracks()[unit.group].record_command(unit)
-        self._on_command(unit.group)
+        if unit.resource not in track.starts.suspended:
+            self._log("ASKED", "notice", text, group=unit.group)
+            track.record_command(unit)
+            self._on_command(unit.group)
+
+
+def _is_undisturbed(snapshot: GroupSnapshot, unit: Unit) -> bool:
+    """Return whether the coordinator neither keeps the resource stopped nor has an operation for it."""
+    name = unit.resource
+    is_absent = name in snapshot.adding or name in snapshot.off or name in snapshot.withheld
+    return snapshot.find_phase(name) == ACTIVE and not is_absent

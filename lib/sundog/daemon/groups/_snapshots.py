@@ -13,7 +13,7 @@ class GroupSnapshot(NamedTuple):
     """One group at one moment. Resources are identified by name."""
 
     group: Group
-    checked_group: Group  # without the resources that are being added
+    checked_group: Group  # without the absent resources
     names: Mapping[Unit, str]
     phase: str
     states: UnitStates
@@ -34,6 +34,15 @@ class GroupSnapshot(NamedTuple):
     awaited_services: Sequence[HostServiceProblem]  # these delay the start in progress
     started: AbstractSet[str]  # another start of these would be the service manager's own restart
     timeout_multiplier: float
+    off: AbstractSet[str]  # stopped on request, or dependent on such a resource
+    resuming: AbstractSet[str]  # no longer off, and yet to start
+    left_disabled: frozenset[Unit]  # off, and started only if an operator enables them
+    stop_failures: Mapping[str, str]  # why a resource that is off has not stopped
+
+    @property
+    def absent(self) -> AbstractSet[str]:
+        """The resources that are not checked, and without which the group serves."""
+        return self.adding | self.off | self.resuming
 
     @property
     def is_stopping(self) -> bool:

@@ -63,7 +63,11 @@ class StartStep:
         self.direct_stop = None
         self.has_requested = True
         self._is_request_seen = group_unit not in scope
-        left_out = units.kept_stopped() | units.list_held_down() | ({group_unit, *units.failed_units()} - scope)
+        left_out = (
+            units.kept_stopped()
+            | units.list_held_down()
+            | ({group_unit, *units.failed_units(), *units.questioned} - scope)
+        )
         return [units.enable(tuple(unit for unit in units.all_units if unit not in left_out))]
 
     def list_failed(self) -> list[Unit]:
@@ -87,7 +91,8 @@ class StartStep:
         if not self.has_requested:
             return [] if self._is_deferred else self._poll_clearing(now)
         units = self._units
-        if not self.list_pending():
+        is_unconfirmed = units.off.issuperset(units.names) and units.group.unit in units.enabling
+        if not self.list_pending() and not is_unconfirmed:
             return StartResult(True)
         group_status = units.states[units.group.unit]
         if group_status == UnitStatus(STOPPED) and self._is_request_seen:

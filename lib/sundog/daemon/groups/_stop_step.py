@@ -25,10 +25,11 @@ class StopStep:
         units.begin_order(scope, outcomes.leftovers())
         self.ladder = StopLadder(units, epoch, scope, must_finish, leaving, outcomes.unreached)
         self.layers = LayeredStop(units, outcomes, scope, self.ladder)
+        off = units.off | units.resuming  # an operator may have started these by hand
         for unit in units.names:
             # A failed start may be unreported: starts are retried, and this daemon may have been restarted since.
             status = units.states.get(unit, UnitStatus(STOPPED))
-            if unit in scope and status.state != RUNNING and unit not in outcomes.refusals:
+            if unit in scope and status.state != RUNNING and (unit not in outcomes.refusals or unit in off):
                 outcomes.leftover_codes.setdefault(unit, infer_leftover_reason(status))
 
     def poll(self, now: float) -> StopProgress:

@@ -1,6 +1,6 @@
 """Decides from the states of its units what a group is when the coordinator starts. Pure."""
 
-from typing import NamedTuple, Optional
+from typing import Collection, NamedTuple, Optional
 
 from sundog.daemon.groups.external_stops import active_dependents
 from sundog.daemon.groups.restart_tracking import HAS_STOPPED, StartHistory
@@ -17,18 +17,20 @@ class Adoption(NamedTuple):
     are_resources_stopped: bool = False
 
 
-def adopt_units(units: GroupUnits, starts: StartHistory, assigned: Optional[str]) -> Adoption:
+def adopt_units(
+    units: GroupUnits, starts: StartHistory, assigned: Optional[str], off: Collection[Unit] = ()
+) -> Adoption:
     """Record in `starts` which resources have started and which stay stopped, and return the group's state.
 
     `assigned` is the state that the cluster has recorded for the group on this node. It is used if all resources are
-    stopped.
+    stopped. The group is online without the units in `off`.
     """
     resources = [units.states[unit] for unit in units.names]
     running = {unit for unit, status in units.states.items() if status.state == RUNNING}
     running -= _find_interrupted_stops(units, starts)
     starts.record_success(name for unit, name in units.names.items() if unit in running)
     is_complete = running.issuperset(units.states)
-    if is_complete or assigned != "stop-failed" and _adopt_suspended(units, starts):
+    if is_complete or assigned != "stop-failed" and _adopt_suspended(units, starts, off):
         return Adoption("online", is_online=True)
     if not any(status.is_requested or status.in_transition for status in resources):
         return Adoption(assigned, are_resources_stopped=True)
@@ -53,14 +55,21 @@ def _find_interrupted_stops(units: GroupUnits, starts: StartHistory) -> set[Unit
     }
 
 
-def _adopt_suspended(units: GroupUnits, starts: StartHistory) -> bool:
-    """Return whether only suspended resources and their dependents are down.
+def _adopt_suspended(units: GroupUnits, starts: StartHistory, off: Collection[Unit]) -> bool:
+    """Return whether only suspended resources, their dependents and the units in `off` are down.
 
     They stay stopped, and the group is online.
     """
-    down = {name: units.states[unit] for unit, name in units.names.items() if units.states[unit].state != RUNNING}
+    states = {name: units.states[unit] for unit, name in units.names.items() if unit not in off}
+    down = {name: status for name, status in states.items() if status.state != RUNNING}
     excused = set().union(*(with_dependents(units.group, name) for name in down if name in starts.suspended))
-    if not down or not excused.issuperset(down) or units.states[units.group.unit].state not in (RUNNING, WAITING):
+    if (
+        not (down or off)
+        or not excused.issuperset(down)
+        or units.states[units.group.unit].state not in (RUNNING, WAITING)
+    ):
+        return False
+    if not down and _find_interrupted_stops(units, starts).difference(off):
         return False
     starts.record_success(down)
     for name, status in down.items():

@@ -141,7 +141,15 @@ class GroupRunner:
         )
         self.direct_stopper = ForcedStopper(loop, sweep, host, log, collaborators.without_released)
         self.resource_commands = ResourceCommands(
-            loop, pool, self.manager, self._tasks, lambda: self.tracks, self._follow_resource_command, log
+            loop,
+            pool,
+            self.manager,
+            self._tasks,
+            lambda: self.tracks,
+            self._follow_resource_command,
+            log,
+            self.requests.stopped,
+            lambda unit: self.collaborators.take_disable(unit),
         )
         self.snapshots.listeners.append(self.resource_commands.follow_step)
         self._last_commands: dict[str, Event] = {}  # by group: an operator's last command for its unit
@@ -164,6 +172,7 @@ class GroupRunner:
         `assigned` is as in `Node.assigned`.
         """
         states = await self.loop.run_in_executor(self.pool, self.manager.states)
+        self.follow_stop_records()
         adopted = {name: self._adopt(track, states, assigned.get(name)) for name, track in self.tracks.items()}
         self.snapshots.refresh(*self.tracks)
         self.poller.begin()
@@ -233,7 +242,7 @@ class GroupRunner:
         self.variables.record_restart(track.group.name, cause)
         self.stop_first_layer(track, track.restart(epoch, resource, others))
 
-    def stop_suspended(self, group: str, epoch: int, resource: str) -> None:
+    def stop_suspended(self, group: str, epoch: int, resource: str) -> None:  # only for old programs
         """Stop a suspended resource with its suspended dependents. This is a restart that leaves them stopped."""
         track = self.tracks[group]
         for name in sorted(with_dependents(track.group, resource)):
@@ -311,6 +320,7 @@ class GroupRunner:
         """Record that a start method has been granted its permit."""
         if group in self.tracks:
             self.tracks[group].record_permit(resource)
+            self.requests.stopped.difference_update(self.tracks[group].list_units([resource]))
             self.snapshots.publish(group, MethodReport(resource, "start"))
 
     def command_variables(self, group: str, name: str, method: str) -> dict[str, str]:
@@ -323,9 +333,13 @@ class GroupRunner:
         if method == "stop":
             unordered = {ACTIVE: SMF_RESTART, ACTIVATING: codes.FAILED, IDLE: UNKNOWN}
             cause = unordered.get(phase, self.variables.stop_cause(group))
+            if resource.unit(group) in track.off and phase != DEACTIVATING:
+                cause = codes.OFFLINE_REQUESTED
             return self.variables.for_stop(track.group, resource, cause)
         local_causes = {ACTIVATING: "", RETURNING: self.variables.return_cause(group)}
         cause = RECONFIGURED if track.is_being_added(name) else local_causes.get(phase, SMF_RESTART)
+        if resource.unit(group) in track.resuming:
+            cause = codes.ONLINE_REQUESTED
         return self.variables.for_start(track.group, resource, cause)
 
     async def stop_variables(self, group: str, name: str) -> dict[str, str]:
@@ -399,7 +413,9 @@ class GroupRunner:
 
     def _is_group_unit_changing(self, track: GroupStateMachine, unit: Unit, method: str) -> bool:
         """Return whether the group's unit may change its state after this method, without an outcome that says so."""
-        if self.manager.has_group_methods:
+        if track.resuming and method == "start":
+            return True
+        if self.manager.has_group_methods and not track.off:  # otherwise the group's unit does not run
             return method == "stop" and unit == track.group.unit and track.phase == ACTIVE
         # A stop that the coordinator has not ordered may be the first sign that the host shuts down.
         return track.is_starting if method == "start" else track.phase == ACTIVE
@@ -429,6 +445,7 @@ class GroupRunner:
         for name, group in cluster.groups.items():
             same = name in old and (old[name].phase != IDLE or old[name].group.resources == group.resources)
             self.tracks[name] = old[name] if same else GroupStateMachine(group, self._wording)
+            self.tracks[name].stopped_on_request = self.collaborators.list_stopped(name)
         self.snapshots.refresh(*old, *self.tracks)
         for name, track in self.tracks.items():
             self.carry_out(track, track.reconfigure(cluster.groups[name]))
@@ -490,6 +507,17 @@ class GroupRunner:
         self.tracks[group].starts.suspended = resources
         self.snapshots.refresh(group)
 
+    def follow_stop_records(self) -> None:
+        """Apply a change of the resources that are stopped on request. The next poll stops or starts them."""
+        for name, track in list(self.tracks.items()):
+            stopped = self.collaborators.list_stopped(name)
+            if set(stopped) != set(track.stopped_on_request):
+                track.set_stopped_on_request(stopped)
+                self.snapshots.refresh(name)
+                self.loop.call_soon(self.snapshots.publish, name)  # the core may be in the middle of a step
+                if track.phase != IDLE:
+                    self.poller.begin_fast_polls()
+
     def set_timeout_multipliers(self, factors: Mapping[str, float]) -> None:
         for name, track in self.tracks.items():
             track.timeout_multiplier = factors.get(name, 1.0)
@@ -549,6 +577,7 @@ class GroupRunner:
         """Give the state machine the facts that the states of the units do not show."""
         name = track.group.name
         track.is_wanted = self.collaborators.is_wanted(name)
+        track.has_newest_ledger = self.collaborators.has_newest_ledger()
         if track.has_stop_step:
             track.unproven = self.host.list_unproven(self.collaborators.without_released(track.group))
             track.is_stop_requested = not track.is_wanted or self.variables.stop_cause(name) in _REQUESTED_STOPS
@@ -639,6 +668,16 @@ class GroupRunner:
             return not is_outdated and not self._examined_commands
 
         await wait_until_async(is_passed_on, host_speed.scale(_COMMANDS_S), _COMMANDS_POLL_S)
+
+    async def examine_commands(self) -> None:
+        """Wait until each command that the service manager has carried out for a resource has been examined."""
+        is_polled = asyncio.Event()
+        if self.manager.recall_states() != self.polled_states and self.poller.poll_if_older(
+            self.loop.time(), is_polled.set
+        ):
+            await is_polled.wait()
+        while any(track.questioned for track in self.tracks.values()):
+            await asyncio.sleep(_COMMANDS_POLL_S)
 
     def _follow_resource_command(self, group: str) -> None:
         if self.tracks[group].phase == ACTIVE:

@@ -53,7 +53,7 @@ class RequestedRestarts:
         else:
             ended.set_result(event.reason or ("" if event.ok else msg("the resource did not start")))
             snapshot = self._execution.snapshots.latest.get(event.group)
-            if not event.ok and not (snapshot is not None and resource in snapshot.adding):
+            if not event.ok and not (snapshot is not None and resource in snapshot.absent):
                 # The core knows nothing of this restart, and has to recover the group.
                 self._submit(events.GroupFailed(event.group, resource, ended.result()))
         del self._running[event.group]

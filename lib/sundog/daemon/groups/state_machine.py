@@ -14,7 +14,7 @@ from typing import Collection, Mapping, Optional
 from sundog.config.model import Group
 from sundog.core.messages import events
 from sundog.daemon.groups._group_commands import GroupCommands
-from sundog.daemon.groups._operations import Change, Operation, Progress, Restart, Start, Stop
+from sundog.daemon.groups._operations import Change, Operation, Progress, Restart, Start, Stop, SwitchOff
 from sundog.daemon.groups._partial_group import PartialGroup
 from sundog.daemon.groups._phases import ACTIVATING as ACTIVATING
 from sundog.daemon.groups._phases import ACTIVE as ACTIVE
@@ -59,6 +59,7 @@ class GroupStateMachine(PartialGroup):
         self._commands = GroupCommands(self)
         self._enabled_again_at = float("-inf")  # by an operator who had disabled the group's unit
         self.is_wanted = False  # the ledger wants the group online
+        self.has_newest_ledger = True  # otherwise a resource may no longer be stopped on request
         self.may_start_at_boot = False  # an operator has started the group's unit, perhaps permanently
         self.is_stopped_by_host = False  # the host's shutdown stops the units, with or without an order
         self._rest(IDLE)
@@ -192,7 +193,8 @@ class GroupStateMachine(PartialGroup):
 
     def take_snapshot(self) -> GroupSnapshot:
         starts = self.starts
-        failed = [unit for unit in self.failed_units() if unit.resource]
+        off = {unit.resource for unit in self.off}
+        failed = [unit for unit in self.failed_units() if unit.resource and unit not in self.off]
         errors = self.outcomes.start_failures() if failed else {}
         return GroupSnapshot(
             group=self.group,
@@ -218,8 +220,12 @@ class GroupStateMachine(PartialGroup):
             last_stop_epoch=self._last_stop_epoch,
             awaited_phase=self.awaited_phase,
             awaited_services=self.list_awaited_services(),
-            started=set(filter(starts.is_automatic_restart, self.names.values())),
+            started=set(filter(starts.is_automatic_restart, self.names.values())) - off,
             timeout_multiplier=self.timeout_multiplier,
+            off=off,
+            resuming={unit.resource for unit in self.resuming},
+            left_disabled=frozenset(self.left_disabled),
+            stop_failures={unit.resource: failure.reason for unit, failure in self.stop_failures.items()},
         )
 
     def _describe_error(self, unit: Unit, errors: Mapping[Unit, str]) -> str:
@@ -259,7 +265,7 @@ class GroupStateMachine(PartialGroup):
             self.outcomes.leftover_codes = {
                 unit: METHOD_FAILED for unit in self.names if self.states[unit].state != RUNNING
             }
-        adoption = adopt_units(self, self.starts, assigned)
+        adoption = adopt_units(self, self.starts, assigned, self.off)
         if adoption.is_online:
             self._rest(ACTIVE)
         else:
@@ -332,17 +338,19 @@ class GroupStateMachine(PartialGroup):
         old_units = self.all_units
         self.set_group(group)
         self.never_started = {unit for unit in self.names if unit not in before or unit in self.never_started}
+        self.adding = tuple(unit for unit in self.adding if unit in self.names)
+        self.set_stopped_on_request(self.stopped_on_request)
         if self._operation is not None and self.phase == PAUSED:
             untouched = set(old_units).difference(self._operation.scope)
             self._operation.scope = tuple(unit for unit in self.all_units if unit not in untouched)
             self.reported_failures.clear()  # the core begins the group's recovery afresh
             self.states = self.own_states(self.states)
-            self.set_adding(tuple(unit for unit in self.adding if unit in self.names))
             return self.resume()
         if self._change is not None:
             self._change.will_pause = False
         added = tuple(unit for unit in self.names if unit not in before)
         self.states.update(dict.fromkeys(added, UnitStatus(STOPPED)))
+        added = tuple(unit for unit in added if unit not in self.off)
         is_online = self.phase in (ACTIVE, RESTARTING, RETURNING)
         self.set_adding((*self.adding, *added) if is_online else self.adding)
         is_requested = self.phase == ACTIVE or (self._start_step is not None and self._start_step.has_requested)
@@ -480,8 +488,20 @@ class GroupStateMachine(PartialGroup):
         if self._operation is not None:
             return [*actions, *self.report_failed_unit(), *self._pass_on(self._operation.poll(now))]
         if self.phase == ACTIVE:
-            return actions + self.poll_adding() + self.poll_withheld() + self._poll_active()
+            return actions + self._poll_off(now) + self.poll_adding() + self.poll_withheld() + self._poll_active()
         return actions
+
+    def _poll_off(self, now: float) -> list[GroupAction]:
+        """Stop the resources that are off on request, and start those that no longer are."""
+        if not (self.off or self.resuming) or not self.has_newest_ledger or self.is_stopped_by_host:
+            return []
+        actions = self.poll_resuming(now) if self.states[self.group.unit].is_requested else []
+        due = self.list_stops_due(now)
+        if not due or not self.list_affected(due).isdisjoint(self.list_held_down()):
+            return actions
+        operation = SwitchOff(self, self.epoch, due)
+        self._detached.append(operation)
+        return actions + self._follow(operation.poll_detached(now, ()))
 
     def _poll_commands(self, now: float) -> list[GroupAction]:
         """Return the actions that follow from an operator's commands to the service manager."""

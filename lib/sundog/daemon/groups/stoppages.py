@@ -36,6 +36,10 @@ def describe_crash(resource: str) -> Cause:
     return describe_failure(resource, detail)
 
 
+def _describe_failed_stop(resource: str, reason: str) -> Cause:
+    return describe_failure(resource, msg("its requested stop has failed: {reason}", reason=reason))
+
+
 class StoppageFinder:
     """Follows the units of one group during one epoch."""
 
@@ -61,16 +65,17 @@ class StoppageFinder:
         track = track if isinstance(track, GroupSnapshot) else track.take_snapshot()
         self.has_run = self.has_run or track.phase == ACTIVE
         stopped = self._find_stopped(now, track)
+        found = [Stoppage(_describe_failed_stop(name, reason)) for name, reason in track.stop_failures.items()]
         if track.phase == ACTIVE and not stopped:
-            return []
+            return found
         if track.phase != ACTIVE or any(one.critical and one.name in stopped for one in track.group.resources):
             self._incomplete_at = now
         has_begun = has_begun or bool(stopped - suspended)
-        found = []
+        absent = track.absent
         for unit, name in track.names.items():
             if track.phase == DEACTIVATING and has_begun:
                 found.append(Stoppage(Cause(codes.RESOURCES_CHANGING, resource=name)))
-            elif name not in track.adding and name not in track.removed:
+            elif name not in absent and name not in track.removed:
                 is_restarted = track.phase != DEACTIVATING and unit in track.disabled
                 reason = "" if name in track.late_starts and restart_reason == SMF_RESTART else restart_reason
                 cause = _explain_restart(name, reason, has_begun) if is_restarted else None
@@ -79,19 +84,24 @@ class StoppageFinder:
         return found if track.phase == ACTIVE else [*found, Stoppage(Cause(codes.RESOURCES_CHANGING))]
 
     def _find_stopped(self, now: float, track: GroupSnapshot) -> set[str]:
+        absent = track.absent
         polled = {
             track.names[unit]
             for unit, status in track.states.items()
             if (status.in_transition or status.state in (STOPPED, WAITING, FAILED))
             and unit in track.names
-            and unit.resource not in track.adding
+            and unit.resource not in absent
             and not (
                 track.find_phase(unit.resource) == ACTIVE and self._is_from_before_start(now, track.names[unit], status)
             )
         }
-        self.stopped_at = {name: at for name, at in self.stopped_at.items() if name in polled or _is_recent(now, at)}
+        self.stopped_at = {
+            name: at
+            for name, at in self.stopped_at.items()
+            if name in polled or (_is_recent(now, at) and name not in absent)
+        }
         services = track.services_in_transition - track.refreshing_services
-        return polled.union(self.stopped_at, track.withheld, services)
+        return polled.union(self.stopped_at, track.withheld, services - absent)
 
     def _is_from_before_start(self, now: float, resource: str, status: UnitStatus) -> bool:
         is_starting = status.in_transition or status.state is WAITING

@@ -36,13 +36,16 @@ class RequestQueue:
         self._ended_at: dict[str, float] = {}
         self._locks: dict[str, asyncio.Lock] = {}
         self._stop_requested_at: dict[str, float] = {}  # requests that are not known to have taken effect
+        self.stopped: set[Unit] = set()  # the last request for these was a stop
         #: Called when a request to stop has taken effect, with the group and the seconds since the request.
         self.on_stop_accepted: Callable[[str, float], None] = lambda group, ago_s: None
 
     def start(self, group: str, units: tuple[Unit, ...]) -> None:
+        self.stopped.difference_update(units)
         self._queue(group, lambda: self._manager.start(units), is_start=True)
 
     def stop(self, group: str, units: tuple[Unit, ...], is_permanent: bool = False) -> None:
+        self.stopped.update(units)
         self._stop_requested_at[group] = self._loop.time()
         self._queue(group, lambda: self._manager.stop(units, is_permanent), is_start=False)
 

@@ -220,7 +220,7 @@ class LocalReportBuilder:
                 continue
             group = groups[name]
             states = daemon.execution.states(name)
-            not_online = {resource: state for resource, state in states.items() if state != "online"}
+            not_online = {item: state for item, state in states.items() if state != "online" or item in snapshot.off}
             if not_online:
                 resources[name] = not_online
             if is_checked and snapshot.phase == ACTIVE:

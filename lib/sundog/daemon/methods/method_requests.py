@@ -3,6 +3,7 @@
 import dataclasses
 from typing import Protocol
 
+from sundog.daemon._resource_stops import ResourceStops
 from sundog.daemon.coordinator_interface import ControlSocket, Coordinator
 from sundog.daemon.groups.durations import MethodDurations
 from sundog.daemon.groups.execution import GroupRunner
@@ -25,29 +26,34 @@ class MethodRequestContext(Coordinator, Protocol):
     execution: GroupRunner
     health_tracker: HealthTracker
     permits: Permits
+    resource_stops: ResourceStops
     strays: StrayScanner
     survey: StraySurvey
 
 
 async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) -> Answer:
     """Return the permit to start a resource, or a refusal if its restart is withheld. Raises SundogError."""
+    snapshot = daemon.execution.snapshots.latest.get(group)
+    units = [unit for unit, name in snapshot.names.items() if name == resource] if snapshot else []
+    for unit in units:
+        daemon.execution.resource_commands.record_start(unit)
+        await daemon.resource_stops.take_enable(unit)
     withheld = await daemon.permits.restart_gate.refusal(group, resource)
     if withheld:
         daemon.strays.probes.notice_suspended_ends()
-        return {
-            "ok": False,
-            "code": "withheld",
-            "withheld": True,
-            "error": msg("{resource} is not restarted: {withheld}", resource=resource, withheld=withheld),
-            "remedy": msg("see 'sundog status {group}'", group=group),
-        }
+        return _withhold(group, msg("{resource} is not restarted: {withheld}", resource=resource, withheld=withheld))
     snapshot = daemon.execution.snapshots.latest.get(group)
     if snapshot is not None and resource in snapshot.started:
-        unit = next(unit for unit, name in snapshot.names.items() if name == resource)
-        await daemon.execution.resource_commands.examine(unit, is_starting=True)
-    await daemon.survey.check_before_start(group, resource)
-    await daemon.confirmer.before_start(group, resource)
-    permit = await daemon.permits.permit(group, resource)
+        await daemon.execution.resource_commands.examine(*units, is_starting=True)
+    try:
+        await daemon.survey.check_before_start(group, resource)
+        await daemon.confirmer.before_start(group, resource)
+        permit = await daemon.permits.permit(group, resource)
+    except NotPermitted as refusal:
+        snapshot = daemon.execution.snapshots.latest.get(group)
+        if snapshot is None or resource not in snapshot.off:
+            raise
+        return _withhold(group, refusal.what)
     _refuse_during_stop(daemon, group, resource)
     daemon.execution.record_permit(group, resource)
     daemon.durations.record_begin(group, resource)
@@ -67,6 +73,12 @@ async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) 
         **({"identify": True} if starting is not None and not starting.watch.on else {}),
         **({"shared_replicas": shared} if shared else {}),
     }
+
+
+def _withhold(group: str, error: str) -> Answer:
+    """Return the refusal that disables the unit, and is no failed start."""
+    remedy = msg("see 'sundog status {group}'", group=group)
+    return {"ok": False, "code": "withheld", "withheld": True, "error": error, "remedy": remedy}
 
 
 def _refuse_during_stop(daemon: MethodRequestContext, group: str, name: str) -> None:

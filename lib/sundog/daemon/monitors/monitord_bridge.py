@@ -13,6 +13,7 @@ from sundog.config.model import Cluster, Group, Monitor
 from sundog.core.cause.codes import RESOURCE_FAILED, Cause
 from sundog.core.group.service_verdict import CheckEvidence
 from sundog.core.ledger import maintenance
+from sundog.core.ledger._resource_stops import without_resources
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.messages.check_result import BAD, GOOD, UNKNOWN, CheckResult, failed_check
 from sundog.core.messages.events import (
@@ -57,6 +58,7 @@ _RECONSIDER_S = 1.0
 _FIRST_LIST_S = 0.5
 #: A failed health check waits at most this long for svcs to show whether a method is running.
 SVCS_GRACE_S = 2.0
+_STOPPED_ROW = {"state": OFF, "said": msg("it is stopped on request"), "for_s": 0.0}
 
 
 class ReportedFailure(NamedTuple):
@@ -349,6 +351,8 @@ class HealthTracker:
         group = online.group
         snapshot = self._groups[online.group.name]
         self._results.forget_removed(group)
+        for name in snapshot.off | snapshot.resuming:
+            self._failures.pop((group.name, name), None)
         counted = check_names(group) - {name for one in group.monitors for name in one.members}
         # A resource that SMF has given up on is unhealthy without a check, and the core keeps one failure for both
         # causes.
@@ -686,6 +690,7 @@ class HealthTracker:
         }
         snapshot = self._groups.get(group.name)
         if snapshot is not None:
+            rows.update(dict.fromkeys(sorted(snapshot.off & rows.keys()), _STOPPED_ROW))
             # No check runs for such a resource, and no recovery reports it.
             for name in snapshot.adding & snapshot.failures.keys():
                 reason = msg("the new resource has not started: {error}", error=snapshot.failures[name])
@@ -696,7 +701,7 @@ class HealthTracker:
         """Return the status rows by monitor. `acts` is present, and false, if a bad result causes no recovery."""
         acting = {one.name for one in actionable_monitors(group.monitors, self._maintenance, group.name)}
         offline_row = {"state": OFF, "said": msg("{group} is not online here", group=group.name), "for_s": 0.0}
-        return {
+        rows = {
             one.name: {
                 "type": one.type,
                 "resource": one.resource,
@@ -705,6 +710,11 @@ class HealthTracker:
             }
             for one in group.monitors
         }
+        if group.name in self._online:
+            running = without_resources(group, self._groups[group.name].off).monitors
+            for name in rows.keys() - {monitor.name for monitor in running}:
+                rows[name].update(_STOPPED_ROW)
+        return rows
 
     def _row(self, group: Group, name: str) -> Plain:
         online = self._online[group.name]

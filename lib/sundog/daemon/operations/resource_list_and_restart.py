@@ -1,18 +1,16 @@
-"""Operations on single resources: list their states as their owners see them, and restart, stop or start one for an
-operator.
-"""
+"""Operations on single resources: list their states as their owners see them, and restart one for an operator."""
 
 import asyncio
 from dataclasses import replace
 from typing import Any, Mapping, Optional
 
-from sundog import polling
 from sundog.config.fields import quoted
 from sundog.config.model import Group
 from sundog.control.client import Refused
 from sundog.control.operation_table import MAX_RESTART_WAIT_S, BadRequest
 from sundog.core.cause import codes, legacy
 from sundog.core.cause.state_words import describe_group_state
+from sundog.core.group import permits
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.messages.check_result import GOOD
@@ -22,16 +20,14 @@ from sundog.daemon.groups._restart_check import find_restart_objection
 from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.operations import Answer, ClientCall
-from sundog.daemon.request_labels import describe_request
 from sundog.daemon.status.cluster_status import UnknownGroup
+from sundog.daemon.status.maintenance import list_stopped_resources
 from sundog.daemon.status.resource_settings import group_at_owner, public_settings
 from sundog.errors import NotPermitted
 from sundog.messages import join, msg
-from sundog.system import host_speed
 
 #: The time that the owner's reply may take in addition to the requested wait.
-_FORWARDING_MARGIN_S = 25.0
-_POLL_S = 0.05
+FORWARDING_MARGIN_S = 25.0
 _STOPPED_STATES = ("disabled", "offline", "maintenance")
 
 
@@ -69,6 +65,7 @@ def _resource_rows(daemon: Daemon, group: Group, owner: Optional[str], group_sta
     rows = []
     group_is_suspended = maintenance.find_suspension(entries, group.name) is not None
     suspended = maintenance.suspended_parts(entries, group.name)
+    stopped = list_stopped_resources(daemon.node.ledger, group)
     for resource in group.resources:
         check = group_status.get("watch", {}).get(resource.name, {}) if owner else {}
         state = group_status.get("resources", {}).get(resource.name, "unknown")
@@ -86,6 +83,7 @@ def _resource_rows(daemon: Daemon, group: Group, owner: Optional[str], group_sta
                 "health": check.get("state"),
                 "said": check.get("said", ""),
                 "suspended": group_is_suspended or resource.name in suspended,
+                **({"stopped": stopped[resource.name]} if resource.name in stopped else {}),
             }
         )
     return rows
@@ -103,7 +101,7 @@ async def restart_resource(call: ClientCall, group: str, resource: str, wait_s: 
             {"op": "resource-restart", "group": group, "resource": resource, "wait_s": wait_s, "here": True, "by": by},
         )
     _require_idle_here(daemon, group, resource)
-    affected = _affected_part(_require_group(daemon, group), resource)
+    affected = _affected_part(daemon.node.ledger.groups[group].without_stopped(_require_group(daemon, group)), resource)
     _refuse_pool_in_use(daemon, affected)
     await daemon.survey.refuse_copies(_require_group(daemon, group), [member.name for member in affected.resources])
     if objection := await find_restart_objection(daemon, daemon.execution.host, affected):
@@ -134,71 +132,6 @@ def _refuse_pool_in_use(daemon: Daemon, affected: Group) -> None:
             msg("group {user_group} runs on the pool of group {affected}", user_group=users[0], affected=affected.name),
             f"sundog group offline {users[0]}",
         )
-
-
-async def switch_resource(
-    call: ClientCall, request: str, group: str, resource: str, wait_s: int, here: bool, by: str
-) -> Answer:
-    """Stop or start a suspended resource. The suspension keeps the cluster from recovering it while it is stopped."""
-    daemon = call.daemon
-    if not 0 <= wait_s <= MAX_RESTART_WAIT_S:
-        raise BadRequest(msg("wait_s must be from 0 to {max_restart_wait_s}", max_restart_wait_s=MAX_RESTART_WAIT_S))
-    owner = _owner_of_online_group(daemon, group, resource)
-    if owner != daemon.name and not here:
-        return await daemon.peers.ask(
-            owner, {**call.params, "op": call.name, "here": True}, wait_s + _FORWARDING_MARGIN_S
-        )
-    is_stop = request == "stop"
-    if is_stop:
-        await _await_suspension(daemon, _affected_part(_require_group(daemon, group), resource))
-    _require_settled_here(daemon, group, _owner_of_online_group(daemon, group, resource), resource)
-    snapshot = daemon.execution.snapshots.latest[group]
-    affected = _affected_part(snapshot.group, resource)
-    if is_stop:
-        _refuse_pool_in_use(daemon, affected)
-    members = [one for one in affected.resources if is_stop or one.name == resource]
-    states = daemon.execution.states(group)
-    for member in members:
-        if member.name not in snapshot.suspended and states.get(member.name) != "disabled":
-            raise NotPermitted(
-                msg("{group}.{member} is not suspended", group=group, member=member.name),
-                msg("first run 'sundog resource suspend {group}.{member}'", group=group, member=member.name),
-            )
-    stopped = [] if is_stop else [name for name in members[0].needs if states.get(name) != "online"]
-    if stopped:
-        raise NotPermitted(
-            msg(
-                "{group}.{resource} needs {stopped}, which is not online",
-                group=group,
-                resource=resource,
-                stopped=stopped[0],
-            ),
-            msg("start {stopped} first", stopped=stopped[0]),
-        )
-    call.log_request(
-        by,
-        msg("{request} resource {group}.{resource}", request=describe_request(request), group=group, resource=resource),
-        group,
-    )
-    ended = daemon.requested_restarts.begin_switch(group, daemon.node.ledger.groups[group].epoch, resource, is_stop)
-
-    def end_failure(done: "asyncio.Future[str]") -> None:
-        # Otherwise the end of the suspension would start a recovery before the first health check.
-        if not is_stop and not done.result():
-            daemon.health_tracker.record_started_again(group, resource)
-
-    ended.add_done_callback(end_failure)
-    return await _await_result(daemon, ended, replace(affected, resources=tuple(members)), wait_s)
-
-
-async def _await_suspension(daemon: Daemon, part: Group) -> None:
-    """Give this node's ledger the time to learn of suspensions that were just requested on another node."""
-    names = {member.name for member in part.resources}
-    await polling.wait_until_async(
-        lambda: names.issubset(maintenance.suspended_parts(daemon.node.ledger.maintenance, part.name)),
-        daemon.cluster.timing.timeout_s,
-        host_speed.scale(_POLL_S),
-    )
 
 
 async def _await_result(daemon: Daemon, ended: "asyncio.Future[str]", affected: Group, wait_s: int) -> Answer:
@@ -233,15 +166,21 @@ def _affected_part(group: Group, resource: str) -> Group:
     return replace(group, resources=tuple(member for member in group.resources if member.name in names))
 
 
-def _owner_of_online_group(daemon: Daemon, group: str, resource: str) -> str:
-    """Return the node that runs the resource. Raises SundogError unless its group is online."""
+def require_resource(daemon: Daemon, group: str, resource: str) -> Group:
+    """Return the group. Raises SundogError unless it has the resource."""
     configured = _require_group(daemon, group)
-    ledger = daemon.node.ledger
     if all(member.name != resource for member in configured.resources):
         raise BadRequest(
             msg("group {group} has no resource {resource}", group=group, resource=quoted(resource)),
             msg("see 'sundog resource list {group}'", group=group),
         )
+    return configured
+
+
+def _owner_for_restart(daemon: Daemon, group: str, resource: str) -> str:
+    """Return the node that runs the resource. Raises SundogError if the ledger forbids a restart."""
+    configured = require_resource(daemon, group, resource)
+    ledger = daemon.node.ledger
     if not daemon.node.leader:
         raise NotPermitted(
             msg("{node} has no quorum, so the resource could not start again", node=daemon.name),
@@ -253,14 +192,8 @@ def _owner_of_online_group(daemon: Daemon, group: str, resource: str) -> str:
             msg("group {group} is {state}, not online", group=group, state=describe_group_state(entry.state)),
             msg("see 'sundog explain {group}'", group=group),
         )
-    return entry.owner
-
-
-def _owner_for_restart(daemon: Daemon, group: str, resource: str) -> str:
-    """Return the node that runs the resource. Raises SundogError if the ledger forbids a restart."""
-    owner = _owner_of_online_group(daemon, group, resource)
-    configured = _require_group(daemon, group)
-    ledger = daemon.node.ledger
+    if refusal := permits.stop_refusal(entry, configured, resource):
+        raise NotPermitted(refusal, f"sundog resource start {group}.{entry.find_stopped(configured)[resource]}")
     if maintenance.find_suspension(ledger.maintenance, group) is not None:
         raise NotPermitted(
             msg("group {group} is suspended", group=group),
@@ -274,15 +207,12 @@ def _owner_for_restart(daemon: Daemon, group: str, resource: str) -> str:
             msg("the restart would stop {group}.{suspended}, which is suspended", group=group, suspended=suspended[0]),
             msg("first run 'sundog resource resume {group}.{suspended}'", group=group, suspended=suspended[0]),
         )
-    return owner
+    return entry.owner
 
 
 def _require_idle_here(daemon: Daemon, group: str, resource: str) -> None:
     """Raise SundogError unless the group is online on this node, with no start or stop in progress."""
-    _require_settled_here(daemon, group, _owner_for_restart(daemon, group, resource), resource)
-
-
-def _require_settled_here(daemon: Daemon, group: str, owner: str, resource: str) -> None:
+    owner = _owner_for_restart(daemon, group, resource)
     remedy = msg("see 'sundog status {group}', then repeat the command", group=group)
     if owner != daemon.name or daemon.is_shutting_down:
         raise NotPermitted(msg("group {group} is leaving {node}", group=group, node=daemon.name), remedy)
@@ -294,7 +224,7 @@ def _require_settled_here(daemon: Daemon, group: str, owner: str, resource: str)
 
 async def _forward(daemon: Daemon, owner: str, request: Answer) -> Answer:
     try:
-        return await daemon.peers.ask(owner, request, within_s=request["wait_s"] + _FORWARDING_MARGIN_S)
+        return await daemon.peers.ask(owner, request, within_s=request["wait_s"] + FORWARDING_MARGIN_S)
     except Refused as refused:
         if legacy.refusal_code(refused.code, refused.what) != codes.UNKNOWN_OP:
             raise
@@ -304,4 +234,4 @@ async def _forward(daemon: Daemon, owner: str, request: Answer) -> Answer:
         ) from refused
 
 
-HANDLERS = {"resources": list_resources, "resource-restart": restart_resource, "resource-switch": switch_resource}
+HANDLERS = {"resources": list_resources, "resource-restart": restart_resource}

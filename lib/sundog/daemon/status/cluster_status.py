@@ -239,6 +239,8 @@ def _group_status(
         extras["start_error"] = start_error
     if restriction := _host_losses.describe_restriction(name, entry):
         extras["host_loss"] = restriction
+    if stopped := maintenance.list_stopped_resources(daemon.node.ledger, group):
+        extras["stopped_resources"] = stopped
     if entry.awaited_sites:
         extras["awaited_sites"] = list(entry.awaited_sites)
     if replica is not None:
@@ -303,7 +305,8 @@ def _resource_states(daemon: StatusContext, group: Group, entry: GroupEntry, evi
         implied = "online"
     else:
         implied = "disabled" if entry.state == OFFLINE else "unknown"
-    return {resource.name: reported.get(resource.name, implied) for resource in group.resources}
+    stopped = dict.fromkeys(entry.find_stopped(group), "disabled") if implied == "online" else {}
+    return {item.name: reported.get(item.name, stopped.get(item.name, implied)) for item in group.resources}
 
 
 def _strays(entry: GroupEntry) -> list[StrayStatus]:
@@ -376,6 +379,8 @@ async def explain_group(daemon: StatusContext, group: str, reports: Mapping[str,
         extras["host_loss"] = join("; ", [restriction, _host_losses.describe_remedy(group)])
     if suspensions := maintenance.list_suspensions(daemon.node.ledger, group):
         extras["suspensions"] = suspensions
+    if stopped := maintenance.list_stopped_resources(daemon.node.ledger, daemon.rollout.cluster.groups[group]):
+        extras["stopped_resources"] = stopped
     return {
         "group": group,
         "owner": entry.owner,

@@ -2,11 +2,11 @@
 
 from typing import cast
 
-from sundog.config.model import Timing
-from sundog.control.replies.groups import GroupSuspension
+from sundog.config.model import Group, Timing
+from sundog.control.replies.groups import GroupSuspension, StoppedResource
 from sundog.control.replies.status import ActiveTimeouts, MaintenanceEntry, MaintenanceScope, NodeSoftware
 from sundog.core.ledger import maintenance as ledger_maintenance
-from sundog.core.ledger.ledger import OFFLINE, Ledger
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, Ledger
 from sundog.core.ledger.timeouts import describe_subject
 from sundog.messages import msg
 from sundog.version import VERSION
@@ -52,6 +52,22 @@ def list_suspensions(ledger: Ledger, group: str) -> list[GroupSuspension]:
         for row in maintenance_rows(ledger)
         if row["scope"]["group"] == group or not any(row["scope"].values())
     ]
+
+
+def list_stopped_resources(ledger: Ledger, group: Group) -> dict[str, StoppedResource]:
+    """Return the resources that are off on request, each with the record that keeps it off."""
+    entry = ledger.groups.get(group.name, NEW_ENTRY)
+    records = entry.stop_records
+    return {
+        name: {
+            "resource": origin,
+            "by": records[origin].by,
+            "reason": records[origin].reason,
+            "since": records[origin].since,
+            "halted": bool(records[origin].halted_in),
+        }
+        for name, origin in entry.find_stopped(group).items()
+    }
 
 
 def multiplier_rows(ledger: Ledger) -> list[MaintenanceEntry]:

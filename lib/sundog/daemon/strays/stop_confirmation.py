@@ -52,15 +52,21 @@ class StopConfirmer:
         The coroutine returns why the stop has failed, or "".
         """
         probed = [one for one in group.resources if self._probes.is_trusted(group.name, one)]
-        # A graceful stop applies to a healthy group, so it has stopped the cluster's own copies.
+        # A graceful stop applies to a healthy group, so it has stopped the cluster's own copies. A resource that is off
+        # on request has none, but an operator may have started one.
+        off = self._daemon.node.ledger.groups.get(group.name, NEW_ENTRY).find_stopped(group)
+        own = {resource.name for resource in group.resources if gentle and resource.name not in off}
         missed = [
-            one for _, one in self._scanner.targets([group.name]) if not gentle and trait(one.type, "STOP_MAY_MISS")
+            one
+            for _, one in self._scanner.targets([group.name])
+            if one.name not in own and trait(one.type, "STOP_MAY_MISS")
         ]
         if self._daemon.is_shutting_down or not (probed or missed):
             return None
-        for one in probed if gentle else ():
-            self._probes.trust.record_graceful_stop(probe_key(group.name, one))
-        return self._confirm(group.name, probed, missed, gentle)
+        for one in probed:
+            if one.name in own:
+                self._probes.trust.record_graceful_stop(probe_key(group.name, one))
+        return self._confirm(group.name, probed, missed, gentle, own)
 
     async def before_start(self, group: str, name: str) -> None:
         """Raise NotPermitted if a resource of an online group is about to be restarted although it still runs."""
@@ -86,20 +92,22 @@ class StopConfirmer:
         if one is not None and probe_command(one) and snapshot is not None and snapshot.phase != IDLE:
             await self._probes.record_start(group, one)
 
-    async def _confirm(self, group: str, probed: list[Resource], missed: list[Resource], gentle: bool) -> str:
+    async def _confirm(
+        self, group: str, probed: list[Resource], missed: list[Resource], gentle: bool, own: set[str]
+    ) -> str:
         """Return why the stop has failed, or "".
 
         The stray reports reach the leader before the stop does, so that no other node starts the group in between.
         """
         checked = self._scanner.check([(group, one) for one in missed], _CHECK_S)
-        confirmed = asyncio.gather(*(self._await_negative_probe(group, one, gentle) for one in probed))
+        confirmed = asyncio.gather(*(self._await_negative_probe(group, one, gentle, one.name in own) for one in probed))
         _, failures = await asyncio.gather(checked, confirmed)
         for one in missed:
             if one not in probed and not self._scanner.has_result((group, one.name)):
                 self._scanner.warn_unchecked(group, one.name)
         return join("; ", (failure for failure in failures if failure))
 
-    async def _await_negative_probe(self, group: str, one: Resource, gentle: bool) -> str:
+    async def _await_negative_probe(self, group: str, one: Resource, gentle: bool, was_own: bool) -> str:
         """Wait until the probe is negative, and return an error text if it stays positive.
 
         An unknown result does not fail the stop, unless the probe was positive before.
@@ -109,7 +117,7 @@ class StopConfirmer:
         began_at = loop.time()
         # A probe of the floating address may hang now that the address is gone, so only a proven one is awaited.
         within_s = None if self._probes.is_proven(group, one) else GRACE_S + _UNPROVEN_S
-        await self._probe(group, one, within_s, gentle)
+        await self._probe(group, one, within_s, was_own)
         self._scanner.report()
         while key in self._scanner.register.sightings:  # the scanner keeps probing
             if loop.time() >= began_at + self._limit_s(group, one, gentle):

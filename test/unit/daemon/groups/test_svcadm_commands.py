@@ -90,7 +90,7 @@ def test_last_command_wins_if_the_checks_before_the_stop_are_slow(tmp_path):
 
 @pytest.mark.parametrize(
     ("command", "resource", "stop_s"),
-    [("restart", "app", 7), ("restart", "app", 0.01), ("restart", "data", 7), ("stop", "app", 7), ("stop", "front", 0)],
+    [("restart", "app", 7), ("restart", "app", 0.01), ("restart", "data", 7), ("stop", "data", 7)],
 )
 def test_command_for_a_resource_is_planned_work(tmp_path, command, resource, stop_s):
     async def scene(cluster):

@@ -19,6 +19,9 @@ const PROCEDURES = {
   "force-quorum": () => [tIn("action", "Force quorum"), ["quorum", "force"]],
   "restart": ({ group, resource }) =>
     [t("Restart"), resource ? ["resource", "restart", `${group}.${resource}`] : ["group", "restart", group]],
+  "resource-stop": ({ group, resource, reason }) =>
+    [tIn("action", "Stop"), ["resource", "stop", `${group}.${resource}`, ...(reason ? ["--reason", reason] : [])]],
+  "resource-start": ({ group, resource }) => [tIn("action", "Start"), ["resource", "start", `${group}.${resource}`]],
   "replica-restore": ({ group, name, node }) => [t("Restore"), ["replica", "restore", group, name, "--node", node]],
 };
 

@@ -1,0 +1,119 @@
+"""The leader's part of stopping and starting single resources: it only keeps the records.
+
+The owner stops and starts the resources when it sees the ledger (daemon/groups/_partial_group.py).
+"""
+
+from dataclasses import replace
+from typing import Mapping, Optional
+
+from sundog.config.model import Cluster, Group
+from sundog.core.lead.operator_requests import RequestOutcome
+from sundog.core.ledger import maintenance
+from sundog.core.ledger._features import Feature, supports
+from sundog.core.ledger._resource_stops import StopRecord
+from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
+from sundog.core.messages.requests import SwitchResource
+from sundog.core.recovery._applications import list_optional_resources
+from sundog.errors import NotPermitted
+from sundog.messages import msg
+
+
+def find_refusal(group: Group, name: str, is_stop: bool, ledger: Ledger) -> Optional[NotPermitted]:
+    """Return why the resource cannot be stopped or started on request, or None."""
+    label = f"{group.name}.{name}"
+    resource = group.find_resource(name)
+    if resource is None:
+        return NotPermitted(msg("there is no {name}", name=label), msg("see 'sundog status'"))
+    if is_stop and name not in list_optional_resources(group):
+        return NotPermitted(
+            msg(
+                "group {group} cannot run without {resource}, which its data depends on",
+                group=group.name,
+                resource=name,
+            ),
+            f"sundog group offline {group.name}",
+        )
+    if is_stop and not supports(ledger.format, Feature.RESOURCE_STOPS):
+        return NotPermitted(
+            msg("a single resource cannot be kept stopped while a node may run an earlier version of Sundog"),
+            msg("upgrade the other nodes first"),
+        )
+    if is_stop:
+        return None
+    entry = ledger.groups.get(group.name, NEW_ENTRY)
+    stopped = entry.list_stop_records()
+    if needed := sorted(group.with_dependencies(resource.needs).intersection(stopped)):
+        return NotPermitted(
+            msg(
+                "{resource} needs {needed}, which is stopped: {record}",
+                resource=label,
+                needed=needed[0],
+                record=stopped[needed[0]],
+            ),
+            f"sundog resource start {group.name}.{needed[0]}",
+        )
+    if name in entry.stop_records and name not in stopped:
+        return NotPermitted(
+            msg("{resource} was halted during its suspension", resource=label),
+            msg("boot it by hand, or end the suspension"),
+        )
+    if copy := entry.find_copy(name):
+        return NotPermitted(msg("{resource} is {state}", resource=label, state=str(copy)), msg("see 'sundog status'"))
+    return None
+
+
+def switch_resource(request: SwitchResource, cluster: Cluster, ledger: Ledger) -> RequestOutcome:
+    """Add, replace or remove the record of a resource, or refuse."""
+    group = cluster.groups.get(request.group)
+    new = request.record
+    if group is None or new is None:
+        return RequestOutcome(ledger, False, msg("there is no {name}", name=request.group), msg("see 'sundog status'"))
+    entry = ledger.groups.get(group.name, NEW_ENTRY)
+    old = entry.stop_records.get(request.resource)
+    if new.halted_in and (new.halted_in != entry.epoch or (old is not None and not old.halted_in)):
+        return RequestOutcome(ledger, True, "")  # an owner's finding neither outlives its epoch nor changes a request
+    is_boot = bool(new.halted_in) and not request.is_stop
+    refusal = None if is_boot else find_refusal(group, request.resource, request.is_stop, ledger)
+    if refusal is not None:
+        return RequestOutcome(ledger, False, refusal.what, refusal.remedy)
+    if old is not None and not request.may_overrule and _name_user(old) != _name_user(new):
+        return RequestOutcome(
+            ledger,
+            False,
+            msg("{resource} was stopped by another user: {record}", resource=request.resource, record=old),
+            msg("ask that user or an operator to start it"),
+        )
+    records = {name: record for name, record in entry.stop_records.items() if name != request.resource}
+    if request.is_stop:
+        records[request.resource] = new
+    return RequestOutcome(_with_records(ledger, group.name, records), True, "")
+
+
+def _name_user(record: StopRecord) -> str:
+    """The console adds the browser's address to the user's name."""
+    return record.by.partition(" from ")[0]
+
+
+def prune_stop_records(cluster: Cluster, ledger: Ledger, is_agreed: bool) -> Ledger:
+    """Drop the records of halted zones whose suspension has ended, and of resources that are no longer configured.
+
+    The latter stay until all nodes have the configuration (`is_agreed`) and no automatic rollback can follow. An owner
+    would otherwise start the resource from the configuration before.
+    """
+    for name, entry in ledger.groups.items():
+        if not entry.stop_records:
+            continue
+        is_final = is_agreed and ledger.config_digest == cluster.digest and not entry.probation
+        records = {
+            resource: record
+            for resource, record in entry.stop_records.items()
+            if f"{name}.{resource}" in cluster.parts or not is_final
+            if not record.halted_in or maintenance.find_part_suspension(ledger.maintenance, name, resource)
+        }
+        ledger = _with_records(ledger, name, records)
+    return ledger
+
+
+def _with_records(ledger: Ledger, group: str, records: Mapping[str, StopRecord]) -> Ledger:
+    entry = ledger.groups.get(group, NEW_ENTRY)
+    return ledger if records == entry.stop_records else ledger.with_group(group, replace(entry, stop_records=records))

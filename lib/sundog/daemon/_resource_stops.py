@@ -1,0 +1,180 @@
+"""Records in the ledger what operators do to single resources on this host (core/ledger/_resource_stops.py).
+
+That is a command to the service manager for the resource's unit, or the halt of a suspended zone. The last command for
+a unit wins, and is repeated until a leader has answered it. The unit counts as stopped on request meanwhile.
+"""
+
+import asyncio
+from contextlib import suppress
+from functools import partial
+from typing import Collection, Optional, Protocol
+
+from sundog import platforms, runtime
+from sundog.config.model import Resource
+from sundog.core.cause import codes
+from sundog.core.lead._resource_stops import find_refusal
+from sundog.core.ledger import maintenance
+from sundog.core.ledger._features import Feature, supports
+from sundog.core.ledger._resource_stops import StopRecord
+from sundog.core.ledger.ledger import NEW_ENTRY, GroupEntry
+from sundog.core.messages.requests import SwitchResource
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups._phases import ACTIVE
+from sundog.daemon.groups.execution import GroupRunner
+from sundog.daemon.groups.host_operations import HostOperations
+from sundog.daemon.request_labels import describe_request
+from sundog.daemon.tasks import in_thread, sleep_aligned
+from sundog.errors import NotPermitted, SundogError
+from sundog.messages import msg
+from sundog.polling import wait_until_async
+from sundog.system import host_speed
+from sundog.system.async_wait import wait_for
+from sundog.units import Unit
+
+_HALT_CHECK_INTERVAL_S = 1.0
+#: A start method waits 15 s for its permit, and a group's stop should not wait longer either.
+_RECORD_S = 6.0
+_POLL_S = 0.02
+
+
+class ResourceStopContext(Coordinator, Protocol):
+    execution: GroupRunner
+
+
+class ResourceStops:
+    def __init__(self, daemon: ResourceStopContext, host: HostOperations) -> None:
+        self._daemon = daemon
+        self._host = host
+        self._commands: dict[Unit, bool] = {}  # not yet in the ledger: whether the last command was a stop
+        self._is_watching = False
+
+    def list_stopped(self, group: str) -> Collection[str]:
+        """Return the resources that are stopped on request, without their dependents."""
+        pending = (unit.resource for unit in self._commands if unit.group == group)
+        return {*self._find_entry(group).list_stop_records(), *pending}
+
+    def follow(self) -> None:
+        """Apply a new ledger or configuration."""
+        self._daemon.execution.follow_stop_records()
+        if self._daemon.node.ledger.maintenance and not self._is_watching:
+            self._is_watching = True
+            self._daemon.start_task(self._watch_suspended_zones())
+
+    async def catch_up(self, group: str) -> bool:
+        """Record what operators have done to the group so far, because it is about to stop. Return False if late."""
+
+        async def record() -> None:
+            await asyncio.gather(self._daemon.execution.examine_commands(), self._record_halts([group]))
+            while any(unit.group == group for unit in self._commands):
+                await asyncio.sleep(_POLL_S)
+
+        with suppress(asyncio.TimeoutError):
+            await wait_for(record(), host_speed.scale(_RECORD_S))
+        return all(unit.group != group for unit in self._commands)
+
+    def _find_entry(self, group: str) -> GroupEntry:
+        return self._daemon.node.ledger.groups.get(group, NEW_ENTRY)
+
+    # ---- commands to the service manager
+
+    def take_disable(self, unit: Unit) -> Optional[SundogError]:
+        """Take an operator's disabling of a unit as a request to stop its resource. Return the refusal, if any."""
+        group = self._daemon.execution.snapshots.latest[unit.group].group
+        refusal = find_refusal(group, unit.resource, True, self._daemon.node.ledger)
+        if refusal is None:
+            self._pass_on(unit, is_stop=True)
+        return refusal
+
+    async def take_enable(self, unit: Unit) -> None:
+        """Before a start method asks for its permit, request the start if an operator has enabled the unit."""
+        if unit in self._daemon.execution.snapshots.latest[unit.group].left_disabled:
+            self._pass_on(unit, is_stop=False)
+            await wait_until_async(lambda: unit not in self._commands, host_speed.scale(_RECORD_S), _POLL_S)
+
+    def _pass_on(self, unit: Unit, is_stop: bool) -> None:
+        text = msg(
+            "requested with {program}: {request} resource {group}.{resource}",
+            program=platforms.current().commands.program(),
+            request=describe_request("stop" if is_stop else "start"),
+            group=unit.group,
+            resource=unit.resource,
+        )
+        self._daemon.log("ASKED", "notice", text, group=unit.group)
+        if unit not in self._commands:
+            self._daemon.start_task(self._send_commands(unit))
+        self._commands[unit] = is_stop
+        self._daemon.execution.follow_stop_records()
+
+    async def _send_commands(self, unit: Unit) -> None:
+        author = f"{platforms.current().commands.program()} on {self._daemon.name}"
+        answered = None
+        while (is_stop := self._commands[unit]) != answered:
+            try:
+                await self._send(unit.group, unit.resource, is_stop, StopRecord("", author, _read_time()))
+            except NotPermitted as refusal:
+                if refusal.code == codes.NO_LEADER:
+                    answered = None
+                    await asyncio.sleep(_POLL_S)
+                    continue
+                self._daemon.log("DENIED", "notice", str(refusal), group=unit.group)
+            answered = is_stop
+        del self._commands[unit]
+        self._daemon.execution.follow_stop_records()
+
+    async def _send(self, group: str, name: str, is_stop: bool, record: StopRecord) -> None:
+        """Send a request, and wait until this node's ledger has its result. Raises NotPermitted."""
+        await self._daemon.request(SwitchResource(group, name, is_stop, record, may_overrule=True))
+        await wait_until_async(
+            lambda: (name in self._find_entry(group).stop_records) == is_stop,
+            self._daemon.cluster.timing.timeout_s,
+            _POLL_S,
+        )
+
+    # ---- suspended zones
+
+    async def _watch_suspended_zones(self) -> None:
+        while self._daemon.node.ledger.maintenance:
+            await sleep_aligned(host_speed.scale(_HALT_CHECK_INTERVAL_S))
+            await self._record_halts(self._daemon.execution.active())
+        self._is_watching = False
+
+    def _list_suspended_zones(self, groups: Collection[str]) -> list[tuple[str, Resource]]:
+        """Return the suspended zones that this coordinator is neither stopping nor starting."""
+        snapshots = self._daemon.execution.snapshots.latest
+        return [
+            (group, resource)
+            for group in groups
+            if group in snapshots and snapshots[group].suspended
+            for resource in snapshots[group].checked_group.resources
+            if resource.recovery_role == "container"
+            and resource.name in snapshots[group].suspended
+            and snapshots[group].find_phase(resource.name) == ACTIVE
+        ]
+
+    async def _record_halts(self, groups: Collection[str]) -> None:
+        """Record which suspended zones do not run. A check without a result changes nothing."""
+        daemon = self._daemon
+        zones = self._list_suspended_zones(groups)
+        if not zones or not supports(daemon.node.ledger.format, Feature.RESOURCE_STOPS):
+            return
+        epochs = {group: self._find_entry(group).epoch for group, _ in zones}
+        with suppress(SundogError):
+            found = await in_thread(daemon.loop, partial(self._host.check_activity, [(zone, {}) for _, zone in zones]))
+            changes = [
+                (group, zone, found[position] is None)
+                for position, (group, zone) in enumerate(zones)
+                if position in found
+                and (found[position] is None) != (zone.name in self._find_entry(group).stop_records)
+            ]
+            if not changes or await in_thread(daemon.loop, self._host.manager.is_coordinator_disabled):
+                return  # a shutdown halts every zone
+            undisturbed = self._list_suspended_zones(groups)
+            for group, zone, is_halted in changes:
+                suspension = maintenance.find_part_suspension(daemon.node.ledger.maintenance, group, zone.name)
+                if suspension is not None and (group, zone) in undisturbed:
+                    record = StopRecord(suspension.reason, suspension.by, _read_time(), epochs[group])
+                    await self._send(group, zone.name, is_halted, record)
+
+
+def _read_time() -> int:
+    return int(runtime.current().time())

@@ -1,0 +1,319 @@
+"""A resource that is stopped on request stays off, and costs its group nothing. The cluster checks the first part."""
+
+from asyncio import sleep
+
+import pytest
+
+from sundog import resource
+from sundog.core.ledger import formats
+from sundog.core.ledger._features import Feature
+from sundog.monitord.health_state import BAD, ProbeResult
+from sundog.units import STOPPED, UnitStatus
+from virtual.cluster import run_cluster
+from virtual.containment.estate import ZoneWithoutFile
+from virtual.effects.rules import EffectInvariants
+from virtual.shapes import DISK, build_nodes, without_private_link
+
+pytestmark = pytest.mark.slow
+
+SOURCE = (
+    without_private_link(build_nodes(2, DISK, timeout_s=8))
+    + """
+groups:
+  web:
+    nodes: [n1, n2]
+    resources:
+      data: {type: zpool, pool: tank}
+      shop: {type: zone, zone: shop, needs: [data]}
+      mail: {type: zone, zone: mail, needs: [data]}
+      relay: {type: exec, start: /opt/relay, stop: /opt/relay stop, needs: [mail]}
+    monitors:
+      smtp: {type: command, run: /opt/check, resource: mail}
+"""
+)
+ALL = ["data", "mail", "relay", "shop"]
+REST = ["data", "shop"]
+TROUBLE = {"RESOURCE-ILL", "GROUP-ILL", "RESTARTING", "STARTED-AGAIN", "GROUP-FAILED", "METHOD-FAILED"}
+
+
+def play(tmp_path, scene, source=SOURCE):
+    async def begin(cluster):
+        cluster.invariants = EffectInvariants(cluster)
+        await cluster.until(lambda: cluster.is_online("web", "n1"))
+        await cluster.until(lambda: cluster["n1"].run.node.ledger.format == formats.NEWEST)
+        await sleep(3)
+        await scene(cluster, cluster["n1"], cluster["n2"])
+
+    run_cluster(tmp_path, source, begin, types={**resource.parameters(), "zone": ZoneWithoutFile})
+
+
+async def run(machine, line, status=0):
+    ran = await machine.sundog(*line.split())
+    assert ran.status == status, ran
+    return ran
+
+
+async def stop_mail(machine):
+    await run(machine, "resource stop web.mail --reason restore --yes")
+    machine.cluster.invariants.kept_off.update({("web", "mail"), ("web", "relay")})
+
+
+async def start_mail(machine):
+    machine.cluster.invariants.kept_off.clear()
+    await run(machine, "resource start web.mail")
+
+
+def list_active(machine):
+    return sorted(name for (_, name), found in machine.resources.items() if found.is_active)
+
+
+def list_records(cluster):
+    return sorted(cluster.entry("n2").stop_records)
+
+
+async def assert_untroubled(cluster):
+    await sleep(3)
+    for machine in cluster.machines:
+        status = await machine.status()
+        assert status["groups"]["web"]["serving"]
+        assert [problem["code"] for problem in status["problems"] if problem["group"] == "web"] == []
+        assert not TROUBLE.intersection(machine.codes())
+
+
+def test_resource_stays_off_until_it_is_started(tmp_path):
+    async def scene(cluster, n1, n2):
+        assert (await run(n2, "resource stop mail --dry-run --json")).json()["resources"] == ["relay", "mail"]
+        assert "relay" in (await run(n2, "resource stop mail", 1)).err
+        await run(n2, "resource stop data --yes", 1)
+        assert list_active(n1) == ALL
+
+        await stop_mail(n2)
+        assert list_active(n1) == REST
+        assert [method for method, _ in n1.resource("web", "relay").runs] == ["start", "stop"]
+        await assert_untroubled(cluster)
+        stopped = (await n2.status())["groups"]["web"]["stopped_resources"]
+        assert {name: (stop["resource"], stop["reason"]) for name, stop in stopped.items()} == dict.fromkeys(
+            ("mail", "relay"), ("mail", "restore")
+        )
+        applications = (await n2.status())["groups"]["web"]["applications"]
+        assert (applications["mail"]["state"], applications["shop"]["state"]) == ("stopped", "serving")
+        for line in "status", "resource list", "explain web":
+            assert f"stopped by {stopped['mail']['by']} at " in (await run(n2, line)).out
+        for line in "resource start relay", "resource restart mail":
+            assert "sundog resource start web.mail" in (await run(n2, line, 1)).err
+
+        await run(n1, "group move web")
+        assert (list_active(n1), list_active(n2)) == ([], REST)
+        n2.kill()
+        await sleep(6)
+        assert n2.codes().count("GROUP-STARTING") == 1
+        await run(n1, "resource restart data")
+        await assert_untroubled(cluster)
+
+        await start_mail(n1)
+        assert list_active(n2) == ALL
+        await assert_untroubled(cluster)
+
+    play(tmp_path, scene)
+
+
+def test_resource_stays_off_through_a_failover_and_changes(tmp_path):
+    async def apply(machine, source, status=0):
+        (tmp_path / "new.yaml").write_text(source)
+        return await run(machine, f"apply {tmp_path / 'new.yaml'} --yes", status)
+
+    async def scene(cluster, n1, n2):
+        await stop_mail(n1)
+        cluster.invariants.kept_off.add(("web", "spam"))
+        added = "      spam: {type: exec, start: /opt/spam, needs: [mail]}\n    monitors:"
+        source = cluster.source.replace("    monitors:", added).replace("start: /opt/relay", "start: /opt/relay 2")
+        await apply(n1, source)
+        renamed = source.replace("mail: {", "post: {").replace("[mail]", "[post]").replace("e: mail}", "e: post}")
+        assert "web.post" in (await apply(n1, renamed, 1)).err
+        n1.power_off()
+        await cluster.until(lambda: cluster.is_online("web", "n2"), 60)
+        assert list_active(n2) == REST
+        await start_mail(n2)
+        assert list_active(n2) == sorted([*ALL, "spam"])
+
+    play(tmp_path, scene, SOURCE.replace("type: zone, zone: ", "type: exec, start: /opt/"))
+
+
+def test_permit_is_refused_to_a_unit_that_was_enabled_without_a_coordinator(tmp_path):
+    async def scene(cluster, n1, n2):
+        await stop_mail(n1)
+        n1.kill()
+        n1.smf.start([n1.smf.find_unit("web", "mail")])
+        await sleep(8)
+        assert n1.smf.now[n1.smf.find_unit("web", "mail")] == UnitStatus(STOPPED)
+        assert "PERMIT-REFUSED" in n1.codes() and list_records(cluster) == ["mail"]
+        await assert_untroubled(cluster)
+
+    play(tmp_path, scene)
+
+
+@pytest.mark.parametrize("stop_s", [0.01, 3])
+def test_svcadm_stops_and_starts_a_resource(tmp_path, stop_s):
+    async def disable(machine):
+        unit = machine.smf.find_unit("web", "mail")
+        machine.resource("web", "mail").stop_s = stop_s
+        machine.smf.stop([unit])
+        await machine.cluster.until(lambda: machine.smf.now[unit] == UnitStatus(STOPPED))
+
+    async def scene(cluster, n1, n2):
+        await disable(n1)
+        n1.smf.start([n1.smf.find_unit("web", "mail")])
+        await sleep(6)
+        assert (list_active(n1), list_records(cluster)) == (ALL, [])
+
+        await disable(n1)
+        cluster.invariants.kept_off.add(("web", "mail"))
+        await run(n2, "group move web")
+        assert list_active(n2) == REST
+        assert cluster.entry("n2").stop_records["mail"].by == "svcadm on n1"
+
+        await sleep(2)
+        cluster.invariants.kept_off.clear()
+        n2.smf.start([n2.smf.find_unit("web", "mail")])
+        await sleep(4)
+        assert (list_active(n2), list_records(cluster)) == (ALL, [])
+
+    play(tmp_path, scene)
+
+
+def test_no_other_stop_counts_as_a_request(tmp_path):
+    async def scene(cluster, n1, n2):
+        n1.smf.end_processes("web", "relay")
+        await sleep(4)
+        n1.smf.restart("web", "mail")
+        await sleep(4)
+        n1.smf.stop([n1.smf.find_unit("web", "data")])
+        await sleep(8)
+        assert list_active(n1) == ALL
+        assert list_records(cluster) == []
+
+    play(tmp_path, scene)
+
+
+def test_stops_of_a_shutdown_are_no_requests(tmp_path):
+    """SMF may reach the resources before the coordinator has noticed the shutdown."""
+
+    async def scene(cluster, n1, n2):
+        await run(n1, "resource suspend shop --for 1h --reason test")
+        n1.smf.disabled = [True]
+        n1.smf.stop([n1.smf.find_unit("web", name) for name in ("relay", "shop")])
+        await sleep(3)
+        assert list_records(cluster) == []
+        n1.shut_down(is_reboot=True)
+        await cluster.until(lambda: cluster.is_online("web", "n2"), 60)
+        assert (list_active(n2), list_records(cluster)) == (ALL, [])
+
+    play(tmp_path, scene)
+
+
+def test_unit_that_is_enabled_at_boot_is_no_request_to_start(tmp_path):
+    async def scene(cluster, n1, n2):
+        await stop_mail(n1)
+        n2.resource("web", "data").during_start = lambda: n2.smf.start([n2.smf.find_unit("web", "mail")])
+        await run(n1, "group move web")
+        await sleep(3)
+        assert (list_active(n2), list_records(cluster)) == (REST, ["mail"])
+
+    play(tmp_path, scene)
+
+
+def test_stop_ends_the_recovery_of_a_broken_resource(tmp_path):
+    async def scene(cluster, n1, n2):
+        n2.smf.problems["web"] = "not ready"
+        await sleep(12)
+        n1.resource("web", "mail").start_error = "no such directory"
+        n1.check_results["web.mail"] = ProbeResult(BAD, "it is down")
+        await cluster.until(lambda: cluster.entry("n2").is_unhealthy, 90)
+        await stop_mail(n2)
+        await cluster.until(lambda: not cluster.entry("n2").awaits_recovery, 15)
+        restarts = n1.codes().count("RESTARTING")
+        await sleep(45)
+        assert (await n2.status())["groups"]["web"]["serving"]
+        assert n1.codes().count("RESTARTING") == restarts
+
+        cluster.invariants.kept_off.clear()
+        assert "no such directory" in (await run(n2, "resource start mail", 1)).err
+        n1.resource("web", "mail").start_error = ""
+        n1.check_results.clear()
+        await cluster.until(lambda: list_active(n1) == ALL, 60)
+
+    play(tmp_path, scene)
+
+
+def test_failed_stop_is_reported_and_repeated(tmp_path):
+    async def scene(cluster, n1, n2):
+        n1.resource("web", "relay").stop_error = "busy"
+        assert "busy" in (await run(n2, "resource stop mail --yes", 1)).err
+        await sleep(3)
+        assert (await n2.status())["groups"]["web"]["service"]["state"] == "failed"
+        await run(n2, "group move web", 1)
+        assert list_active(n2) == []
+        n1.resource("web", "relay").stop_error = ""
+        await cluster.until(lambda: list_active(n1) == REST, 90)
+        await sleep(5)
+        assert (await n2.status())["groups"]["web"]["serving"]
+
+    play(tmp_path, scene)
+
+
+def test_copy_that_was_started_by_hand_never_gets_a_second(tmp_path):
+    async def scene(cluster, n1, n2):
+        await stop_mail(n1)
+        n1.resource("web", "mail").is_active = True
+        await run(n1, "group move web")
+        assert list_active(n1) == []
+        n1.resource("web", "mail").is_active = True
+        assert "n1" in (await run(n2, "resource start mail", 1)).err
+        assert list_records(cluster) == ["mail"]
+
+    play(tmp_path, scene)
+
+
+@pytest.mark.parametrize("departure", ["move", "forced move", "power cut"])
+def test_suspended_zone_that_was_halted_boots_only_when_its_suspension_ends(tmp_path, departure):
+    async def scene(cluster, n1, n2):
+        for name in "mail", "shop":
+            await run(n1, f"resource suspend {name} --for 1h --reason restore")
+        n1.resource("web", "shop").is_active = False
+        await cluster.until(lambda: list_records(cluster) == ["shop"])
+        n1.resource("web", "shop").is_active = True
+        await cluster.until(lambda: not list_records(cluster))
+
+        n1.resource("web", "mail").is_active = False
+        cluster.invariants.kept_off.add(("web", "mail"))
+        if departure == "power cut":
+            await sleep(2)
+            n1.power_off()
+        else:
+            await run(n1, "group move web" + " --force" * (departure == "forced move"))
+        await cluster.until(lambda: cluster.is_online("web", "n2"), 60)
+        assert list_active(n2) == REST
+        cluster.invariants.kept_off.clear()
+        await run(n2, "resource resume mail")
+        await cluster.until(lambda: list_active(n2) == ALL, 10)
+
+    play(tmp_path, scene)
+
+
+def test_stop_is_refused_while_versions_are_mixed(tmp_path, monkeypatch):
+    monkeypatch.setattr(Feature, "RESOURCE_STOPS", formats.NEWEST + 1)
+
+    async def scene(cluster, n1, n2):
+        await run(n2, "resource stop mail --yes", 1)
+        n1.smf.stop([n1.smf.find_unit("web", "relay")])
+        await sleep(5)
+        assert (list_active(n1), list_records(cluster)) == (ALL, [])
+
+        await run(n2, "resource suspend relay --for 1h --reason test")
+        n1.smf.stop([n1.smf.find_unit("web", "relay")])
+        await sleep(5)
+        assert "relay" not in list_active(n1)
+        await run(n2, "resource start relay")
+        assert list_active(n1) == ALL
+
+    play(tmp_path, scene)
