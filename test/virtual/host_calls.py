@@ -54,7 +54,8 @@ def _run_check(cache, order, pools):
     threads.sleep(0.005)
     if order.kind == INSPECT:
         return ProbeOutcome(ProbeResult(UNKNOWN), order.at, None)
-    return ProbeOutcome(_machine().run_check(order), order.at, {} if order.identify else None)
+    identities = _machine().identities.get(f"{order.group}.{order.resource}", {} if order.identify else None)
+    return ProbeOutcome(_machine().run_check(order), order.at, identities)
 
 
 def _run_child(argv, timeout_s, input):

@@ -56,6 +56,7 @@ class Machine(Host):
         self.smf = InMemoryHost(self, hostid)
         self.resources = {}
         self.check_results = {}  # by GROUP.NAME: a ProbeResult, or a blocking function that returns one
+        self.identities = {}  # by GROUP.NAME: what its check reads, such as the ID of a zone
         self.host_problems = {}  # by probe: "processes", "memory", "root_disk" or "space"
         self.fence_device_answers = True
         self.fence_device_shows_off = False  # whatever the power is

@@ -48,6 +48,7 @@ class ScheduledCheck:
         self.is_new_monitor = False  # added during this run, so it may itself be wrong until its first good result
         self.follows_start = False  # `since` is a start of the resource, and not of monitord
         self.is_awaited = False  # an outage lasts until it passes
+        self.follows_reboot = False  # its zone has rebooted, so its next bad result needs no confirmation
         self.was_bad = False  # its last result, whether confirmed or not
         self.restart_run = 0  # the run number of its last restart by SMF
         self.renewals = 0  # preceding restarts that no good result followed

@@ -10,7 +10,7 @@ all. A check that has not returned is not started again, so a hung device delays
 import heapq
 from typing import Any, Iterable, Mapping, NamedTuple, Optional
 
-from sundog.kinds import MONITORS, RESTART
+from sundog.kinds import BOOT_PREFIX, MONITORS, RESTART
 from sundog.messages import msg
 from sundog.monitor import PATIENT
 from sundog.monitord import result_history
@@ -243,9 +243,23 @@ class CheckScheduler:
         for group in self.groups.values():
             for item in group.items.values():
                 if not item.spec.is_monitor and trait(item.spec.type, "ON_NETWORK"):
-                    item.urgent_at = now
-                    if (item.group, item.resource, False) not in self._running:
-                        self._schedule(item, now)
+                    self._check_now(item, now)
+
+    def _check_after_reboot(self, zone: ScheduledCheck, known: Mapping[str, str], now: float) -> None:
+        """If the zone has a new ID, check the resources in it now. Only that shows which of them run again."""
+        name = zone.spec.params.get("zone", "")
+        key = BOOT_PREFIX + name
+        if key not in known or (zone.identity or {}).get(key, known[key]) == known[key]:
+            return
+        for item in self.groups[zone.group].items.values():
+            if item is not zone and not item.spec.is_monitor and item.spec.params.get("zone") == name:
+                item.follows_reboot = item.has_been_good
+                self._check_now(item, now)
+
+    def _check_now(self, item: ScheduledCheck, now: float) -> None:
+        item.urgent_at = now
+        if (item.group, item.resource, False) not in self._running:
+            self._schedule(item, now)
 
     def _handle_due(self, item: ScheduledCheck, now: float, at: float) -> None:
         confirms = now >= item.confirm_at
@@ -392,6 +406,7 @@ class CheckScheduler:
         if late or not self._is_current(item) or order.kind == SECONDARY and item.good_at > order.at:
             return  # the check timed out, its item is obsolete, or a newer check was good
         if known is not None:
+            self._check_after_reboot(item, known, now)
             item.set_identity(now, known)
         # A monitor's secondary check, with its longer timeout, shows best how slow the server can be.
         if (
@@ -471,7 +486,10 @@ class CheckScheduler:
                 item.has_been_good, self._startup_times[item.group, item.resource] = True, now - item.since
         probe_result = self._excuse_failure(item, order, now, probe_result)
         rules = item.spec.retry_rules
-        if rules is None:
+        if item.follows_reboot and order.at >= item.urgent_at and probe_result.state != UNKNOWN:
+            item.follows_reboot = False
+            item.health = next_health_state(before, order.kind, probe_result, tries=1)
+        elif rules is None:
             item.health = next_health_state(before, order.kind, probe_result, item.spec.tries)
         else:
             item.health = rules.next_state(before, order.kind, probe_result, now)

@@ -525,8 +525,18 @@ def known(host: Host, params: Params) -> dict[str, str]:
 
 
 def is_other(host: Host, params: Params, known: Mapping[str, str]) -> bool:
-    """Return whether the zone has rebooted. This shares its command with the probe."""
-    return known.get(BOOT_PREFIX + params.zone) != str(zones.read_running_id(host.run, params.zone))
+    """Return whether the zone has rebooted. This shares its commands with the probe.
+
+    The zone's servers are then started, so a boot counts only once its SMF shows whether it is for single-user mode.
+    """
+    from sundog.solaris.zone import services
+
+    if known.get(BOOT_PREFIX + params.zone) == str(zones.read_running_id(host.run, params.zone)):
+        return False
+    existing = zones.list_zones(host.run).get(params.zone)
+    if existing is None or not get_brand(existing.brand).smf:
+        return True
+    return services.read_state(host.run, params.zone, MULTI_USER) not in ("", "uninitialized")
 
 
 def has_changed(host: Host, params: Params) -> bool:

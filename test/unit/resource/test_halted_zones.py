@@ -89,3 +89,11 @@ def test_kernel_zone_whose_kernel_has_stopped_is_unavailable_and_keeps_its_dump(
     state = zone.probe(here, ZONE)
     assert state.condition is Condition.ONLINE
     assert (state.unavailable is not None) is is_unavailable
+
+
+@pytest.mark.parametrize(("state", "is_seen"), [("", False), ("uninitialized", False), ("offline", True)])
+def test_reboot_counts_once_the_zone_has_chosen_its_milestone(state, is_seen):
+    here, _ = host(zoneadm_list=(0, "7:web1:running:/tank/web1:u:sparse:shared\n", ""), svcs=(0, f"web1 {state}\n", ""))
+    params = zone.Params("web1", "web1.cfg")
+    assert zone.is_other(here, params, {"boot web1": "6"}) is is_seen
+    assert not zone.is_other(here, params, {"boot web1": "7"})

@@ -46,6 +46,7 @@ from sundog.daemon.monitors.smf_restarts import SmfRestartLog, affected_checks
 from sundog.daemon.monitors.specs_and_status_rows import OFF, WAITING, status_row
 from sundog.daemon.tasks import TaskSet
 from sundog.json_types import Plain
+from sundog.kinds import BOOT_PREFIX
 from sundog.messages import msg
 from sundog.monitord.check_fingerprints import monitor_key
 from sundog.peer_requests import PeerClient
@@ -59,6 +60,8 @@ _FIRST_LIST_S = 0.5
 #: A failed health check waits at most this long for svcs to show whether a method is running.
 SVCS_GRACE_S = 2.0
 _STOPPED_ROW = {"state": OFF, "said": msg("it is stopped on request"), "for_s": 0.0}
+#: For this long after a zone's reboot is seen, the reboot explains a failed check in that zone.
+_AFTER_REBOOT_S = 30.0
 
 
 class ReportedFailure(NamedTuple):
@@ -121,6 +124,7 @@ class HealthTracker:
         self._first_results = FirstResultTimer(node, loop.time, log)
         self._smf_restarts = SmfRestartLog(loop.time, log)
         self._failures: dict[tuple[str, str], ReportedFailure] = {}
+        self._rebooted_at: dict[str, float] = {}  # by zone
         self._deferred: Optional[asyncio.TimerHandle] = None  # re-evaluates the deferred failures
         # by GROUP.MONITOR: durations of its last and slowest check
         self.timings: Mapping[str, tuple[float, float]] = {}
@@ -211,14 +215,21 @@ class HealthTracker:
         """Return whether a check's bad result is ignored.
 
         A restart may disturb a resource that does not declare its dependency, so that check pauses too. Retries do not
-        excuse a check, because they may follow each other faster than it confirms a failure.
+        excuse a check, because they may follow each other faster than it confirms a failure. Nor does a restart after
+        a zone's reboot, which has ended all servers of the zone.
         """
         group = online.group.name
         entry = self._ledger().groups.get(group)
-        if check not in online.paused and self._groups[group].restarting and not (entry and entry.is_unhealthy):
+        is_disturbed = self._groups[group].restarting and not (entry and entry.is_unhealthy)
+        if check not in online.paused and is_disturbed and not self._follows_reboot(online.group, check):
             self._online[group] = online._replace(paused=online.paused | {check})
             self._begin_anew(group, {check})
         return check in self._online[group].paused
+
+    def _follows_reboot(self, group: Group, check: str) -> bool:
+        resource = group.find_resource(check)
+        zone = getattr(resource.params, "zone", None) if resource else None
+        return zone in self._rebooted_at and self._loop.time() < self._rebooted_at[zone] + _AFTER_REBOOT_S
 
     def _finish_restart(self, group: str, resource: str) -> None:
         """Have a failure reported again if it outlasts the restart. The core then counts the restart as in vain."""
@@ -500,6 +511,9 @@ class HealthTracker:
             self._first_results.record_good(online.group.name, name)
         if result.identities and (before is None or before.identities != result.identities):
             self._submit(IdentitiesFound(online.group.name, result.identities))
+        for key, zone_id in before.identities.items() if before else ():
+            if key.startswith(BOOT_PREFIX) and result.identities.get(key, zone_id) != zone_id:
+                self._rebooted_at[key.removeprefix(BOOT_PREFIX)] = self._loop.time()
         resource = next((one.resource for one in online.group.monitors if one.name == name), name)
         self._evaluate(online, resource, name if result.state == GOOD else "")
 
