@@ -8,6 +8,7 @@ from sunlab import platform
 from sunlab.ips.installation import Installation
 from sunlab.ips.manifest import Fmri, Manifest, PkgError
 from sunlab.ips.repository import Repository, find_newest
+from sunlab.zones.install._image_publishers import SYSTEM_PUBLISHER
 
 #: Zones of these brands are linked images, children of the global zone (pkg5, client/linkedimage/zone.py).
 LINKED_BRANDS = ("lipkg", "sparse", "pkgsrc", "solaris")
@@ -36,7 +37,7 @@ def check_children(installation: Installation, has_temporary_origins: bool) -> N
     missing = [
         name
         for name, publisher in installation.publishers.items()
-        if publisher["properties"].get("nochild", "").lower() != "true"
+        if name != SYSTEM_PUBLISHER and publisher["properties"].get("nochild", "").lower() != "true"
     ]
     if zones and missing and platform.here() is platform.ILLUMOS:
         raise PkgError(
