@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections import Counter
 from contextlib import suppress
 from typing import TYPE_CHECKING
@@ -110,7 +111,7 @@ def command(session: Session, every: bool, timeout: float, wait_s: float = 0.0) 
     keys = ["cluster", "node", "health", "problems", "reports", *(["notices"] if notices else [])]
     first = f"{plugin_line(exit_status, format_summary(status))} | {performance_data(status)}"
     session.print_result(
-        join("\n", [first, *map(without_separator, details)]),
+        join("\n", [first, *(details if sys.stdout.isatty() else map(without_separator, details))]),
         {"ok": True, **{key: status.get(key) for key in keys}},
     )
     return exit_status
@@ -143,8 +144,11 @@ def plugin_line(exit_status: int, text: str) -> str:
 
 
 def without_separator(text: str) -> str:
-    """Whatever follows a '|' in a plugin's output is read as performance data."""
-    return translate(text).replace("|", "/")
+    """Whatever follows a '|' in a plugin's output is read as performance data.
+
+    A shell refuses the replacement, so a command that is copied from the output cannot do something else.
+    """
+    return translate(text).replace("|", "(pipe)")
 
 
 def format_summary(status: ClusterStatus) -> str:

@@ -51,6 +51,13 @@ def test_exit_status_and_first_line_follow_the_plugin_guidelines(coordinator, su
     assert code == exit_status and json.loads(out)["problems"] == coordinator.status["problems"]
 
 
+@pytest.mark.parametrize(("is_terminal", "shown"), [(True, "ps | grep Z"), (False, "ps (pipe) grep Z")])
+def test_a_pipe_in_a_remedy_never_becomes_another_command(coordinator, sundog, monkeypatch, is_terminal, shown):  # noqa: F811
+    coordinator.status = status_with_health(VOTE._replace(remedy="run 'ps | grep Z'"))
+    monkeypatch.setattr("sys.stdout.isatty", lambda: is_terminal)
+    assert shown in sundog("health")[1]
+
+
 def test_a_group_of_unknown_state_is_not_counted_as_down(coordinator, sundog):  # noqa: F811
     coordinator.status = status_with_health(
         BLIND, web=group(serving=None), db=group(serving=True), mail=group(serving=False)
