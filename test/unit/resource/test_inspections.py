@@ -23,6 +23,7 @@ groups:
       outer: {type: service, fmri: 'svc:/site/outer:default'}
     monitors:
       smf: {type: services, zone: erp1, resource: box}
+      port: {type: tcp, host: 192.0.2.9, port: 22, resource: vm}
 """
 FILES = {
     "zones/erp1.cfg": "create -b\nset zonepath=/tank/erp1\nset brand=lipkg\n",
@@ -38,7 +39,10 @@ LOG = 'tail -30 $(svcs -L "svc:/system/sundog/resource/*:erp[,.]%s")'
         (codes.UNHEALTHY, "box", "smf", "", ("n1", LOG % "box")),
         (codes.FAILED, "box", "", "n2", ("n1", LOG % "box")),
         (codes.NONE, "box", "", "n1", None),
-        (codes.UNHEALTHY, "vm", "", "n2", ("n2", "zlogin -C vm1")),
+        (codes.UNHEALTHY, "box", "box", "n2", ("n2", "zoneadm -z erp1 list -v")),
+        (codes.UNHEALTHY, "vm", "", "n2", ("n2", "zoneadm -z vm1 list -v")),
+        (codes.UNHEALTHY, "vm", "port", "n2", ("n2", "zlogin -C vm1")),
+        (codes.CLIENTS_BLOCKED, "box", "", "n2", ("n2", "zlogin erp1 svcs -xv")),
         (codes.FAILED, "inner", "", "n2", ("n2", "zlogin erp1 svcs -xv svc:/site/inner:default")),
         (codes.FAILED, "outer", "", "n2", ("n1", "svcs -x svc:/site/outer:default")),
         (codes.UNHEALTHY, "ip", "", "n2", ("n1", "dladm show-link; ipadm show-addr")),

@@ -45,6 +45,8 @@ def find_inspection(
     zone = getattr(resource.params, "zone", "")
     service = by_hook(resource.type, "stands_for", resource.params)  # "" for a service of a zone
     is_zone = resource.recovery_role == "container" and cause.code != codes.FAILED
+    if zone and is_zone and owner and monitor is None and cause.code != codes.CLIENTS_BLOCKED:
+        return owner, f"zoneadm -z {zone} list -v"  # its own check has failed, so zlogin would probably fail too
     if zone and owner and (is_zone or service == ""):
         text = cluster.files.get(getattr(resource.params, "config", ""), "")
         if text and not _has_smf(text):
