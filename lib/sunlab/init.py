@@ -16,6 +16,7 @@ from typing import Callable, Mapping
 
 from sunlab import _boot_environments, linux
 from sunlab.linux import MS_BIND, MS_PRIVATE, MS_REC
+from sunlab.storage import renamed_disks
 
 #: The devices of the host that a node sees.
 DEVICES = ("null", "zero", "full", "random", "urandom", "tty", "fuse")
@@ -122,6 +123,8 @@ def main() -> None:
     # On Solaris this file shows the kernel's table of shares (sharefs), which a boot empties.
     if os.path.exists(SHARETAB):
         os.unlink(SHARETAB)
+    if os.path.exists(CACHE):
+        renamed_disks.find_cached_disks(CACHE)
     start_zfs()
     # The cached pools are imported by now. On Solaris, svc:/system/filesystem/local mounts them.
     if os.path.exists(CACHE):

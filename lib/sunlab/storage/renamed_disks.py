@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from typing import Callable
 
 RUN = "/var/run/renamed-disks"  # POOL,DISK is a link to the path that zfs-fuse has
+_STAND_INS = "/run/d"  # the beginning of each path that `find_cached_disks` makes up
 
 
 def rename_in_status(text: str) -> str:
@@ -33,7 +34,8 @@ def rename_in_status(text: str) -> str:
 def _rename(pool: str, path: str, state: str) -> bool:
     disk = os.path.basename(path)
     link = f"{RUN}/{pool},{disk}"
-    if state in ("ONLINE", "DEGRADED") and not os.path.lexists(path) and os.path.exists(f"{DISKS}/{disk}"):
+    is_gone = path.startswith(_STAND_INS) or not os.path.lexists(path)
+    if state in ("ONLINE", "DEGRADED") and is_gone and os.path.exists(f"{DISKS}/{disk}"):
         try:
             os.makedirs(RUN, exist_ok=True)
             os.symlink(path, link)
@@ -58,3 +60,26 @@ def forget(pool: str) -> None:
     for name in os.listdir(RUN) if os.path.isdir(RUN) else ():
         if name.startswith(f"{pool},"):
             os.unlink(f"{RUN}/{name}")
+
+
+def find_cached_disks(cache: str) -> None:
+    """Let a boot open the cached disks whose paths are gone, as the kernel does by device ID (vdev_disk.c).
+
+    Each such path is replaced by a link of the same length, so that the file's encoding stays valid.
+    """
+    import re  # imported late: only a boot needs it
+
+    def replace(match: re.Match[bytes]) -> bytes:
+        directory, disk = map(os.fsdecode, match.groups())
+        if os.path.lexists(f"{directory}/{disk}") or not os.path.exists(f"{DISKS}/{disk}"):
+            return match[0]
+        directory = _STAND_INS.ljust(len(directory), "d")
+        os.makedirs(directory, exist_ok=True)
+        if not os.path.lexists(f"{directory}/{disk}"):
+            os.symlink(f"{DISKS}/{disk}", f"{directory}/{disk}")
+        return os.fsencode(f"{directory}/{disk}")
+
+    with open(cache, "r+b") as file:
+        contents = re.sub(rb"(/[\w./]{5,})/(c\d+t\w+d\d+s\d+)", replace, file.read())
+        file.seek(0)
+        file.write(contents)

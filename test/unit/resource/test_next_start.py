@@ -334,6 +334,16 @@ def test_release_of_a_pool_names_its_running_zones_that_would_not_boot(owner):
     ]
 
 
+@pytest.mark.parametrize("has_device_id", [True, False])
+def test_release_of_a_pool_warns_of_a_disk_that_is_still_named_by_its_link(owner, has_device_id):
+    disk = "c0t1d0" if has_device_id else f"{pool_disk_cache.CACHE_DIRECTORY}/1/c0t1d0s0"
+    answer = owner.zpool
+    owner.zpool = lambda verb, *words: [f"\t  {disk}  ONLINE 0 0 0"] if verb == "status" else answer(verb, *words)
+    cluster = SimpleNamespace(groups={}, nodes={})
+    notes = HandBack(Host(owner), cluster, cluster, Group("web", ("n1",), (POOL,)), ["data"]).give_to_host(boots=True)
+    assert any("Remove Sundog" in note for note in notes) != has_device_id
+
+
 def test_halted_zone_is_kept_out_of_the_command_that_would_refuse_it(owner):
     for name in ("git", "template"):
         owner.add_zone(name)

@@ -19,7 +19,7 @@ from sundog.resource.parts._zone import host_config, zone_address, zone_file, zo
 from sundog.resource.parts._zone.unmanaged_zones import list_unmanaged
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
-from sundog.solaris.storage import zpool
+from sundog.solaris.storage import pool_disk_cache, zpool
 from sundog.solaris.zone import zones
 from sundog.system.run import CommandFailed
 
@@ -55,13 +55,14 @@ class HandBack:
 
     def _cache_pool(self, one: Resource) -> list[str]:
         pool = str(one.params.pool)
-        if pool not in zpool.list_imported(self._host.run):
+        imported = zpool.list_imported(self._host.run).get(pool)
+        if imported is None:
             return [msg("pool {pool} is not imported", pool=pool)]
         for group in self._new.groups.values():
             if any(claim.startswith(f"dataset {pool}/") for claim in group.holds):
                 return [msg("pool {pool} is not imported at boot: group {group} uses it", pool=pool, group=group.name)]
         self._run(zpool.ZPOOL, "set", "cachefile=", pool)
-        notes = [msg("pool {pool} is imported at boot again", pool=pool)]
+        notes = [msg("pool {pool} is imported at boot again", pool=pool), *self._rename_disks(pool, imported.guid)]
         if any(scsi_fencing.disks_to_register(self._new, node) for node in self._new.nodes):
             notes.append(
                 msg(
@@ -71,6 +72,18 @@ class HandBack:
                 )
             )
         return [*notes, *map(_describe_manual_boot, self._list_zones_left_on(one))]
+
+    def _rename_disks(self, pool: str, guid: str) -> list[str]:
+        """Have ZFS forget the links through which the pool was imported. Warn of a disk that keeps such a path."""
+        pool_disk_cache.record_imported_disks(self._host.run, pool, guid)
+        status = self._host.run([zpool.ZPOOL, "status", pool], timeout_s=_COMMAND_TIMEOUT_S)
+        if status.ok and f"{pool_disk_cache.CACHE_DIRECTORY}/" not in status.out:
+            return []
+        text = msg(
+            "pool {pool} may name a disk below {directory}, and then needs that directory at boot; "
+            "see 'Remove Sundog' in docs/leave.md"
+        )
+        return [text.format(pool=pool, directory=pool_disk_cache.CACHE_DIRECTORY)]
 
     def _list_zones_left_on(self, pool: Resource) -> list[str]:
         """Return the pool's running zones that nothing would boot, such as those that were released before it."""
