@@ -692,7 +692,8 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
         ]
     problems: list[Problem] = []
     existing = zones.list_zones(host.run).get(params.zone)
-    if zone_file.sets_autoboot(text) or existing is not None and zones.has_autoboot(host.run, params.zone):
+    is_idle = existing is not None and existing.state != "running"  # a start turns a running zone's autoboot off
+    if zone_file.sets_autoboot(text) or is_idle and zones.has_autoboot(host.run, params.zone):
         refused = autoboot_error(params.zone)
         problems.append(CodedProblem("starts-outside-cluster", refused.what, refused.remedy))
     problems += [

@@ -123,10 +123,17 @@ def test_a_coordinator_without_an_inventory_changes_nothing(cluster, add):
 
 
 def test_a_refusal_shows_its_commands(cluster, add):
-    cluster.answers["inventory"] = running(SHARED.replace("autoboot=false", "autoboot=true"), path="/export/web1")
+    cluster.answers["inventory"] = running(path="/export/web1")
     code, _, err = add()
     assert code == 1
-    assert {"    zonecfg -z web1 set autoboot=false", "    zoneadm -z web1 move /POOL/web1 &&"} <= set(err.splitlines())
+    assert "    zoneadm -z web1 move /POOL/web1 &&" in err.splitlines()
+
+
+def test_a_zone_that_boots_with_its_host_is_added_with_a_warning(cluster, add):
+    cluster.answers["inventory"] = running(SHARED.replace("autoboot=false", "autoboot=true"))
+    code, out, _ = add("--yes", "--json")
+    assert (code, changes(cluster)[0]["files"]) == (0, {"zones/web1.cfg": SHARED})
+    assert "autoboot-off" in [finding.get("code") for finding in json.loads(out)["findings"]]
 
 
 @pytest.mark.parametrize("leader, status", [("n1", 0), (None, 1)])

@@ -163,7 +163,7 @@ def test_a_cluster_of_an_earlier_version_takes_typed_names_but_no_pick_on_trust(
     assert found(plan({**typed, "pool": "shop"}, older)) == [("pool", "pool-gone")]
 
 
-def test_a_zone_that_boots_with_its_host_is_refused():
+def test_a_halted_zone_that_boots_with_its_host_is_refused():
     result = plan(ZONE, shop_inventory(ZONE_CONFIG.replace("autoboot=false", "autoboot=true")))
     assert found(result) == [("zone", "autoboot")] and result["findings"][0]["fields"]["nodes"] == "n2"
 

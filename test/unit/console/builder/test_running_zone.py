@@ -107,7 +107,6 @@ def test_what_does_not_move_is_pointed_out(config, code):
     [
         (running(state="installed"), "not-running"),
         (running(name="web2"), "zone-gone"),
-        (running(SHARED.replace("autoboot=false", "autoboot=true")), "autoboot"),
         (running(path="/export/web1"), "zone-on-root"),
         (running(path="/web/web1"), "zone-on-root"),
         (running(SHARED + resource("dataset", "name=rpool/data")), "local-dataset"),

@@ -17,6 +17,9 @@ SENTENCES = {
     "autoboot": msg(
         "Zone {zone} boots with its host, outside the cluster. Run this on {nodes}; it does not stop the zone:"
     ),
+    "autoboot-off": msg(
+        "Zone {zone} boots with {node}. The group sets its autoboot to false, and decides from then on where it boots."
+    ),
     "service-enabled": msg(
         "The service is enabled on {nodes}. Only the cluster may start it, so stop it there until the group starts:"
     ),

@@ -32,7 +32,6 @@ _CHECKS = {
     "script": (BUILT_IN, "probe", "tcp", "http"),
     "service": (BUILT_IN, "tcp", "http"),
 }
-_AUTOBOOT = re.compile(r'(?m)^(\s*set\s+autoboot\s*=\s*)"?true"?')
 
 
 class GroupAnswers:
@@ -120,7 +119,7 @@ class GroupAnswers:
             self.findings.refuse("zone" if is_picked else "zone_name", "in-group", name=name, group=offer.group)
         elif offer is not None and is_picked:
             self.zone = name
-            self.zone_config = _AUTOBOOT.sub(r"\1false", offer.config)
+            self.zone_config = offer.config
             self._data_path = offer.path
             self._zone_offer = offer
             zone_checks.check_zone(offer, self.findings)

@@ -213,7 +213,7 @@ def _offer_zone(by_node: Mapping[str, HostZone], inventories: Inventories, group
         state=zone["state"],
         path=zone["path"],
         brand=zone["brand"],
-        config=zone["config"],
+        config=zone_file.without_autoboot(zone["config"]),
         autoboot_on=[node for node, one in by_node.items() if zone_file.sets_autoboot(one["config"])],
         group=group,
         running_on=[node for node, one in by_node.items() if one["state"] == "running"],

@@ -16,9 +16,12 @@ _LOCAL = ("no-pool", "root-pool", "local-pools")
 
 def check_zone(zone: ZoneOffer, findings: Findings) -> None:
     """Check what does not depend on the choice of storage."""
-    if zone.autoboot_on:
+    # Only the start that adopts a running zone turns its autoboot off.
+    if idle := [node for node in zone.autoboot_on if node not in zone.running_on]:
         command = f"zonecfg -z {zone.name} set autoboot=false"
-        findings.refuse("zone", "autoboot", zone=zone.name, nodes=", ".join(zone.autoboot_on), run=command)
+        findings.refuse("zone", "autoboot", zone=zone.name, nodes=", ".join(idle), run=command)
+    elif zone.autoboot_on:
+        findings.warn("zone", "autoboot-off", zone=zone.name, node=zone.node)
     if len(zone.running_on) > 1:
         findings.refuse("zone", "runs-twice", zone=zone.name, nodes=", ".join(zone.running_on))
     elif zone.also_on:

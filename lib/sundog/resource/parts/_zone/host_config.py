@@ -128,14 +128,17 @@ def configure_zone(host: Host, params: ZoneParams, existing: Optional[zones.Zone
 
 
 def adopt_config(host: Host, params: ZoneParams) -> None:
-    """Treat a manual configuration as the cluster's if the zone's file means the same as its export.
+    """Turn a running zone's autoboot off, and treat its configuration as the cluster's if the file means the same.
 
     Otherwise later changes of the file would reach every host but this one. An error must not stop the running zone.
     """
     copy = copy_path(params.zone)
     with contextlib.suppress(SundogError, OSError):
         text = read_config(params)
-        if text and has_same_meaning(zones.export_config(host.run, params.zone), text):
+        export = zones.export_config(host.run, params.zone)
+        if zone_file.sets_autoboot(export):
+            zones.turn_autoboot_off(host.run, params.zone)
+        if text and has_same_meaning(zone_file.without_autoboot(export), text):
             _save_copy(copy, text)
             save_baseline(host, params.zone, copy)
 

@@ -403,6 +403,11 @@ def sets_autoboot(text: str) -> bool:
     return global_properties(text).get("autoboot") == "true"
 
 
+def without_autoboot(export: str) -> str:
+    """Return the output of `zonecfg export` as a group needs it."""
+    return re.sub(r'(?m)^(\s*set\s+autoboot\s*=\s*)"?true"?', r"\1false", export)
+
+
 def mismatch_problem(zone: str, text: str, existing: Zone) -> Optional[Problem]:
     """Return a problem if this host's zone of that name has another zonepath or brand than the cluster's file."""
     wanted = global_properties(text)
