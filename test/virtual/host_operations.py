@@ -2,6 +2,7 @@
 
 from sundog.core.group.readiness import ADOPTABLE, ERROR, LINK_DOWN, NOTICE, Finding
 from sundog.daemon.groups.host_operations import HostOperations, LocalHostOperations
+from sundog.resource.parts._zone.zone_edits import ZoneEdit
 from sundog.resource.parts.activity_checks import has_activity_check
 from sundog.solaris.host import Host
 from virtual import threads
@@ -20,6 +21,7 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
         self.problems = {}  # by group: why its preflight fails, as a text or a list of findings
         self.network = {}  # by group: which datalink it lacks
         self.next_hops = []
+        self.zone_edits = {}  # by zone: its configuration after a change with zonecfg
         self.pools_answer = threads.Event()  # preflights hang while it is clear
         self.pools_answer.set()
 
@@ -53,6 +55,11 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
     def list_links_down(self, resources):
         threads.sleep(0.02)
         return {key: [] if self.machine.has_link else ["net0"] for key in resources}
+
+    def read_zone_edit(self, zone, discarded=""):
+        if self.zone_edits.get(zone.params.zone) == discarded:
+            del self.zone_edits[zone.params.zone]
+        return ZoneEdit(self.zone_edits.get(zone.params.zone, ""))
 
     def cancel_checks(self):
         self.pools_answer.set()

@@ -105,6 +105,15 @@ def force_option(handler: Callable[..., Any]) -> Callable[..., Any]:
     shell_complete=completion.complete_nodes,
     help="A standby; may be repeated. Default: all other nodes, except those known not to see the pools.",
 )
+@click.option(
+    "--from",
+    "source",
+    default="",
+    metavar="NODE",
+    shell_complete=completion.complete_nodes,
+    help="The node that has the change with zonecfg. Default: the group's owner.",
+)
+@click.option("--discard", is_flag=True, help="Drop the change with zonecfg instead of adopting it.")
 @click.option("-n", "--dry-run", is_flag=True, help="Only show the group and the readiness of its standbys.")
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 @comment_option
@@ -119,6 +128,8 @@ def add(
     yes: bool,
     comment: str,
     pools: Sequence[str] = (),
+    source: str = "",
+    discard: bool = False,
 ) -> None:
     """Protect running zones, without stopping them.
 
@@ -129,6 +140,9 @@ def add(
     Zones that share a group are marked as not critical, so that the failure of one does not move the others. A zone
     that is not running is neither added nor booted.
 
+    After you have changed a protected zone with zonecfg or zadm, name it with --zone again. The command shows the
+    change, and gives it to all nodes without a restart.
+
     The exit status is 1 if a zone cannot move, or if no standby is ready.
 
     \b
@@ -136,14 +150,17 @@ def add(
       sundog group add web --zone web1 --dry-run
       sundog group add web --zone web1 --zone wiki
       sundog group add hosting --pool tank
+      sundog group add web --zone web1 --from n2 --discard
     """
     zones = [zone] if isinstance(zone, str) else zone  # a program may pass one name
     if not zones and not pools:
         raise click.UsageError(msg("name the zones with --zone, or their pool with --pool"))
+    if (source or discard) and (pools or standbys):
+        raise click.UsageError(msg("--from and --discard go only with --zone"))
     from sundog.cli.local import zone_protection  # imported late: the wizard is slow to import
 
     session.record_change(False)
-    request = zone_protection.ZoneRequest(name, zones[0] if zones else "", standbys, zones[1:], pools)
+    request = zone_protection.ZoneRequest(name, zones[0] if zones else "", standbys, zones[1:], pools, source, discard)
     zone_protection.protect_zone(session, request, dry_run, yes, comment)
 
 

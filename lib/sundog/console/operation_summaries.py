@@ -80,6 +80,7 @@ SUMMARIES = {
     "diff": "Show what a configuration would change",
     "check": "Check whether a node could run a configuration",
     "check-host": "Check a node's prerequisites",
+    "zone-edit": "Adopt or discard a zone's change with zonecfg",
     "inventory": "List the nodes' pools, zones, networks and services",
     "collect": "Create a support bundle",
     "export": "Export a configuration",

@@ -739,6 +739,28 @@ OPERATIONS: dict[str, Operation] = {
         {"node": OPTIONAL_TEXT},
         "Runs `sundog check --here` on that node",
     ),
+    "zone-edit": Operation(
+        COMMAND,
+        CONFIGURE,
+        {
+            "group": TEXT,
+            "zone": TEXT,
+            "node": OPTIONAL_TEXT,
+            "discard": RequestField("flag", False),
+            "digest": OPTIONAL_TEXT,
+            "dry_run": RequestField("flag", False),
+            "by": OPTIONAL_TEXT,
+            "comment": OPTIONAL_TEXT,
+        },
+        "Adopts or discards a zone's [change with zonecfg](resources/zone.md#changes-with-zonecfg) on that node or "
+        "the owner, without a restart. With the `digest` of a dry run, any other change is refused",
+    ),
+    "zone-edit-here": Operation(
+        COMMAND,
+        ROOT,
+        {"group": TEXT, "zone": TEXT, "discard": OPTIONAL_TEXT},
+        "Between nodes: returns a zone's change with zonecfg, after dropping the one with the text `discard`",
+    ),
     "inventory": Operation(
         COMMAND,
         CONFIGURE,

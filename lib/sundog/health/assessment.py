@@ -44,6 +44,7 @@ def assess_health(evidence: Evidence) -> list[Problem]:
     ]
     problems = [
         *reported,
+        *_lasting_problems(evidence),
         *_cluster_problems(evidence),
         *_node_problems(evidence),
         *_layout_problems(evidence),
@@ -59,6 +60,15 @@ def assess_health(evidence: Evidence) -> list[Problem]:
     problems += redundancy.find_redundancy_problems(evidence)
     sites = silent_sites.find_silent_sites(evidence, problems)
     return diagnosis.diagnose(evidence, sort_worst_first([*problems, *sites]))
+
+
+def _lasting_problems(evidence: Evidence) -> Iterator[Problem]:
+    """Yield the edits of zones in each node's last report. They are still on its disk while the node is down."""
+    for node, report in evidence.last_reports.items():
+        for problem in (problem for problem in report.problems if problem.code == "zone-edited"):
+            group = evidence.cluster.groups.get(problem.group or "")
+            if group is not None and node in group.nodes and _is_resource(evidence, problem.name):
+                yield problem
 
 
 def _cluster_problems(evidence: Evidence) -> Iterator[Problem]:

@@ -103,6 +103,7 @@ class Evidence(NamedTuple):
     find_inspection: Callable[..., Optional[tuple[str, str]]] = lambda *failure: None
     takeover: str = ""  # the state of the observer's last takeover, from _takeover_state.py; "" if there was none
     interrupted_s: Mapping[str, float] = {}  # by group: for how long a planned stop or start has interrupted it
+    last_reports: Mapping[str, NodeReport] = {}  # by node, however old
 
     def is_up(self, node: str) -> bool:
         """Return whether the node sends heartbeats and, if there is quorum to admit it, has joined the cluster."""

@@ -4,7 +4,9 @@ from typing import Any, Iterator, Mapping, Optional, Sequence, Union
 
 from sundog import kinds
 from sundog.config.model import Cluster, Group, Monitor, Resource
+from sundog.core.group.readiness import Finding
 from sundog.core.ledger import maintenance
+from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.check_result import BAD
 from sundog.health.problem import Problem
@@ -91,6 +93,15 @@ def describe_standby_warning(group: str, resource: str, node: str, found: Sequen
         msg("health check {name} on {node} warns: {text}", name=name, node=node, text=text),
         found[0].remedy,
     )
+
+
+def describe_zone_edit(group: str, node: str, found: Finding, ledger: Ledger) -> Problem:
+    """An earlier release would show an unknown code as a missing report, and drop a standby's problem with `group`."""
+    problem = Problem("zone-edited", f"{group}.{found.resource}", node, found.text, found.remedy)
+    if supports(ledger.format, Feature.ZONE_EDITS):
+        return problem._replace(group=group)
+    has_owner_checks = supports(ledger.format, Feature.OWNER_CHECKS)
+    return problem._replace(code="next-start-at-risk" if has_owner_checks else "check-warning")
 
 
 def _problem_of_result(

@@ -104,6 +104,7 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "next-start-at-risk": ProblemType(
         WARNING, "resource", 60, "a change under a running group would harm its next start, on any node"
     ),
+    "zone-edited": ProblemType(WARNING, "resource", 60, "a zone was changed with zonecfg on one node only"),
     "standby-pool-degraded": ProblemType(WARNING, "pool", 60, "the pool of a standby's replica has lost a disk"),
     "ping-target-lost": ProblemType(WARNING, "vote", 60, "a ping target is silent, but enough others answer"),
     "replicad-down": ProblemType(

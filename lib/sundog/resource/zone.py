@@ -12,10 +12,10 @@ from sundog import fmris, polling
 from sundog.config.fields import ZoneName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import BOOT_PREFIX, CARRIED, STOPPING_PREFIX, Activity, Condition, Permit, Problem, State
-from sundog.messages import msg
+from sundog.messages import msg, text_of
 from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import host_dependencies
-from sundog.resource.parts._zone import zone_file, zone_update, zone_vnic_cleanup
+from sundog.resource.parts._zone import zone_edits, zone_file, zone_update, zone_vnic_cleanup
 from sundog.resource.parts._zone.guest_files import list_guest_files
 from sundog.resource.parts._zone.host_config import CONFIG_COPIES_DIR as CONFIG_COPIES_DIR  # for daemons of 0.5.0
 from sundog.resource.parts._zone.host_config import (
@@ -28,7 +28,6 @@ from sundog.resource.parts._zone.host_config import (
     copy_path,
     has_config_changed,
     has_file_changed,
-    manual_edit_warning,
     mismatch_problem,
     read_config,
     save_baseline,
@@ -727,4 +726,20 @@ def next_start(host: Host, params: Params, known: Mapping[str, str]) -> list[Pro
     from sundog.resource.parts._zone import zone_next_start
 
     text = read_config(params) or ""
-    return zone_next_start.find_problems(host, params.zone, text, known, manual_edit_warning(host, params))
+    return zone_next_start.find_problems(host, params.zone, text, known)
+
+
+def read_edit(host: Host, params: Params, discarded: str = "") -> zone_edits.ZoneEdit:
+    """Return this host's newest change with zonecfg, after dropping the one with the text `discarded`.
+
+    Raises SundogError, also during a start, when the brand may write to the configuration.
+    """
+    with zone_lock(params.zone, wait=False) as has_lock:
+        if not has_lock:
+            raise SundogError(msg("zone {zone} is being started or configured", zone=params.zone), msg("try again"))
+        try:
+            if discarded:
+                zone_edits.discard_edit(host, params, discarded)
+            return zone_edits.read_edit(host, params)
+        except OSError as error:
+            raise SundogError(msg("zone {zone}: {what}", zone=params.zone, what=text_of(error))) from error

@@ -38,7 +38,7 @@ zpool export tank; zpool export store
 #: By resource and code: the change, its repair, and a part of the finding.
 CHANGES = {
     ("zone", "file-missing"): ("mv /tank/www /tank/www2", "mv /tank/www2 /tank/www", "/tank/www,"),
-    ("zone", "zone-edited"): ("zonecfg -z web1 set bootargs=-v", "zonecfg -z web1 clear bootargs", "web1.cfg"),
+    ("zone", "zone-edited"): ("zonecfg -z web1 set bootargs=-v", "zonecfg -z web1 clear bootargs", "--from n1"),
     ("job", "software-missing"): ("mv /tank/flush /tank/f", "mv /tank/f /tank/flush", "/tank/flush"),
     ("data", "zone-unmanaged"): (
         "zonecfg -z wiki 'create -b; set zonepath=/tank/wiki' && zoneadm -z wiki install",

@@ -108,6 +108,15 @@ def test_rollbacks_and_the_monitor_of_a_neighbour_leave_a_zone_running():
         assert zone_ids(site)["wiki"] == before["wiki"]
 
 
+def remove_sundog(site):
+    for host in HOSTS:
+        run(site, host, "pkg uninstall sundog-clusterpro")
+    for host, line in commands(blocks(PAGE, "Remove Sundog")[0]):
+        run(site, host, line)
+    for host in HOSTS:
+        run(site, host, "test ! -e /var/sundog/pools")
+
+
 def test_the_page_leads_to_a_host_that_boots_its_zones_by_itself():
     with installed_hosts("illumos") as site:
         grouped = prepare(site) + "groups:\n" + WEB + WIKI + NETWORK
@@ -139,10 +148,7 @@ def test_the_page_leads_to_a_host_that_boots_its_zones_by_itself():
             assert site.errors(host) == []
         assert sundog(site, "status")["problems"] == []
 
-        # The lab's hosts have Sundog without its packages.
-        for host, line in commands(blocks(PAGE, "Remove Sundog")[0]):
-            if not line.startswith("pkg"):
-                run(site, host, line)
+        remove_sundog(site)
         assert zone_ids(site) == before
         run(site, "n1", "sync")
         for host in HOSTS:

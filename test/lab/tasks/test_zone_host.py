@@ -8,7 +8,8 @@ from contextlib import ExitStack, contextmanager
 
 import pytest
 
-from lab.zone_host import HOSTS, WITHIN_S, SiteZone, boot_zone_hosts
+from lab.tasks.test_leave import remove_sundog
+from lab.zone_host import WITHIN_S, SiteZone, boot_zone_hosts
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(1200)]
 
@@ -115,8 +116,7 @@ def test_clients_notice_only_the_switchover_and_the_power_cut():
             assert "# upper shelf" in site.run("n2", "sundog export")
             for group in ("tank", "fast"):
                 site.run("n1", f"sundog group remove {group} --keep-running --yes")
-            for host in reversed(HOSTS):
-                site.run(host, "svcadm disable -s sundog/coordinator")
+            remove_sundog(site)
 
         first_boot = site.lab.pid("n1")
         site.sh("n1", "init 6", check=False)

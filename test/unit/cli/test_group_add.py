@@ -18,6 +18,8 @@ READY = {"checked": True, "errors": [], "warnings": []}
 DOWN = {"checked": False, "errors": [], "warnings": ["not checked: it is not up"]}
 #: A node of 0.3.0 sends no `findings`.
 OLDER_UNFIT = {**READY, "warnings": ["group web: no link"], "lacks": {"web": ["no link"]}, "unfit": ["web"]}
+NO_EDIT = {"node": "n2", "digest": "", "lines": [], "warnings": [], "changed": False}
+EDIT = {**NO_EDIT, "digest": "d1", "lines": ["+set hostid=1"], "changed": True}
 NOT_ADOPTABLE = {**READY, "findings": {"web": [Finding("active-here", "data", "error", "imported")._asdict()]}}
 
 
@@ -29,6 +31,7 @@ def cluster(coordinator, monkeypatch, tmp_path):  # noqa: F811
     coordinator.answers.update(
         export={"source": SOURCE, "files": {}, "version": 3},
         inventory=running(),
+        **{"zone-edit": NO_EDIT},
         diff={"diff": {"refusal": None, "hosts": hosts, "groups": [{"group": "web", "to": "n2"}]}},
         preflight={"preflight": [{"group": "web", "node": "n1", "state": "ready", "problems": []}]},
     )
@@ -99,6 +102,28 @@ def test_a_no_or_a_change_during_the_question_applies_nothing(cluster, add, monk
     assert (add()[0], changes(cluster)) == (1, [])
 
 
+@pytest.mark.parametrize(
+    "options, status, resolved",
+    [
+        (["--zone", "web1", "--yes"], 0, [("n2", "d1", False)]),
+        (["--zone", "web1", "--yes", "--from", "n2", "--discard"], 0, [("n2", "d1", True)]),
+        (["--zone", "web1", "--yes", "--dry-run"], 0, []),
+        (["--zone", "web1"], 1, []),
+        (["--pool", "shopweb", "--yes"], 0, []),
+        (["--pool", "shopweb", "--yes", "--discard"], 2, []),
+        (["--zone", "other", "--yes", "--discard"], 1, []),
+    ],
+)
+def test_only_a_named_zones_confirmed_edit_is_resolved(cluster, add, sundog, options, status, resolved):  # noqa: F811
+    add("--yes")
+    (sent,) = changes(cluster)
+    cluster.answers["export"].update(source=sent["source"], files=sent["files"])
+    cluster.answers["zone-edit"] = EDIT
+    assert sundog("group", "add", "web", *options)[0] == status
+    requests = [request for request in cluster.asked if request["op"] == "zone-edit" and not request.get("dry_run")]
+    assert [(request["node"], request["digest"], request["discard"]) for request in requests] == resolved
+
+
 def test_a_change_that_comes_first_is_not_overwritten(cluster, add):
     cluster.answers["apply"] = {"ok": False, "error": "old", "remedy": "--base 4", "fields": {"active_version": 4}}
     code, _, err = add("--yes")
@@ -150,7 +175,7 @@ def test_a_cluster_that_is_starting_gets_time_to_elect_a_leader(cluster, add, mo
 
 def test_the_last_lines_say_what_comes_next(cluster, add):
     assert "can be added" in add("--dry-run")[1].splitlines()[-1]
-    assert "zones/web1.cfg" in add("--yes")[1].splitlines()[-2]
+    assert "sundog group add web --zone web1" in add("--yes")[1].splitlines()[-2]
 
 
 @pytest.mark.parametrize("options", [["--pool", "shopweb"], ["--zone", "web1", "--zone", "wiki", "--zone", "web1"]])

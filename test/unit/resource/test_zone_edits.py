@@ -1,4 +1,4 @@
-"""A manual zonecfg change on the owner causes a warning, because it does not move with the zone."""
+"""A change with zonecfg is found, and lasts until the zone's file has it or an operator discards it."""
 
 import os
 import shutil
@@ -10,7 +10,7 @@ import pytest
 
 from sundog.config.fields import ZoneName
 from sundog.config.model import Group, Resource
-from sundog.errors import ConfigProblem
+from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition, Permit
 from sundog.resource import zone
 from sundog.resource.parts._hand_back import HandBack
@@ -40,7 +40,7 @@ class Owner:
 
     def save(self, text: str) -> None:
         self.text, self.saved = text, self.saved + 1
-        (self.folder / "web1.xml").touch()
+        (self.folder / "web1.xml").write_text("<zone/>")
         os.utime(self.folder / "web1.xml", (self.saved, self.saved))
 
     def __call__(self, argv: Sequence[str], **_: Any) -> CommandResult:
@@ -54,6 +54,8 @@ class Owner:
         elif "-f" in argv:
             self.state = "configured"
             self.save(Path(argv[-1]).read_text())
+        elif argv[-1] == "set autoboot=false":
+            self.save(self.text.replace("autoboot=true", "autoboot=false"))
         elif argv[-1] == "boot":
             self.state = "running"
             self.save(self.text + self.at_boot)
@@ -64,10 +66,9 @@ class Owner:
         zone.start(Host(self), ZONE, Permit(4, False, "first start"))
 
     def warnings(self) -> list[str]:
-        """Return the warnings of three checks for the next start."""
+        """Return the edits that three checks find."""
         assert zone.probe(Host(self), ZONE).condition is Condition.ONLINE
-        problems = [one for _ in range(3) for one in zone.next_start(Host(self), ZONE, {})]
-        return [one.what for one in problems if one.code == "zone-edited"]
+        return [text for _ in range(3) if (text := zone.read_edit(Host(self), ZONE).text)]
 
 
 @pytest.fixture
@@ -113,11 +114,70 @@ def test_configuration_of_an_earlier_boot_environment_is_replaced(owner: Owner, 
     assert owner.text == FILE + MORE and not owner.warnings()
 
 
-def test_manual_change_is_a_warning_and_costs_one_command(owner: Owner) -> None:
+def test_manual_change_is_found_and_an_unchanged_zone_costs_no_command(owner: Owner) -> None:
     assert owner.warnings() == [] and owner.exports == 0
     owner.save(FILE + MORE)
-    found = owner.warnings()
-    assert len(found) == 3 and "web1.cfg" in found[0] and "sundog apply" in found[0] and owner.exports == 1
+    assert owner.warnings() == [FILE + MORE] * 3
+
+
+def test_another_order_as_zadm_writes_it_and_autoboot_are_no_edit(owner: Owner) -> None:
+    first, second = (f"add attr\nset name={name}\nend\n" for name in "ab")
+    (owner.folder / "web1.cfg").write_text(FILE + first + second)
+    owner.start()
+    owner.save(FILE + "set autoboot=true\n" + second + first)
+    assert owner.warnings() == []
+
+
+def test_starts_with_other_files_keep_each_edit_until_it_is_adopted_or_discarded(owner: Owner) -> None:
+    edits = [f"{FILE}set hostid={number}\n" for number in (1, 2)]
+    for shares, edit in enumerate(edits):
+        owner.save(edit)
+        (owner.folder / "web1.cfg").write_text(f"{FILE}set cpu-shares={shares}\n")
+        owner.start()
+        assert "hostid" not in owner.text
+    assert zone.read_edit(Host(owner), ZONE)[:2] == (edits[1], True)
+    assert zone.read_edit(Host(owner), ZONE, discarded=edits[1]).text == edits[0]
+    (owner.folder / "web1.cfg").write_text(edits[0])
+    assert owner.warnings() == []
+
+
+@pytest.mark.parametrize("state", ["running", "configured"])
+def test_discarded_edit_is_gone_at_once_on_a_standby_and_at_the_next_start_on_the_owner(owner: Owner, state) -> None:
+    owner.state = state
+    owner.save(FILE + MORE)
+    with pytest.raises(SundogError):
+        zone.read_edit(Host(owner), ZONE, discarded=FILE + "set hostid=1\n")
+    assert zone.read_edit(Host(owner), ZONE, discarded=FILE + MORE).text == ""
+    assert (owner.text == FILE) == (state == "configured")
+    owner.start()
+    assert (owner.text, owner.warnings()) == (FILE, [])
+
+
+def test_discard_spares_another_zone_of_that_name(owner: Owner) -> None:
+    for name in ("web1.cfg", "configured/web1"):
+        (owner.folder / name).write_text(f"{FILE}set zonepath=/tank/web1\n")
+    owner.state = "configured"
+    owner.save(FILE + MORE)
+    with pytest.raises(ConfigProblem):
+        zone.read_edit(Host(owner), ZONE, discarded=FILE + MORE)
+    assert not owner.deletions
+
+
+def test_edit_of_a_zone_that_was_configured_by_hand_is_found(owner: Owner) -> None:
+    shutil.rmtree(host_config.CONFIG_COPIES_DIR)
+    owner.save(FILE + MORE)
+    owner.start()
+    assert zone.read_edit(Host(owner), ZONE) == ("", False, True)
+    owner.save(FILE + "set hostid=1\n")
+    assert owner.warnings()
+
+
+def test_adoption_turns_autoboot_off_and_takes_the_zone_as_the_clusters(owner: Owner) -> None:
+    shutil.rmtree(host_config.CONFIG_COPIES_DIR)
+    owner.save(FILE + "set autoboot=true\n")
+    zone.start(Host(owner), ZONE, Permit(5, False, "adoption"))
+    assert owner.text == FILE + "set autoboot=false\n"
+    assert zone.read_edit(Host(owner), ZONE) == ("", False, False)
 
 
 def test_the_warning_ends_when_the_change_is_undone(owner: Owner) -> None:
@@ -136,10 +196,11 @@ def test_the_warning_outlasts_a_start_until_the_clusters_file_has_changed(owner:
     assert owner.warnings() == []
 
 
-def test_the_warning_ends_when_the_change_is_in_the_file_and_waits_for_the_next_boot(owner: Owner) -> None:
+def test_the_warning_ends_when_the_change_is_in_the_file(owner: Owner) -> None:
     owner.save(FILE + MORE)
     (owner.folder / "web1.cfg").write_text(FILE + MORE)
     assert owner.warnings() == []
+    assert not zone.probe(Host(owner), ZONE).warning, "this host needs no restart for it"
     owner.save(FILE + MORE + "set cpu-shares=5\n")
     assert owner.warnings()
 
@@ -168,7 +229,9 @@ def test_change_made_by_a_boot_is_not_a_manual_change(owner: Owner) -> None:
 def test_failed_export_affects_neither_health_check_nor_start(owner: Owner) -> None:
     owner.broken = True
     owner.save(FILE + MORE)
-    assert owner.warnings() == []
+    assert zone.probe(Host(owner), ZONE).condition is Condition.ONLINE
+    with pytest.raises(SundogError):
+        zone.read_edit(Host(owner), ZONE)
     owner.start()
     owner.broken = False
     assert owner.warnings()
@@ -188,12 +251,6 @@ def test_boot_arguments_get_the_quotes_that_an_export_omits(owner: Owner, writte
     assert owner.text == f"{FILE}set bootargs={given}\n"
 
 
-def test_the_warning_names_the_file_as_the_configuration_does(owner: Owner) -> None:
-    owner.save(FILE + MORE)
-    as_in_smf = ZONE._replace(config=ZoneFile(zone.config_path(ZONE)))
-    assert "add it to web1.cfg " in zone.manual_edit_warning(Host(owner), as_in_smf)
-
-
 def test_start_does_not_replace_another_zone_with_the_name_of_a_former_one(owner: Owner) -> None:
     (owner.folder / "configured/web1").write_text(f"{FILE}set zonepath=/former/web1\n")
     (owner.folder / "web1.cfg").write_text(f"{FILE}set zonepath=/tank/web1\n")
@@ -210,3 +267,11 @@ def test_release_deletes_only_the_recorded_zone_on_a_standby(owner: Owner, recor
     cluster: Any = SimpleNamespace(files={"web1.cfg": FILE}, groups={})
     HandBack(Host(owner), cluster, cluster, group, ["zone"]).forget()
     assert owner.deletions == deletions
+
+
+def test_release_leaves_a_standbys_edit(owner: Owner) -> None:
+    owner.state = "configured"
+    owner.save(FILE + MORE)
+    group = Group("web", ("n1",), (Resource("zone", "zone", (), ZONE),))
+    cluster: Any = SimpleNamespace(files={"web1.cfg": FILE}, groups={})
+    assert HandBack(Host(owner), cluster, cluster, group, ["zone"]).forget() and not owner.deletions

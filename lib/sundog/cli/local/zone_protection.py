@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Mapping, NamedTuple, Sequence
 
 from sundog import polling, runtime
 from sundog.cli.local import config_file
+from sundog.cli.local._zone_edits import resolve_edits
 from sundog.cli.parts import config_change, dialogue
 from sundog.cli.parts.command_context import Failed, Session
 from sundog.config import yaml_editor
@@ -46,6 +47,8 @@ class ZoneRequest(NamedTuple):
     standbys: Sequence[str]  # empty: the wizard chooses them
     more_zones: Sequence[str] = ()
     pools: Sequence[str] = ()  # each stands for its running zones
+    source: str = ""  # the node with the change by zonecfg; empty for the owner
+    discard: bool = False
 
 
 class ZonePlan(NamedTuple):
@@ -53,6 +56,7 @@ class ZonePlan(NamedTuple):
     base_version: int
     node: str  # where the zones run
     present_group: str  # the group that has the first zone already
+    protected: Sequence[str] = ()  # the zones that were named one by one, and that the group has already
 
     def change_fields(self) -> Plain:
         files = dict(self.wizard["files"])
@@ -63,11 +67,23 @@ def protect_zone(session: Session, request: ZoneRequest, dry_run: bool, yes: boo
     """Show the group, and apply it unless this is a dry run. Raises SundogError."""
     session.facts.update(group=request.group, zone=request.zone, dry_run=dry_run)
     plan = _make_plan(session, request)
-    if plan.present_group and plan.present_group == request.group:
+    is_complete = plan.present_group and plan.present_group == request.group
+    if (request.source or request.discard) and not is_complete:
+        raise Failed(
+            msg("zone {zone} is not in group {group}", zone=session.facts["zone"], group=request.group),
+            msg("to add it, omit --from and --discard"),
+        )
+    edits = resolve_edits(
+        session, request.group, plan.protected, request.source, request.discard, dry_run, yes, comment
+    )
+    if is_complete:
         zones = ", ".join(session.facts["zones"])
-        text = msg("group {group} already has {zones}", group=request.group, zones=zones)
+        text = join("\n", edits) or msg("group {group} already has {zones}", group=request.group, zones=zones)
         session.print_result(text, {"ok": True, **session.facts})
         return
+    if edits:
+        session.report(join("\n", edits))
+        plan = _make_plan(session, request)
     _show_plan(session, request, plan)
     _check_nodes(session, request.group, plan)
     if dry_run:
@@ -82,10 +98,8 @@ def protect_zone(session: Session, request: ZoneRequest, dry_run: bool, yes: boo
     with continues_after_interrupt(request.group):
         goal = GroupGoal("online", request.group, plan.node, require_group(session.control.status(), request.group))
         text = await_goal(session, goal, runtime.current().monotonic() + _ADOPTION_TIMEOUT_S).text
-    files = [keys["config"] for keys in plan.wizard["group"]["resources"].values() if "config" in keys]
-    hint = msg("from now on, change the zone in {file} of 'sundog export DIR', not with zonecfg", file=files[0])
-    if len(files) > 1:
-        hint = msg("from now on, change each zone in its file below zones/ of 'sundog export DIR', not with zonecfg")
+    command = f"sundog group add {request.group} --zone {session.facts['zone']}"
+    hint = msg("after each change of a zone with zonecfg or zadm, name it again, as in '{command}'", command=command)
     lines = [text, hint, *_verify_standbys(session, request.group)]
     session.print_result(join("\n", lines), {"ok": True, **session.facts})
 
@@ -105,14 +119,16 @@ def _make_plan(session: Session, request: ZoneRequest) -> ZonePlan:
     offers = plan_group(base, inventory, {})["offers"]
     zones = {zone["name"]: zone for zone in offers["zones"]}
     names = _list_zones(request, offers)
-    names = [name for name in names if zones.get(name, {}).get("group") != request.group] or names
+    protected = [name for name in names if zones.get(name, {}).get("group") == request.group]
+    names = [name for name in names if name not in protected] or names
     answers = {"kind": "zone", "zone": names[0], "zone_more": ",".join(names[1:]), "name": request.group}
     if request.standbys:
         answers["nodes"] = ",".join(request.standbys)
     wizard = plan_group(base, inventory, answers, only_adopts=True)
     session.facts.update(zone=names[0], zones=names, extended=bool(wizard["extends"]))
     first = zones.get(names[0], {})
-    return ZonePlan(wizard, exported["version"], first.get("node", ""), first.get("group", ""))
+    named = [name for name in protected if name in (request.zone, *request.more_zones)]
+    return ZonePlan(wizard, exported["version"], first.get("node", ""), first.get("group", ""), named)
 
 
 def _list_zones(request: ZoneRequest, offers: Plain) -> list[str]:

@@ -62,6 +62,26 @@ class AdoptableReply(Reply):
     resources: Annotated[list[str], "Each as GROUP.RESOURCE."]
 
 
+class ZoneEditReply(Reply):
+    """A zone's change with zonecfg on one node, and whether it was adopted or discarded."""
+
+    node: Annotated[str, "The node; empty if none was named and the group has no owner."]
+    digest: Annotated[str, "Identifies the change; empty if the node has none."]
+    lines: Annotated[list[str], "The unified diff from the zone's file to the node's configuration."]
+    warnings: Annotated[list[str], "What the operator should know before confirming, such as another node's change."]
+    changed: Annotated[bool, "Whether the change was adopted or discarded."]
+    version: NotRequired[Annotated[int, "The version of the configuration that has adopted it."]]
+
+
+class LocalZoneEditReply(Reply):
+    """A zone's newest change with zonecfg on this node."""
+
+    file: Annotated[str, "The name of the zone's file."]
+    text: Annotated[str, "The changed configuration; empty if there is none."]
+    is_outdated: Annotated[bool, "Whether the zone's file has changed since the version that was edited."]
+    is_manual: Annotated[bool, "Whether the zone was configured by hand here, so that this node ignores its file."]
+
+
 class ReleasedReply(Reply):
     """Whether a resource leaves the cluster while it runs."""
 

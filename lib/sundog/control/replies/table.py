@@ -123,6 +123,8 @@ REPLY_TYPES: dict[str, type] = {
     "diff": configuration.DiffReply,
     "check": configuration.CheckReply,
     "check-host": support.CheckHostReply,
+    "zone-edit": configuration.ZoneEditReply,
+    "zone-edit-here": configuration.LocalZoneEditReply,
     "inventory": inventory.InventoryReply,
     "collect": support.CollectReply,
     "export": configuration.ExportReply,

@@ -30,6 +30,7 @@ NOT_CHECKED = "not-checked"
 SECRET_OUTDATED = "secret-outdated"
 UNSPECIFIED = "unspecified"
 USER_REQUIRED = "user-required"
+ZONE_EDITED = "zone-edited"
 
 #: Hints are resource identities that serve only the standbys' checks. For a "program", the latest report counts.
 _HINT_PREFIX = "program hint "

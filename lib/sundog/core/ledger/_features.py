@@ -94,6 +94,7 @@ class Feature:
     FORWARDING = 7  # frames and requests travel through another node while the links between two nodes fail
     NAMED_STRAYS = 7  # reports and checks of strays name the resources, so that a group can follow them
     RESOURCE_STOPS = 7  # the ledger keeps single resources stopped
+    ZONE_EDITS = 7  # every node reports its changes with zonecfg under a code of their own
 
 
 def supports(format_number: int, since: int) -> bool:

@@ -33,6 +33,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.messages.events import PreflightChecked
 from sundog.daemon._readiness import node_findings
 from sundog.daemon._readiness.owner_readiness import OwnerReadiness
+from sundog.daemon._readiness.zone_edit_watch import ZoneEditWatch
 from sundog.daemon.config.node_name_and_key import NodeIdentity
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.groups.execution import GroupRunner
@@ -90,6 +91,7 @@ class Readiness:
         self.name = daemon.name
         self.handed_over = False  # the coordinator is shutting down, so no group may be assigned to this node
         self.of_owner = OwnerReadiness(daemon, host)
+        self.zone_edits = ZoneEditWatch(daemon, host)
         self._standby = StandbyWarnings(daemon.log)
         self._checking_since: list[float] = []  # for each periodic check that has not ended
         self._progressed_at = self.loop.time()
@@ -124,6 +126,7 @@ class Readiness:
         self.loop.call_later(_FIRST_PREFLIGHT_DELAY_S, self.start_preflight)
         self.daemon.start_task(self._rechecks.run())
         self.daemon.start_task(self._report_regularly())
+        self.daemon.start_task(self.zone_edits.run())
         self.daemon.start_task(self.of_owner.run(lambda: host_speed.scale(PREFLIGHT_INTERVAL_S)))
 
     def start_preflight(self) -> None:
@@ -407,7 +410,7 @@ class Readiness:
         of_package = [
             Problem("check-warning", "optional-parts", self.name, one.what, one.remedy) for one in self._missing_facets
         ]
-        return [*of_standby, *of_package, *self.of_owner.list_problems()]
+        return [*of_standby, *of_package, *self.of_owner.list_problems(), *self.zone_edits.list_problems()]
 
     async def _report_regularly(self) -> None:
         """No event announces that failfast has fallen silent."""

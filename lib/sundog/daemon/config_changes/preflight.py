@@ -72,9 +72,10 @@ async def run_local_preflight(
         if tests_fencing:
             await daemon.fencer.test(by_operator=False)
         check = daemon.readiness.check_now(local, reuses_recent)
-        found, of_owner = await asyncio.gather(
+        found, of_owner, edits = await asyncio.gather(
             limit_check_time(daemon.name, check, within_s, None if tests_fencing else TARGET_TIMEOUT_S),
             daemon.readiness.of_owner.check_now(local, _OWNER_PREVIEW_TIMEOUT_S if reuses_recent else _OWNER_TIMEOUT_S),
+            daemon.readiness.zone_edits.check_now(local),
         )
     except SundogError as error:
         return [_make_unchecked_row(name, daemon.name, str(error)) for name in local]
@@ -82,13 +83,14 @@ async def run_local_preflight(
     tests = list_fence_tests(daemon.name, daemon.fencer.device_states())
     present = ClusterCondition(fence_errors=collect_fence_errors({daemon.name: tests}))
     for name, findings in found.items():
+        findings += edits[name]
         target = owner(daemon.node.ledger, name)
         if target is not None and target in present.fence_errors:
             findings.append(_describe_fence_error(daemon, present, target))
 
     def result_for(name: str) -> ResultRow:
         if name not in found:
-            risks = of_owner.get(name, [])
+            risks = [*of_owner.get(name, ()), *edits[name]]
             return make_row(name, daemon.name, ACTIVE, list(map(str, risks)), risks)
         problems = [str(one) for one in found[name] if one.severity != readiness.NOTICE]
         return make_row(name, daemon.name, NOT_READY if problems else READY, problems, found[name])
@@ -224,7 +226,11 @@ async def add_preview_warnings(
         lacking = [
             finding for finding in of_target if finding.is_resource_warning or finding.code == "network-unusable"
         ]
+        of_owner = found.get(one["from"], {}).get(one["group"], ())
+        is_move = one["from"] is not None and one["to"] not in (None, one["from"])
+        edits = [finding for finding in (*of_owner, *lacking) if is_move and finding.code == readiness.ZONE_EDITED]
+        one["obstacles"] = [*one["obstacles"], *(finding.advice for finding in edits)]
         one["warnings"] = [
-            *map(str, found.get(one["from"], {}).get(one["group"], ())),
-            *(msg("{node}: {text}", node=one["to"], text=str(finding)) for finding in lacking),
+            *(str(finding) for finding in of_owner if finding not in edits),
+            *(msg("{node}: {text}", node=one["to"], text=str(finding)) for finding in lacking if finding not in edits),
         ]

@@ -101,6 +101,12 @@ def _describe_unchecked(findings: Sequence[readiness.Finding]) -> str:
     return readiness.describe_findings(one for one in findings if one.code == readiness.NOT_CHECKED and one.is_obstacle)
 
 
+def _describe_edit(found: Findings) -> str:
+    """Return the first change with zonecfg, by which a zone would differ after its move, or ""."""
+    findings = (finding for of_group in found.values() for finding in of_group)
+    return next((finding.advice for finding in findings if finding.code == readiness.ZONE_EDITED), "")
+
+
 def note_unchecked(previews: Sequence[dict[str, Any]], unchecked: Collection[str]) -> None:
     """Add an obstacle to the preview of each move whose target gave no result."""
     for preview in previews:
@@ -131,12 +137,14 @@ class TargetChecker:
             return await find_restart_objection(daemon, daemon.execution.host, group)
         target = entry.target
         is_requested = entry.cause.code == codes.MOVE_REQUESTED
-        if target is None or target == daemon.name or not supports(daemon.node.ledger.format, Feature.TARGET_CHECKS):
-            return ""
-        if not is_requested and entry.cause.code not in _UNATTENDED:
+        if target is None or target == daemon.name or not (is_requested or entry.cause.code in _UNATTENDED):
             return ""
         tied = pool_ties.list_tied_groups(group, daemon.cluster.groups)
         moving = [name for name in (group.name, *tied) if entries.get(name, NEW_ENTRY).target == target]
+        if reason := _describe_edit(await daemon.readiness.zone_edits.check_now(moving)):
+            return reason
+        if not supports(daemon.node.ledger.format, Feature.TARGET_CHECKS):
+            return ""
         check = self._checks.setdefault((target, is_requested), SharedCheck(partial(self._ask, target, is_requested)))
         is_failing = daemon.execution.collaborators.is_failing(group.name)
         try:
@@ -150,7 +158,7 @@ class TargetChecker:
                 return msg("group {group} cannot run on {target}: {reason}", group=name, target=target, reason=reason)
             if not is_failing and (reason := _describe_unchecked(found[name])):
                 return msg("the target {node} could not be checked: {reason}", node=target, reason=reason)
-        return ""
+        return _describe_edit({name: found[name] for name in moving if name in found})
 
     async def _ask(self, node: str, is_requested: bool, names: list[str]) -> Findings:
         """Wait for the node's findings as long as it is up. The request for a move has already begun a check."""

@@ -4,7 +4,7 @@ import contextlib
 import copy
 import threading
 from functools import cache, partial
-from typing import Any, Callable, Collection, Iterator, Mapping, Optional, Sequence
+from typing import TYPE_CHECKING, Any, Callable, Collection, Iterator, Mapping, Optional, Sequence
 
 from sundog import platforms, resource, runtime
 from sundog.config.fields import PoolName
@@ -32,6 +32,9 @@ from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs, zpool
 from sundog.system.run import CommandNotRun, CommandResult, Run, run
 from sundog.system.shared_queries import SharedQueries
+
+if TYPE_CHECKING:
+    from sundog.resource.parts._zone.zone_edits import ZoneEdit
 
 _CANCEL_TIMEOUT_S = 0.2
 _MAX_PARALLEL_CHECKS = 16
@@ -88,6 +91,10 @@ class HostOperations(GroupHost):
         """Undo Sundog's settings for resources that have left the cluster. Return notes for the operator."""
         return []
 
+    def read_zone_edit(self, zone: Resource, discarded: str = "") -> "ZoneEdit":
+        """Return the zone's newest change with zonecfg here, after dropping the one with the text `discarded`."""
+        raise SundogError(msg("only Solaris and illumos have zones"))
+
     def run_probe(self, one: Resource) -> Optional[bool]:
         """Return whether the operator's probe command reports the resource as running, or None if the result is
         unknown.
@@ -121,6 +128,7 @@ class LocalHostOperations(LocalStopForces, HostOperations):
         self._check_host = Host(self._run_cancellable)
         self._shared_checks = SharedQueries(lambda argv, **options: self._check_host.run(argv, **options))
         self._check_lock = threading.Lock()
+        self._edit_lock = threading.Lock()  # two readers would take each other for the zone's start
         self._cancelled = threading.Event()
         self._shared = Host(SharedQueries(lambda argv, **options: self.host.run(argv, **options)))
         self._command_variables: CommandVariables = lambda group, name, method: {}
@@ -243,6 +251,11 @@ class LocalHostOperations(LocalStopForces, HostOperations):
         steps = HandBack(self.host, old, new, group, names)
         with self._check_lock:  # a standby's check may be configuring the zone
             return steps.give_to_host(boots) if is_owner else steps.forget()
+
+    def read_zone_edit(self, zone: Resource, discarded: str = "") -> "ZoneEdit":
+        with self._edit_lock, raising_sundog_errors(zone):
+            edit: ZoneEdit = resource.module("zone").read_edit(self._check_host, zone.params, discarded)
+            return edit
 
     def run_probe(self, one: Resource) -> Optional[bool]:
         return activity_checks.run_probe(self._check_host.run, one, self._probe_variables(one))

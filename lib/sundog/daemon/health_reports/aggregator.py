@@ -177,6 +177,7 @@ class HealthAggregator:
             None,
             reports,
             older=tuple(sorted(self.older)),
+            last_reports={name: item.report for name, item in self._reports.items()},
             rebooted=rebooted,
             observer=self._name,
             relayed_node=relayed_node,

@@ -8,6 +8,7 @@ from typing import Collection
 from sundog import runtime
 from sundog.control.operation_table import BadRequest
 from sundog.core.cause.truncation import truncate_reason
+from sundog.core.group.readiness import ZONE_EDITED
 from sundog.core.ledger import _patch_run
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._patch_run import PatchRun, find_running
@@ -136,6 +137,9 @@ async def _forecast(call: ClientCall, run: PatchRun) -> Answer:
     ledger = daemon.node.ledger
     async with daemon.forecast_lock:
         moves = await in_thread(daemon.loop, lambda: plan.forecast_switchovers(cluster, conditions, ledger, run))
+    for problem in daemon.assess_health().problems:
+        if problem.code == ZONE_EDITED and any(move.group == problem.group for move in moves):
+            raise NotPermitted(problem.message, problem.remedy, code=problem.code)
     times = await group_durations(daemon, cluster.groups)
     return {
         "switchovers": [{**move._asdict(), "away_s": times[move.group].away_s} for move in moves],

@@ -140,7 +140,8 @@ class HandBack:
             existing = zones.list_zones(self._host.run).get(name)
             recorded = zone_file.read_text(host_config.copy_path(name))
             is_from_cluster = existing and recorded and not zone_file.mismatch_problem(name, recorded, existing)
-            if existing is not None and not (is_from_cluster and existing.state == "configured"):
+            is_edited = host_config.is_edited(self._host, name, host_config.copy_path(name))
+            if existing is not None and (is_edited or not (is_from_cluster and existing.state == "configured")):
                 command = f"zonecfg -z {name} delete -F"
                 return [
                     msg("zone {zone} is still configured here; to forget it: {command}", zone=name, command=command)

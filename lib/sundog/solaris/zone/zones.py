@@ -162,13 +162,6 @@ def has_autoboot(run: Run, zone: str) -> bool:
     return result.out.partition(":")[2].strip() == "true"
 
 
-def turn_autoboot_off(run: Run, zone: str) -> None:
-    """Raises CommandFailed."""
-    result = run([ZONECFG, "-z", zone, "set autoboot=false"], timeout_s=QUERY_TIMEOUT_S)
-    if not result.ok:
-        raise CommandFailed(result)
-
-
 def has_zoneadmd(zone: str) -> bool:
     """Return whether the zone still has a zoneadmd.
 

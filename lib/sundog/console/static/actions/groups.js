@@ -34,7 +34,7 @@ function forecast({ preview }) {
     preview.request === "move" ? fact(t("Downtime"), expectedDuration(preview.away_s))
       : fact(t("Duration"), expectedDuration(preview.request === "online" ? preview.start_s : preview.stop_s)),
     preview.others.length > 0 && fact(t("Also affected"), preview.others.map((item) => item.group).join(", ")),
-    fact(t("Blocking processes"), obstacles.length
+    fact(t("Obstacles"), obstacles.length
       ? obstacles.map((text) => h("p", marked(translate(text), "warn"))) : t("None known.")));
 }
 

@@ -33,6 +33,7 @@ const ALARMS = {
   "fence-device-failed": (p) => p.node ? t("Fence device {name} failed its last test.", p) : null,
   "no-standby": (p) => t("No standby can take over group {name}.", p),
   "next-start-at-risk": (p) => t("The next start of {name} is at risk.", p),
+  "zone-edited": (p) => t("Zone {name} has a change that only {node} has.", p),
   "standby-not-ready": (p) => t("Standby {node} is not ready for group {name}.", p),
   "standby-pool-degraded": (p) => t("Pool {name} on standby {node} has lost a disk.", p),
   "ping-target-lost": (p) => t("Ping target {name} does not answer {node}.", p),
@@ -87,7 +88,7 @@ const ALARMS = {
 const REPEATED = new Set([
   "cluster-stopped", "drill-overdue", "failfast-down", "fence-device-untested", "group-on-drained-node",
   "group-owner-down", "monitord-down", "network-lost", "node-detached", "node-down", "ping-target-lost",
-  "pool-data-errors", "replica-paused", "standby-pool-degraded", "state-disk-low", "vote-unreachable",
+  "pool-data-errors", "replica-paused", "standby-pool-degraded", "state-disk-low", "vote-unreachable", "zone-edited",
 ]);
 /** The message of these codes repeats the headline, and adds the reason after a colon. */
 const EXPLAINED = new Set([

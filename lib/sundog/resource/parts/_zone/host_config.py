@@ -1,7 +1,7 @@
 """Keeps this host's configuration of a zone in line with the cluster's file.
 
 The host keeps a copy of the file from which it has configured the zone. A difference between the two shows that the
-cluster's file has changed. An export beside the copy shows manual changes, which would be lost when the zone moves.
+cluster's file has changed. An export beside the copy shows manual changes (zone_edits.py).
 """
 
 import contextlib
@@ -16,6 +16,7 @@ from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts._zone import zone_file, zone_vnic_cleanup
 from sundog.solaris.host import Host
 from sundog.solaris.zone import zones
+from sundog.system.log import log
 from sundog.system.run import CommandFailed
 from sundog.text import clean
 
@@ -24,6 +25,8 @@ CONFIG_COPIES_DIR = "/var/sundog/zones"  # copies of the files from which this h
 #: other has the XML file's time at the last comparison, and its result. A zone name cannot contain "+".
 EXPORT_SUFFIX = "+export"
 COMPARED_SUFFIX = "+compared"
+#: With a number, the suffix of an edited configuration that a start has replaced.
+_KEPT_SUFFIX = "+edit"
 SAME = "same"
 EDITED = "edited"
 _IGNORED_ERRORS = (SundogError, OSError, UnicodeError)
@@ -112,6 +115,7 @@ def configure_zone(host: Host, params: ZoneParams, existing: Optional[zones.Zone
     for what, remedy in zone_file.find_errors(text):
         raise ConfigProblem(msg("zone {zone}: {what}", zone=params.zone, what=what), remedy)
     if existing is not None:
+        _keep_edit(host, params)
         zone_vnic_cleanup.delete_vnics(
             host, params.zone, config_versions(params)
         )  # the brand would reuse a VNIC of the old configuration unchanged
@@ -132,15 +136,23 @@ def adopt_config(host: Host, params: ZoneParams) -> None:
 
     Otherwise later changes of the file would reach every host but this one. An error must not stop the running zone.
     """
-    copy = copy_path(params.zone)
     with contextlib.suppress(SundogError, OSError):
         text = read_config(params)
+        if not text:
+            return
         export = zones.export_config(host.run, params.zone)
-        if zone_file.sets_autoboot(export):
-            zones.turn_autoboot_off(host.run, params.zone)
-        if text and has_same_meaning(zone_file.without_autoboot(export), text):
-            _save_copy(copy, text)
-            save_baseline(host, params.zone, copy)
+        if zone_file.sets_autoboot(export):  # the owner's check of the next start reports a failure
+            host.run([zones.ZONECFG, "-z", params.zone, "set autoboot=false"], timeout_s=zones.QUERY_TIMEOUT_S)
+        if has_same_meaning(zone_file.without_autoboot(export), text):
+            record_source(host, params.zone, text)
+        elif read_baseline(params.zone) is None:
+            save_baseline(host, params.zone, copy_path(params.zone))
+
+
+def record_source(host: Host, zone: str, text: str) -> None:
+    """Take the zone's present configuration as the one that this text of its file produces. Raises OSError."""
+    _save_copy(copy_path(zone), text)
+    save_baseline(host, zone, copy_path(zone))
 
 
 def _save_copy(copy: str, text: str) -> None:
@@ -191,30 +203,51 @@ def try_file(host: Host, zone: str, text: str) -> list[Problem]:
     return []
 
 
-def manual_edit_warning(host: Host, params: ZoneParams) -> str:
-    """Return a warning if the zone was changed by hand with zonecfg, or else ""."""
-    copy = copy_path(params.zone)
-    if not is_edited(host, params.zone, copy):
-        return ""
-    with contextlib.suppress(SundogError):  # the operator may have added the change, and left it for the next boot
-        text = read_config(params) or ""
-        if has_file_changed(params) and has_same_meaning(zones.export_config(host.run, params.zone), text):
-            return ""
-    return msg(
-        "zone {zone} was changed with zonecfg on this host, and would move without the change: add it to "
-        "{config} and run 'sundog apply', or undo it; 'zonecfg -z {zone} export | diff "
-        "{copy}{export_suffix} -' shows it",
-        zone=params.zone,
-        config=params.config.removeprefix(f"{CARRIED}/"),
-        copy=copy,
-        export_suffix=EXPORT_SUFFIX,
-    )
-
-
 # ---- manual changes
 #
-# zonecfg is run only if the modification time of the zone's XML file has changed. The public functions below raise no
-# error, because this check must never fail a start.
+# zonecfg is run only if the modification time of the zone's XML file has changed, or the zone is edited. The functions
+# that a start calls raise no error, because this check must never fail a start.
+
+
+def read_present_edit(host: Host, params: ZoneParams) -> str:
+    """Return the zone's configuration if it was changed by hand, or else "". Raises one of `_IGNORED_ERRORS`.
+
+    An edit ends when the zone's file means the same. The configuration of an earlier boot environment is no edit.
+    """
+    zone = params.zone
+    copy = copy_path(zone)
+    try:
+        if is_reverted(zone, copy) or _compare(host, zone, copy) == SAME:
+            return ""
+    except FileNotFoundError:
+        return ""  # an operator has deleted the configuration
+    export = zone_file.without_autoboot(zones.export_config(host.run, zone))
+    text = read_config(params) or ""
+    if has_same_meaning(export, text):
+        record_source(host, zone, text)
+        return ""
+    return export
+
+
+def _keep_edit(host: Host, params: ZoneParams) -> None:
+    """Set an edit aside before the zone is configured anew."""
+    try:
+        if text := read_present_edit(host, params):
+            numbers = [int(path.rpartition(_KEPT_SUFFIX)[2]) for path in list_kept_edits(params.zone)]
+            _write_private(f"{copy_path(params.zone)}{_KEPT_SUFFIX}{max(numbers, default=0) + 1:04}", text)
+    except _IGNORED_ERRORS as error:
+        log(f"sundog: a change of zone {params.zone} with zonecfg may be lost: {error}")
+
+
+def list_kept_edits(zone: str) -> list[str]:
+    """Return the files with the edits that were set aside, oldest first. Raises OSError."""
+    names = os.listdir(CONFIG_COPIES_DIR) if os.path.isdir(CONFIG_COPIES_DIR) else []
+    prefix = zone + _KEPT_SUFFIX
+    return sorted(copy_path(name) for name in names if name.startswith(prefix) and name[len(prefix) :].isdigit())
+
+
+def read_baseline(zone: str) -> Optional[str]:
+    return zone_file.read_text(copy_path(zone) + EXPORT_SUFFIX)
 
 
 def is_edited(host: Host, zone: str, copy: str) -> bool:
@@ -245,7 +278,9 @@ def _compare(host: Host, zone: str, copy: str) -> str:
     if is_reverted(zone, copy):
         return EDITED  # the record stays, so that the next start replaces the configuration
     if compared_at != saved:
-        result = SAME if zones.export_config(host.run, zone) == baseline else EDITED
+        # zadm writes all resources anew, in any order. autoboot has a check of its own.
+        exports = map(zone_file.without_autoboot, (zones.export_config(host.run, zone), baseline))
+        result = SAME if has_same_meaning(*exports) else EDITED
         with contextlib.suppress(OSError):  # a full /var must not hide the result
             _write_private(copy + COMPARED_SUFFIX, f"{saved} {result}")
     return result
@@ -256,7 +291,7 @@ def accept_brand_changes(host: Host, zone: str, copy: str) -> Iterator[None]:
     """Attribute changes within this block to the brand, such as the MAC address that OmniOS records at a boot."""
     untouched = False
     with contextlib.suppress(*_IGNORED_ERRORS):
-        untouched = os.path.exists(copy) and _compare(host, zone, copy) == SAME
+        untouched = _compare(host, zone, copy) == SAME
     try:
         yield
     finally:
@@ -283,5 +318,6 @@ def delete_baseline(copy: str) -> None:
 
 def _write_private(path: str, text: str) -> None:
     """Write a file that only root can read, because the export of a kernel zone contains its key."""
+    os.makedirs(os.path.dirname(path), 0o700, exist_ok=True)
     with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
         file.write(text)

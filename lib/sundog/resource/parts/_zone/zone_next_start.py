@@ -1,4 +1,4 @@
-"""Finds the changes around a running zone that would keep it from booting again, or that a move would lose."""
+"""Finds the changes around a running zone that would keep it from booting again."""
 
 import os
 import re
@@ -23,8 +23,8 @@ _PATH_TIMEOUT_S = 10.0
 _AUTOBOOT = re.compile(r"""<zone\s[^>]*\bautoboot=["']true""")
 
 
-def find_problems(host: Host, zone: str, text: str, known: Mapping[str, str], manual_edit: str) -> list[Problem]:
-    """`text` is the zone's file, and `manual_edit` the warning of a change with zonecfg. Raises CommandFailed."""
+def find_problems(host: Host, zone: str, text: str, known: Mapping[str, str], manual_edit: str = "") -> list[Problem]:
+    """`text` is the zone's file. Only a daemon of 0.5.0 passes the warning `manual_edit`. Raises CommandFailed."""
     problems = [*_check_paths(host.run, zone, text), *_check_datasets(host.run, zone, text)]
     existing = zones.list_zones(host.run).get(zone)
     if existing is not None and get_brand(existing.brand).files:
