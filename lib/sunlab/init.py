@@ -123,13 +123,13 @@ def main() -> None:
     # On Solaris this file shows the kernel's table of shares (sharefs), which a boot empties.
     if os.path.exists(SHARETAB):
         os.unlink(SHARETAB)
-    if os.path.exists(CACHE):
-        renamed_disks.find_cached_disks(CACHE)
+    links = renamed_disks.link_cached_disks(CACHE) if os.path.exists(CACHE) else []
     start_zfs()
     # The cached pools are imported by now. On Solaris, svc:/system/filesystem/local mounts them.
     if os.path.exists(CACHE):
         subprocess.run(["/usr/sbin/zfs", "mount", "-a"], check=False)
         subprocess.run(["/usr/sbin/zpool", "sunlab-after-boot"], check=False)
+    renamed_disks.remove_links(links)
     from sunlab.smf import startd
 
     startd.run()

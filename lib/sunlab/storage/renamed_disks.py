@@ -15,7 +15,6 @@ if TYPE_CHECKING:
     from typing import Callable
 
 RUN = "/var/run/renamed-disks"  # POOL,DISK is a link to the path that zfs-fuse has
-_STAND_INS = "/run/d"  # the beginning of each path that `find_cached_disks` makes up
 
 
 def rename_in_status(text: str) -> str:
@@ -34,8 +33,7 @@ def rename_in_status(text: str) -> str:
 def _rename(pool: str, path: str, state: str) -> bool:
     disk = os.path.basename(path)
     link = f"{RUN}/{pool},{disk}"
-    is_gone = path.startswith(_STAND_INS) or not os.path.lexists(path)
-    if state in ("ONLINE", "DEGRADED") and is_gone and os.path.exists(f"{DISKS}/{disk}"):
+    if state in ("ONLINE", "DEGRADED") and not os.path.lexists(path) and os.path.exists(f"{DISKS}/{disk}"):
         try:
             os.makedirs(RUN, exist_ok=True)
             os.symlink(path, link)
@@ -62,24 +60,30 @@ def forget(pool: str) -> None:
             os.unlink(f"{RUN}/{name}")
 
 
-def find_cached_disks(cache: str) -> None:
+def link_cached_disks(cache: str) -> list[str]:
     """Let a boot open the cached disks whose paths are gone, as the kernel does by device ID (vdev_disk.c).
 
-    Each such path is replaced by a link of the same length, so that the file's encoding stays valid.
+    Return the links and directories that `remove_links` must remove once the pools are open.
     """
     import re  # imported late: only a boot needs it
 
-    def replace(match: re.Match[bytes]) -> bytes:
-        directory, disk = map(os.fsdecode, match.groups())
-        if os.path.lexists(f"{directory}/{disk}") or not os.path.exists(f"{DISKS}/{disk}"):
-            return match[0]
-        directory = _STAND_INS.ljust(len(directory), "d")
-        os.makedirs(directory, exist_ok=True)
-        if not os.path.lexists(f"{directory}/{disk}"):
-            os.symlink(f"{DISKS}/{disk}", f"{directory}/{disk}")
-        return os.fsencode(f"{directory}/{disk}")
+    with open(cache, "rb") as file:
+        paths = re.findall(rb"/\w[\w./]*/c\d+t\w+d\d+s\d+", file.read())
+    created = []
+    for path in map(os.fsdecode, paths):
+        disk = f"{DISKS}/{os.path.basename(path)}"
+        if os.path.lexists(path) or not os.path.exists(disk):
+            continue
+        parts = path.split("/")
+        for directory in ("/".join(parts[:length]) for length in range(2, len(parts))):
+            if not os.path.isdir(directory):
+                os.mkdir(directory)
+                created.append(directory)
+        os.symlink(disk, path)
+        created.append(path)
+    return created
 
-    with open(cache, "r+b") as file:
-        contents = re.sub(rb"(/[\w./]{5,})/(c\d+t\w+d\d+s\d+)", replace, file.read())
-        file.seek(0)
-        file.write(contents)
+
+def remove_links(created: list[str]) -> None:
+    for path in reversed(created):
+        (os.unlink if os.path.islink(path) else os.rmdir)(path)

@@ -90,5 +90,6 @@ def test_no_edit_is_lost_and_each_remedy_works_as_printed():
         site.sh("n1", "init 6", check=False)
         site.until("n1 has rebooted", lambda: site.lab.init_pids().get("n1", first_boot) != first_boot, WITHIN_S)
         site.lab.wait_booted("n1", WITHIN_S)
+        status = site.run("n1", "zpool status tank")
+        assert re.search(r"\sc0t1d0s0 +ONLINE", status), status
         site.until("the zones boot", lambda: site.list_running("n1").keys() == {"wiki", "mail"}, WITHIN_S)
-        assert re.search(r"\sc0t1d0s0 +ONLINE", site.run("n1", "zpool status tank"))
