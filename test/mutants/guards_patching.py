@@ -21,7 +21,7 @@ MUTANTS = (
     ),
     Mutant(
         _TURN,
-        "yield from find_upgrade_blockers(status)",
+        "yield from find_patch_blockers(status, self._run.baseline)",
         "pass",
         _TESTS + "test_standby_does_not_reboot_while_a_group_fails_its_checks",
     ),

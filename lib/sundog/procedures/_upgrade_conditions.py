@@ -1,54 +1,111 @@
-"""The conditions on which `sundog upgrade` and `sundog upgrade --os` begin, and go on to the next node. Pure."""
+"""The conditions on which `sundog upgrade` and `sundog upgrade --os` begin, and go on to the next node. Pure.
+
+Either may be the repair for a service that is down, so both require only that no group or application gets worse.
+"""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Optional
+from typing import TYPE_CHECKING, Iterator, Mapping, NamedTuple, Optional
 
 from sundog.core.cause import codes
 from sundog.core.cause.state_words import describe_group_state
 from sundog.messages import msg
 
 if TYPE_CHECKING:
-    from sundog.control.replies.groups import GroupStatus
+    from sundog.control.replies.groups import GroupStatus, ServiceStatus
     from sundog.control.replies.status import ClusterStatus
+
+#: The ranks of a service, from the worst. With REPORTED, only a monitor without a recovery action fails.
+DOWN, REPORTED, UNVERIFIED, SERVING = range(4)
+
+
+class _Service(NamedTuple):
+    group: str
+    name: str  # GROUP, or GROUP.APPLICATION
+    rank: int
+    problem: str
+    is_excused: bool  # an operator has suspended or stopped the application
 
 
 def find_upgrade_blockers(status: ClusterStatus, before: Optional[ClusterStatus] = None) -> list[str]:
-    """Return the reasons why no further node may be upgraded.
+    """Return the reasons why no further node may get the package, given the status `before` the last node's turn."""
+    if before is None:
+        return find_patch_blockers(status, {})
+    # An earlier release reports no applications.
+    ranks = {service.name: service.rank for service in _list_services(before)}
+    baseline = {
+        service.name: ranks.get(service.name, ranks.get(service.group, DOWN)) for service in _list_services(status)
+    }
+    blockers = _find_blockers(status, baseline)
+    if "patch" in status and status["patch"]["state"] == "running":
+        blockers.append(msg("the cluster is being patched"))
+    return blockers
 
-    Patching moves groups, so each must serve. An upgrade of the package moves none, and may be the repair for a group
-    that is down. It passes the status `before` the last node's turn, and then no group may be worse than it was.
-    """
+
+def find_patch_blockers(status: ClusterStatus, baseline: Mapping[str, int]) -> list[str]:
+    """Return the reasons why a patch run may not go on. `baseline` is a result of `rank_troubled_services`."""
+    groups = status["groups"].items()
+    off = {name for name, group in groups if group["state"] == "offline" and group["wanted"] != "online"}
+    excused = {service.name: DOWN for service in _list_services(status) if service.group in off}
+    return _find_blockers(status, {**baseline, **excused})
+
+
+def rank_troubled_services(status: ClusterStatus) -> dict[str, int]:
+    """Return the rank of each group and application that should serve, and does not."""
+    services = _list_services(status)
+    wanted = {name for name, group in status["groups"].items() if group["wanted"] == "online"}
+    return {item.name: item.rank for item in services if item.rank < SERVING and item.group in wanted}
+
+
+def _find_blockers(status: ClusterStatus, baseline: Mapping[str, int]) -> list[str]:
     blockers = [] if status["leader"] else [msg("there is no leader")]
     for name, node in status["nodes"].items():
         links = node.get("links", {}).values()
         if node["state"] != "up" or node.get("detached") or (links and "up" not in links):
             blockers.append(msg("{name} is not up", name=name))
-    for name, group in status["groups"].items():
-        if before is None:
-            is_ready = bool(group["serving"]) or (group["state"] == "offline" and group["wanted"] != "online")
-        else:
-            is_settled = group["state"] in ("online", "offline")
-            is_ready = is_settled and _rank_service(group) >= _rank_service(before["groups"].get(name))
-        if not is_ready:
-            service = group.get("service")
-            state, why = (service["label"], service["reason"]) if service else (group["state"], group["why"])
-            blockers.append(
-                msg("group {name} is {state} ({why})", name=name, state=describe_group_state(state), why=why)
-            )
+    explained = set()  # the groups whose own state says why their applications do not serve
+    for service in _list_services(status):
+        state = status["groups"][service.group]["state"]
+        is_worse = service.rank < baseline.get(service.name, SERVING) and not service.is_excused
+        if (is_worse or state not in ("online", "offline")) and service.group not in explained:
+            blockers.append(service.problem)
+            explained.add(service.name)
     # A daemon keeps a driver that it has loaded only until the upgrade restarts it.
     for problem in status.get("problems", ()):
         if (problem["code"], problem["subject"]["name"]) == ("check-warning", "optional-parts"):
             blockers.append(problem["message"])
-    if before is not None and "patch" in status and status["patch"]["state"] == "running":
-        blockers.append(msg("the cluster is being patched"))
     return blockers
 
 
-def _rank_service(group: Optional[GroupStatus]) -> int:
-    """Return 0 if the group is down, 2 if it serves, and 1 if it runs without a verdict."""
-    if group is None or group["state"] != "online":
-        return 0
-    if "service" in group:
-        return (False, None, True).index(group["serving"])
-    return int(group["cause"]["code"] != codes.UNHEALTHY)
+def _list_services(status: ClusterStatus) -> Iterator[_Service]:
+    """Yield each group, and then its applications. Those that are not critical do not count for the group."""
+    for name, group in status["groups"].items():
+        applications = group.get("applications", {})
+        service = group.get("critical_service", group.get("service")) if applications else group.get("service")
+        state, why = (service["label"], service["reason"]) if service else (group["state"], group["why"])
+        problem = msg("group {name} is {state} ({why})", name=name, state=describe_group_state(state), why=why)
+        is_excused = bool(applications and service and service["code"] == codes.PART_SUSPENDED)
+        yield _Service(name, name, _rank_group(group, service), problem, is_excused)
+        for application, own in applications.items():
+            label = f"{name}.{application}"
+            state = describe_group_state(own["label"])
+            problem = msg("{name} is {state} ({why})", name=label, state=state, why=own["reason"])
+            rank = _rank(own, own.get("only_reports", False)) if group["state"] == "online" else DOWN
+            is_stopped = own["state"] == "stopped" and group["state"] == "online"
+            yield _Service(name, label, rank, problem, is_stopped or own["code"] == codes.PART_SUSPENDED)
+
+
+def _rank_group(group: GroupStatus, service: Optional[ServiceStatus]) -> int:
+    if group["state"] != "online":
+        return DOWN
+    if service is None and group.get("serving"):
+        return SERVING
+    if service is None:
+        return DOWN if group["cause"]["code"] == codes.UNHEALTHY else UNVERIFIED
+    return _rank(service, "critical_service" in group and group["critical_service"]["state"] == "serving")
+
+
+def _rank(service: ServiceStatus, only_reports: bool) -> int:
+    if service["state"] in ("failed", "interrupted", "stopped"):
+        return REPORTED if only_reports else DOWN
+    return SERVING if service["state"] == "serving" else UNVERIFIED

@@ -591,3 +591,33 @@ def test_both_upgrades_refuse_while_a_node_lacks_a_part(tmp_path):
         assert read_run(cluster) is None
 
     play(tmp_path, PAIR, scene)
+
+
+POOL = (
+    build_nodes(2, DISK)
+    + """
+groups:
+  pool:
+    nodes: [n1, n2]
+    resources:
+      www: {type: exec, start: /opt/www, stop: /opt/stop, critical: false}
+      media: {type: exec, start: /opt/media, stop: /opt/stop, critical: false}
+"""
+)
+
+
+@pytest.mark.parametrize("gets_worse", [False, True], ids=["same", "worse"])
+def test_broken_application_blocks_nothing_but_a_further_one_stops_the_run(tmp_path, gets_worse):
+    async def scene(cluster):
+        for machine in cluster.machines:
+            machine.resource("pool", "media").start_error = "no licence"
+        cluster["n1"].smf.end_processes("pool", "media")
+        cluster["n2"].resource("pool", "www").start_error = "libssl.so.3: open failed" if gets_worse else ""
+        await asyncio.sleep(10)
+        assert not (await cluster["n1"].sundog("upgrade", "--dry-run")).status
+        await start(cluster, "--timeout", "1m")
+        status = await finish(cluster, "failed" if gets_worse else "done")
+        assert versions(cluster) == [1 if gets_worse else 2, 2]
+        assert ("pool.www" in status["patch"]["problem"]) == gets_worse and "media" not in status["patch"]["problem"]
+
+    play(tmp_path, POOL, scene)

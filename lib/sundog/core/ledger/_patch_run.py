@@ -4,8 +4,10 @@ The core decides nothing about a run. It stores the record, and keeps groups fro
 The coordinator of the node whose turn it is carries the steps out (daemon/_patching/).
 """
 
-from typing import Optional
+from dataclasses import field
+from typing import Mapping, Optional
 
+from sundog.core.ledger import formats
 from sundog.records import dataclass
 
 #: The steps of one node, in order.
@@ -48,6 +50,8 @@ class PatchRun:
     remedy: str = ""
     is_cancelled: bool = False  # an operator has stopped the run, or given it up after its failure
     attempts: int = 0  # how many turns have begun at this step
+    # The best rank so far of each group and application that has not served during the run. None may get worse.
+    baseline: Mapping[str, int] = field(default_factory=dict, metadata=formats.IN_SEVENTH)
 
     @property
     def unpatched(self) -> tuple[str, ...]:

@@ -23,14 +23,14 @@ from sundog.core.group.readiness import read_finding
 from sundog.core.ledger import _patch_run
 from sundog.core.ledger._patch_run import PatchRun
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
-from sundog.core.ledger.maintenance import find_drain
+from sundog.core.ledger.maintenance import find_drain, find_suspension, suspended_parts
 from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.status._patch_progress import is_drained_by_run, list_updatable
 from sundog.errors import SundogError
 from sundog.messages import join, msg
-from sundog.procedures._upgrade_conditions import find_upgrade_blockers
+from sundog.procedures._upgrade_conditions import DOWN, SERVING, find_patch_blockers, rank_troubled_services
 from sundog.solaris import _system_update
 from sundog.solaris.host import Host
 from sundog.system.run import CommandResult
@@ -60,7 +60,7 @@ class NodeUnfit(SundogError):
 def list_hazards(status: ClusterStatus, hazards: Iterable[SwitchOffHazard]) -> list[SwitchOffHazard]:
     """Return those reasons against cutting a node's power that also speak against its orderly reboot.
 
-    `find_upgrade_blockers` checks that other drained nodes are up. One of only two voters hands its vote to the other.
+    `find_patch_blockers` checks that other drained nodes are up. One of only two voters hands its vote to the other.
     """
     voters = [name for name, node in status["nodes"].items() if node.get("votes")]
     is_pair = len(voters) == status["votes"]["present"] == status["votes"]["total"] == 2
@@ -127,7 +127,7 @@ class Turn:
     def _check(self) -> None:
         self._wait(self._find_blockers)
         self._wait(self._find_drain_obstacles, _RECHECK_S)
-        self._record(step=_patch_run.DRAIN)
+        self._record(step=_patch_run.DRAIN, baseline=self._raise_baseline())
 
     def _drain(self) -> None:
         groups = [group for group in self._daemon.cluster.groups.values() if self._is_owner(group)]
@@ -185,6 +185,11 @@ class Turn:
 
     def _update_resource(self, group: Group, one: Resource) -> bool:
         """Download the update while the resource serves, and restart it. Return whether there was an update."""
+        self._wait(self._find_blockers)  # the previous update may have broken its resource
+        records = self._daemon.node.ledger.maintenance
+        is_suspended = find_suspension(records, group.name) or one.name in suspended_parts(records, group.name)
+        if is_suspended or self._was_down(group.name, one.name):
+            return False
         if not resource.hook(one.type, "prepare_update")(self._host, one.params):
             return False
         finish_update = partial(resource.hook(one.type, "finish_update"), self._plain_host, one.params)
@@ -211,7 +216,20 @@ class Turn:
     # ---- conditions
 
     def _find_blockers(self) -> Iterable[str]:
-        return find_upgrade_blockers(self._control.status())
+        return find_patch_blockers(self._control.status(), self._run.baseline)
+
+    def _raise_baseline(self) -> dict[str, int]:
+        """Return the baseline without the services that have recovered, so that their next failure stops the run."""
+        ranks = rank_troubled_services(self._control.status())
+        best = {name: max(rank, ranks.get(name, SERVING)) for name, rank in self._run.baseline.items()}
+        return {name: rank for name, rank in best.items() if rank < SERVING}
+
+    def _was_down(self, group: str, resource: str = "") -> bool:
+        """Return whether all that needs the resource, or else the whole group, has been down since the run began."""
+        definition = self._daemon.cluster.groups.get(group)
+        applications = definition.applications_by_resource.get(resource, definition.applications) if definition else ()
+        names = [f"{group}.{name}" for name in applications] or [group]
+        return all(self._run.baseline.get(name) == DOWN for name in names)
 
     def _compare_packages(self) -> None:
         """Raise SundogError if another node may be behind this last one, so that no updated zone could start there."""
@@ -259,7 +277,7 @@ class Turn:
                 yield reason
         status = self._control.status()
         yield from (one["message"] for one in list_hazards(status, reply["hazards"]))
-        yield from find_upgrade_blockers(status)
+        yield from find_patch_blockers(status, self._run.baseline)
 
     def _find_missing_prerequisites(self) -> Iterator[str]:
         for row in self._control.ask(op="preflight", here=True, skip_fencing=True)["preflight"]:
@@ -311,7 +329,7 @@ class Turn:
                     msg("see 'sundog explain {name}'", name=group),
                 )
         now = runtime.current().monotonic()
-        unplaced = [name for name in self._daemon.cluster.groups if self._needs_node(name)]
+        unplaced = [name for name in self._daemon.cluster.groups if self._needs_node(name) and not self._was_down(name)]
         self._unplaced_since = min(self._unplaced_since, now) if unplaced else math.inf
         if now >= self._unplaced_since + _UNPLACED_S and is_drained_by_run(ledger, self._node):
             raise SundogError(
@@ -321,7 +339,12 @@ class Turn:
     def _list_failures(self) -> dict[tuple[str, str, int], str]:
         """Return the reason for each failure, by its group, node and epoch."""
         groups = self._daemon.node.ledger.groups
-        return {(name, one.node, one.epoch): one.reason for name, entry in groups.items() for one in entry.failures}
+        return {
+            (name, failure.node, failure.epoch): failure.reason
+            for name, entry in groups.items()
+            for failure in entry.failures
+            if not self._was_down(name, failure.finding.resource)
+        }
 
     def _needs_node(self, name: str) -> bool:
         entry = self._daemon.node.ledger.groups.get(name, NEW_ENTRY)

@@ -23,7 +23,7 @@ from sundog.daemon.status.forecast_inputs import query_conditions
 from sundog.daemon.tasks import in_thread
 from sundog.errors import NotPermitted, SundogError
 from sundog.messages import join, msg
-from sundog.procedures._upgrade_conditions import find_upgrade_blockers
+from sundog.procedures._upgrade_conditions import find_patch_blockers, rank_troubled_services
 from sundog.solaris import _system_update
 from sundog.solaris.storage._state_file_system import require_own_file_system
 
@@ -43,7 +43,7 @@ async def patch_cluster(
     _validate(call, nodes, pkg_args, timeout_s)
     _require_ready(call)
     hosts = await _check_hosts(call, pkg_args)
-    _require_ready(call)  # the checks can take minutes
+    baseline = _require_ready(call)  # the checks can take minutes
     ledger = daemon.node.ledger
     # A node at which an earlier run has stopped may lack only its verification.
     due = [node for node, host in hosts.items() if host["has_updates"] or progress.is_drained_by_run(ledger, node)]
@@ -63,6 +63,7 @@ async def patch_cluster(
         node=order[0] if order else daemon.name,
         step=_patch_run.CHECK if order else _patch_run.RESOURCES,
         changed_at=now,
+        baseline=baseline,
     )
     forecast = await _forecast(call, run)
     has_failed = earlier is not None and earlier.state == _patch_run.FAILED
@@ -92,7 +93,8 @@ def _validate(call: ClientCall, nodes: Collection[str], pkg_args: Collection[str
         )
 
 
-def _require_ready(call: ClientCall) -> None:
+def _require_ready(call: ClientCall) -> dict[str, int]:
+    """Return the baseline of a new run. Raises NotPermitted."""
     ledger = call.daemon.node.ledger
     if running := find_running(ledger.patch):
         raise NotPermitted(
@@ -100,7 +102,9 @@ def _require_ready(call: ClientCall) -> None:
             msg("follow it with 'sundog status --watch', or stop it with 'sundog upgrade --os --cancel'"),
             code="patch-running",
         )
-    problems = find_upgrade_blockers(call.daemon.status())
+    status = call.daemon.status()
+    baseline = rank_troubled_services(status) if supports(ledger.format, Feature.PATCH_BASELINES) else {}
+    problems = find_patch_blockers(status, baseline)
     if not supports(ledger.format, Feature.PATCH_RUNS):
         problems.append(msg("not every node is known to run a version of Sundog that can patch"))
     if problems:
@@ -108,6 +112,7 @@ def _require_ready(call: ClientCall) -> None:
             msg("nothing is upgraded: {problems}", problems=join("; ", problems)),
             msg("see 'sundog status', and try again when the cluster is healthy"),
         )
+    return baseline
 
 
 async def _check_hosts(call: ClientCall, pkg_args: list[str]) -> dict[str, Answer]:
