@@ -28,6 +28,7 @@ from sundog.terminal.status_overview import render_overview
 if TYPE_CHECKING:
     from sundog.control.replies.status import ClusterStatus
 
+_APPLICATION_COLUMNS = ("APPLICATION", "STATE", "NODE", "SINCE", "AVAILABILITY", "WHY")
 CLEAR = "\x1b[H\x1b[2J"
 
 
@@ -115,9 +116,28 @@ def show_once(session: Session, groups: Sequence[str], every: bool, local: bool)
         shown = filter_status(status, groups)
         text = format_status(session, shown, every)
         if groups and not local:
-            text += format_resource_section(session, list(shown["groups"]))
+            text += format_application_section(shown) + format_resource_section(session, list(shown["groups"]))
         session.print_result(text, shown)
     return 0
+
+
+def format_application_section(status: ClusterStatus) -> str:
+    """Return the table of applications, or "" if no group has several."""
+    from sundog.cli.parts.availability_table import format_availability  # the plain status must start quickly
+
+    rows = [
+        (
+            f"{name}.{application}",
+            service["label"],
+            service["node"] or "-",
+            formatting.format_clock_time(service["since"]),
+            format_availability(service["availability"]) if service["availability"] else "-",
+            service["reason"] or "-",
+        )
+        for name, group in status["groups"].items()
+        for application, service in group.get("applications", {}).items()
+    ]
+    return "\n\n" + formatting.table(_APPLICATION_COLUMNS, rows) if rows else ""
 
 
 def format_resource_section(session: Session, groups: Sequence[str]) -> str:

@@ -98,6 +98,7 @@ _COLUMN_TITLES = {
     "ANSWERED": msg("ANSWERED"),
     "ANSWERS": msg("ANSWERS"),
     "AUTHOR": msg("AUTHOR"),
+    "APPLICATION": msg("APPLICATION"),
     "AVAILABILITY": msg("AVAILABILITY"),
     "AWAY": msg("AWAY"),
     "BEGAN": msg("BEGAN"),

@@ -124,6 +124,7 @@ def test_neighbours_of_a_broken_zone_keep_their_own_states_incidents_and_downtim
         assert www["percent"] > 85 > 50 > figures["percent_at_most"] and www["failovers"] == 1
         assert www["planned_s"] == pytest.approx(switchover["away_s"], abs=1)
         assert "hosting.www" in (await n1.sundog("incident", "availability")).out
+        assert "hosting.www" in (await n1.sundog("status", "hosting")).out.partition("APPLICATION")[2]
         status = await n1.status()
         assert status["groups"]["hosting"]["applications"]["www"]["availability"]["unplanned_s"] == www["unplanned_s"]
         samples = [item for family in ScrapeCollector({"c": {"status": status}}).collect() for item in family.samples]

@@ -41,7 +41,7 @@ def render_availability(groups: Sequence[GroupAvailability], is_utc: bool = Fals
 def _format_figures(figures: PeriodFigures, is_utc: bool) -> tuple[str, ...]:
     return (
         time.strftime("%Y-%m-%d", (time.gmtime if is_utc else time.localtime)(figures["since"])),
-        _format_availability(figures),
+        format_availability(figures),
         _format_downtime(figures["unplanned_s"], figures["unmeasured"] > 0),
         format_duration(figures["planned_s"]),
         str(figures["failovers"]),
@@ -53,7 +53,7 @@ def format_percent(percent: Optional[float]) -> str:
     return msg("unknown") if percent is None else f"{math.floor(percent * 1000) / 1000:.3f} %"
 
 
-def _format_availability(group: PeriodFigures) -> str:
+def format_availability(group: PeriodFigures) -> str:
     if group["percent"] is None and "percent_at_most" in group:
         return msg("at most {percent}", percent=format_percent(group["percent_at_most"]))
     return format_percent(group["percent"])

@@ -50,7 +50,7 @@ class ApplicationVerdicts:
         self._applications: dict[str, _Application] = {}
         self._meters: dict[str, ServiceMeter] = {}
         self._critical: Optional[ServiceAssessment] = None
-        self._definition = owner.execution.snapshots.latest[group].checked_group
+        self._definition = owner.execution.snapshots.latest[group].group
         self._has_run = False
 
     def add_to(self, verdict: Verdict) -> Verdict:
@@ -98,7 +98,8 @@ class ApplicationVerdicts:
         return True
 
     def assess(self, stoppages: Sequence[Stoppage], checks: Sequence[CheckEvidence]) -> None:
-        group = self._definition = self._owner.execution.snapshots.latest[self._group].checked_group
+        snapshot = self._owner.execution.snapshots.latest[self._group]
+        group = self._definition = snapshot.group
         # While an operation lasts, the resources that it has stopped are listed too. The others serve.
         stoppages = [item for item in stoppages if item.cause.resource or item.cause.code != codes.RESOURCES_CHANGING]
         critical = _select_critical(group, stoppages, checks)
@@ -106,6 +107,11 @@ class ApplicationVerdicts:
         known = self._applications
         self._applications = {}
         for name, share in _divide_evidence(group, stoppages, checks).items():
+            has_failed = any(
+                item.cause.code == codes.RESOURCE_FAILED for item in share.stoppages if item.cause.resource == name
+            )
+            if snapshot.checked_group.find_resource(name) is None and not has_failed:
+                continue  # it is being added, or is off on request
             item = self._applications[name] = known.get(name) or _Application(self._inherited)
             if share != item.share:
                 item.assessment = assess_service(item.assessment, *share)

@@ -13,6 +13,7 @@ from sundog.daemon._downtime import metering
 from sundog.daemon._downtime.metering import Meter, Record, Sample, State
 from sundog.daemon._downtime.outage_findings import OutageFindings, OwnerContext
 from sundog.daemon.groups._phases import ACTIVE, HELD, IDLE
+from sundog.daemon.groups._snapshots import GroupSnapshot
 from sundog.incident._service_records import DOWN, RUNS, Evidence
 from sundog.incident.entry_fields import SERVICE_UP
 from sundog.journal.writer import Entry
@@ -59,7 +60,7 @@ class ServiceMeter:
         if state is not State.INTERRUPTED and not ledger.is_detached(daemon.name, daemon.boot.boot_id):
             lease_s = ledger.wait_s(daemon.cluster.timing, daemon.name)
             watched_until = max((self._owner.inherited_reset_at or 0.0) - lease_s, 0.0)
-        lag_s = find_proof_lag_s(snapshot.checked_group, self._application)
+        lag_s = self._find_lag_s(snapshot)
         return metering.begin(daemon.boot.incarnation, state, daemon.loop.time(), lag_s, watched_until)
 
     @property
@@ -99,7 +100,7 @@ class ServiceMeter:
         reset_at = owner.reset_at() if owner.daemon.node.leader is None else None
         sample = Sample(
             now,
-            find_proof_lag_s(snapshot.checked_group, self._application),
+            self._find_lag_s(snapshot),
             assessment,
             checks,
             stopped_at,
@@ -128,6 +129,9 @@ class ServiceMeter:
                 self._findings.forget_waits()
             self._write(record)
 
+    def _find_lag_s(self, snapshot: GroupSnapshot) -> float:
+        return find_proof_lag_s(snapshot.group if self._application else snapshot.checked_group, self._application)
+
     def _find_silent_s(self) -> float:
         liveness = self._owner.checks.liveness
         return (liveness.age_s or 0.0) if liveness.is_connected else 0.0
@@ -136,7 +140,7 @@ class ServiceMeter:
         figures = record.figures
         entry = {**self._findings.describe(record), "silent_s": record.silent_s}
         ledger_format = self._owner.daemon.node.ledger.format
-        definition = self._owner.execution.snapshots.latest[self._group].checked_group
+        definition = self._owner.execution.snapshots.latest[self._group].group
         if definition.applications and supports(ledger_format, Feature.APPLICATION_RECORDS):
             entry["has_applications"] = 1
         if self._write_entry is not None:
