@@ -553,6 +553,13 @@ class Group:
         return users
 
     @cached_property
+    def monitors_by_resource(self) -> Mapping[str, list[Monitor]]:
+        monitors: dict[str, list[Monitor]] = {}
+        for monitor in self.monitors:
+            monitors.setdefault(monitor.resource, []).append(monitor)
+        return monitors
+
+    @cached_property
     def reporting_monitors(self) -> frozenset[str]:
         """The monitors that only report, because they have no recovery action."""
         return frozenset(

@@ -13,6 +13,7 @@ from sundog.monitord.health_state import BAD, GOOD, ProbeResult
 from virtual import threads
 from virtual.alerts import ALERTS
 from virtual.cluster import run_cluster
+from virtual.containment import downtime
 from virtual.containment.clients import Clients
 from virtual.containment.layout import (
     SHAPES,
@@ -118,6 +119,7 @@ class ContainmentSequence:
         cluster.boot()
         while not all(map(self.clients.is_served, self.applications)):
             await asyncio.sleep(1)
+        self._served_at = cluster.scheduler.now
         self.clients.poll()
         await asyncio.sleep(self.script.uniform("healthy_s", 5, 90))
         await self._begin_fault()
@@ -125,6 +127,8 @@ class ContainmentSequence:
         violations = await self._judge_status()
         violations += await self._end_fault()
         violations += self._judge_interruptions()
+        running = [machine for machine in cluster.machines if machine.is_running]
+        violations += await downtime.find_violations(running, self.clients.interruptions, self._served_at)
         violations += [f"crash: {text}" for one in cluster.machines for text in one.service_log if "Traceback" in text]
         assert not violations, "\n  ".join([self._describe(), *violations])
 
@@ -221,6 +225,9 @@ class ContainmentSequence:
             for application in self.applications:
                 service = groups[application.group]["service"]
                 state = service.get("applications", {}).get(application.name, service["state"])
+                own = groups[application.group].get("applications", {}).get(application.name, {"state": state})
+                if (own["state"] == "serving") != (state == "serving") and self._is_steady(application):
+                    violations.append(f"status: {machine.name} says that {application} is {state} and {own['state']}")
                 if (state == "serving") != self.clients.is_served(application) and self._is_steady(application):
                     violations.append(f"status: {machine.name} says that {application} is {state}")
         return violations

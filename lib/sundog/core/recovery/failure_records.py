@@ -69,8 +69,7 @@ def verification_period_s(group: Group, resource: Resource) -> float:
     """Return the time after a restart within which every health check of the resource has a confirmed result."""
     periods = [
         monitor.start_wait_s + monitor.watch.confirmation_s(monitor.tries)
-        for monitor in group.monitors
-        if monitor.resource == resource.name
+        for monitor in group.monitors_by_resource.get(resource.name, ())
     ]
     if resource.watch.on:
         periods.append(resource.watch.confirmation_s(resource.watch.tries) + resource.startup_timeout_s)

@@ -28,6 +28,7 @@ def list_check_evidence(
     is_group_suspended = maintenance.find_suspension(ledger.maintenance, group.name) is not None
     suspended = maintenance.suspended_parts(ledger.maintenance, group.name)
     is_running = connection.liveness.is_connected and not connection.liveness.is_hung
+    retry_periods_s = failure_records.retry_periods_s(group)
     evidence = []
     for resource, monitor in checks:
         name = monitor or resource
@@ -53,7 +54,7 @@ def list_check_evidence(
                 is_confirmed_bad=name in failed,
                 was_last_bad=was_last_bad,
                 is_starting=is_starting and not (result is not None and result.unverified),
-                is_retrying=state == UNKNOWN and now < since + failure_records.retry_periods_s(group).get(name, 0.0),
+                is_retrying=state == UNKNOWN and now < since + retry_periods_s.get(name, 0.0),
                 is_running=is_running,
                 is_suspended=is_group_suspended or resource in suspended,
                 is_frozen=monitor in suspended,
@@ -63,6 +64,5 @@ def list_check_evidence(
 
 
 def _patience_s(online: OnlineRun, resource: str) -> float:
-    group = online.group
-    periods = (failure_records.verification_period_s(group, one) for one in group.resources if one.name == resource)
-    return max(periods, default=0.0)
+    definition = online.group.find_resource(resource)
+    return failure_records.verification_period_s(online.group, definition) if definition else 0.0

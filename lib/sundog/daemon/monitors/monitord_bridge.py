@@ -611,10 +611,11 @@ class HealthTracker:
         online = self._online.get(group)
         if online is None:
             return
+        acting = {monitor.name for monitor in actionable_monitors(online.group.monitors, self._maintenance, group)}
         for resource in online.group.resources:
-            yield from self._failed_checks_of(online, resource.name)
+            yield from self._failed_checks_of(online, resource.name, acting)
 
-    def _failed_checks_of(self, online: OnlineRun, resource: str) -> Iterator[Cause]:
+    def _failed_checks_of(self, online: OnlineRun, resource: str, acting: AbstractSet[str]) -> Iterator[Cause]:
         """Include the monitors that have failed with the resource's own check, which monitord reports as unknown."""
         group = online.group
         own, _ = self._results.find(online, resource)
@@ -622,9 +623,9 @@ class HealthTracker:
         if own is not None and own.state == BAD:
             failing_since = self._results.last_good_at(online, resource, failing_since)
             yield Cause(RESOURCE_FAILED, resource=resource, detail=own.message)
-        for monitor in actionable_monitors(group.monitors, self._maintenance, group.name):
+        for monitor in group.monitors_by_resource.get(resource, ()):
             result, since = self._results.find(online, monitor.name)
-            if monitor.resource != resource or result is None or result.state == GOOD:
+            if monitor.name not in acting or result is None or result.state == GOOD:
                 continue
             if result.state == BAD or (since >= failing_since and self.is_verified(group.name, monitor)):
                 yield Cause(RESOURCE_FAILED, resource=resource, monitor=monitor.name, detail=result.message)
