@@ -21,6 +21,7 @@ BENCHMARKS = {
     "floor": "test/bench/floor.py --groups 1 --profile",
     "floor-20": "test/bench/floor.py --groups 20 --rounds 2",
     "many-zones": "test/bench/many_zones.py",
+    "zone-scale": "test/bench/zone_scale.py",
     "idle": "test/bench/idle.py --timeout 1s",
     "memory": "test/bench/memory.py",
     "footprint": "test/bench/footprint.py",
