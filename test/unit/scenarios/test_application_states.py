@@ -200,3 +200,21 @@ def test_many_zones_and_a_crash_loop_cost_few_records(tmp_path):
         assert count_records(n1) - before <= 8
 
     play(tmp_path, build_pool([f"z{number}" for number in range(20)]), scene, is_metered=True)
+
+
+def test_stop_on_request_ends_the_outage_and_the_incident_of_a_broken_zone(tmp_path):
+    async def scene(estate):
+        n1 = estate.cluster["n1"]
+        estate.break_resource("hosting.media", NO_START)
+        await sleep(30)
+        assert not (await n1.sundog("resource", "stop", "hosting.media", "--reason", "unpaid")).status
+        await sleep(20)
+        await crash_briefly(estate, "hosting.db")
+        media, db = await list_incidents(n1)
+        assert [item["state"] for item in (*media["applications"], *db["applications"])] == ["off", "serves"]
+        figures = (await n1.ask(op="availability"))["groups"][0]["applications"]["media"]
+        assert figures["unplanned_s"] == pytest.approx(30, abs=3)
+        assert (await n1.status())["groups"]["hosting"]["applications"]["media"]["state"] == "stopped"
+        assert "hosting.media" in (await n1.sundog("status", "hosting")).out.partition("APPLICATION")[2]
+
+    play(tmp_path, build_pool(["db", "media"]), scene, size=1, is_metered=True)
