@@ -5,6 +5,7 @@ import itertools
 import re
 
 from sundog.monitord.health_state import BAD, UNKNOWN, ProbeResult
+from sundog.units import STOPPED, UnitStatus
 from virtual.chores import CHORES
 
 _RESOURCES = (("web", "data"), ("web", "ip"), ("web", "app"), ("db", "server"))
@@ -38,15 +39,19 @@ class Faults:
     """
 
     changes = ("app", "server", "timeout", "cache")  # that `apply` makes
+    stoppable = _RESOURCES[1:]
     extra_resource = "      cache: {type: exec, start: /opt/cache, stop: /opt/cache stop, needs: [server]}\n"
 
     def __init__(self, cluster, script):
         self.cluster = cluster
         self.script = script
         self.taken_offline = set()  # groups
+        self.stopped = set()  # by group and name: resources whose stop may be recorded
+        self._switching = set()  # likewise: an episode stops and starts these
         self.maintenance_until = 0.0  # when the last order with `--for` expires
         #: These must never reset a host.
         self.harmless = [self.command, self.command, self.command, self.query, self.apply, self.restart_monitord]
+        self.harmless.append(self.stop_resource)
         self.of_resources = [self.end_processes, self.fail_check, self.fail_method, self.slow_method, self.svcadm]
         self.of_resources += [self.fail_starts, self.lose_backend]
         self.of_daemons = [self.kill, self.restart, self.stall, self.disable, self.reboot, self.disturb_smf]
@@ -109,6 +114,42 @@ class Faults:
                 machine.smf.stop([unit])
             else:
                 machine.smf.start([unit])
+
+    async def stop_resource(self, machine):
+        """Stop one resource on request. Until its start is requested, it may start nowhere."""
+        key = tuple(self.script.choice("resource", self.stoppable))
+        uses_svcadm = self.script.choice("uses_svcadm", (False, False, True))
+        seconds = self.script.duration((5, 30, 60))
+        if key in self._switching:
+            return
+        self._switching.add(key)
+        self.stopped.add(key)
+        if uses_svcadm:
+            has_stopped = await self._disable_resource(*key)
+        else:
+            has_stopped = (await self.run_command(machine, f"resource stop {'.'.join(key)} --yes")).status == 0
+        if has_stopped:
+            self.cluster.invariants.kept_off.add(key)
+        await asyncio.sleep(seconds)
+        if machine.is_on:
+            await self.start_resource(machine, key, "")
+        self._switching.remove(key)
+
+    async def _disable_resource(self, group, name):
+        """Return whether the cluster has recorded the command, which is lost with its coordinator."""
+        for host in self.cluster.machines:
+            for unit in host.smf.now if host.runs(group) else ():
+                if (unit.group, unit.resource) == (group, name):
+                    host.note(f"$ svcadm disable {group}.{name}")
+                    host.smf.stop([unit])
+                    await asyncio.sleep(5)
+                    is_recorded = name in self.cluster.entry(host.name, group).stop_records
+                    return is_recorded and host.smf.now.get(unit) == UnitStatus(STOPPED)
+        return False
+
+    async def start_resource(self, machine, key, option):
+        self.cluster.invariants.kept_off.discard(key)
+        await self.run_command(machine, f"resource start {'.'.join(key)} {option}")
 
     # ---- resources
 

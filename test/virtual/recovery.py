@@ -85,8 +85,15 @@ class RecoveryJudge:
                 self._ended_at = self._now
 
     async def _end_requested_stops(self):
-        """Undo the orders of injected operators to take a group offline, each only once."""
+        """Undo the orders of injected operators to take a group offline or to stop a resource, each only once."""
         members = [one for one in self._cluster.machines if one.is_member]
+        for key in sorted(self._faults.stopped):
+            if members and members[0].is_on and self._is_recorded(*key):
+                await self._faults.start_resource(members[0], key, "--no-wait")
+                if not self._is_recorded(*key):
+                    self._faults.stopped.remove(key)
+                    self._storm.exemptions[exemptions.OFFLINE_ON_REQUEST.name] += 1
+                    self._ended_at = self._now
         for group in sorted(self._faults.taken_offline):
             ledger = self._cluster.invariants.latest
             if members and members[0].is_on and not ledger.maintenance and ledger.groups[group].wanted == OFFLINE:
@@ -95,6 +102,9 @@ class RecoveryJudge:
                     self._faults.taken_offline.remove(group)
                     self._storm.exemptions[exemptions.OFFLINE_ON_REQUEST.name] += 1
                     self._ended_at = self._now
+
+    def _is_recorded(self, group, name):
+        return name in self._cluster.invariants.latest.groups[group].stop_records
 
     def _find_disagreements(self):
         ledger = self._cluster.invariants.latest

@@ -55,6 +55,12 @@ def test_application_that_is_not_critical_interrupts_no_other(tmp_path, trouble,
     assert not any(count_interruptions(run).values())
 
 
+def test_critical_application_that_is_stopped_on_request_interrupts_no_other_and_sends_no_mail(tmp_path):
+    run = play(tmp_path, sequence.KEPT_STOPPED, fault_s=120)
+    assert not any(count_interruptions(run).values())
+    assert [mail.message.subject for mail in run.cluster.mailbox] == []
+
+
 def test_critical_application_moves_its_group_once_and_all_outputs_name_the_others(tmp_path):
     run = play(tmp_path, NO_START, shape="three nodes")
     assert count_interruptions(run) == {"shop.app2": 1, "shop.app3": 1, "mail.app1": 0, "mail.app2": 0}

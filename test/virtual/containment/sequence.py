@@ -32,6 +32,8 @@ CRASHES = "crashes after each start"
 NO_ANSWER = "no answer"
 #: The application works, and an operator restarts it. This shows a fault of the stop alone.
 RESTARTED = "restarted by an operator"
+#: The application works, and an operator keeps it stopped.
+KEPT_STOPPED = "stopped on request"
 #: The states of the stop. If only the command fails, a kill still ends the application.
 STOPS = "stops"
 COMMAND_FAILS = "the stop command fails"
@@ -87,7 +89,7 @@ class ContainmentSequence:
         faulty = drawn[script.draw("faulty", lambda random: random.randrange(len(drawn)))]
         self.stop = script.choice("stop", [STOPS, STOPS, COMMAND_FAILS, UNSTOPPABLE])
         faults = [NO_START, SLOW_FAILURE, CRASHES, NO_ANSWER, NO_ANSWER]
-        self.fault = script.choice("trouble", faults if self.stop == STOPS else [*faults, RESTARTED])
+        self.fault = script.choice("trouble", [*faults, KEPT_STOPPED] if self.stop == STOPS else [*faults, RESTARTED])
         self.is_everywhere = script.choice("is_everywhere", [True, True, False])
         self._fault_s = script.draw("fault_s", lambda _: FAULT_S)
         self._is_slow = script.draw("is_slow", lambda _: True)
@@ -151,7 +153,11 @@ class ContainmentSequence:
         return machine.resource(self.faulty.group, self.faulty.name)
 
     def _is_defective(self, machine, application):
-        return application is self.faulty and self.fault != RESTARTED and machine.name in self._broken_on
+        return (
+            application is self.faulty
+            and self.fault not in (RESTARTED, KEPT_STOPPED)
+            and machine.name in self._broken_on
+        )
 
     def _run_check(self, machine, run_check, order):
         name = order.resource.removesuffix("-page")
@@ -183,6 +189,9 @@ class ContainmentSequence:
             self._set_stop(machine, self.stop)
         if self.fault == RESTARTED:
             await owner.sundog("resource", "restart", str(self.faulty))
+        elif self.fault == KEPT_STOPPED:
+            assert (await owner.sundog("resource", "stop", str(self.faulty), "--yes")).status == 0
+            self.cluster.invariants.kept_off.update(tuple(label.split(".")) for label in self._affected)
         elif self.fault != NO_ANSWER:
             self._crash(owner)
 
@@ -195,6 +204,9 @@ class ContainmentSequence:
         """Repair the application, and return a violation unless it then serves again."""
         self.cluster.note("client", "the fault ends")
         self._broken_on.clear()
+        if self.fault == KEPT_STOPPED:
+            self.cluster.invariants.kept_off.clear()
+            await self._find_running().sundog("resource", "start", str(self.faulty))
         for machine in self.cluster.machines:
             self._set_stop(machine, STOPS)
         limit_s = _RETURN_S + (_SLOW_FAILURE_S if self.fault == SLOW_FAILURE else 0)
@@ -225,6 +237,8 @@ class ContainmentSequence:
             for application in self.applications:
                 service = groups[application.group]["service"]
                 state = service.get("applications", {}).get(application.name, service["state"])
+                if application.name in groups[application.group].get("stopped_resources", ()):
+                    state = "stopped"
                 own = groups[application.group].get("applications", {}).get(application.name, {"state": state})
                 if (own["state"] == "serving") != (state == "serving") and self._is_steady(application):
                     violations.append(f"status: {machine.name} says that {application} is {state} and {own['state']}")
@@ -239,7 +253,7 @@ class ContainmentSequence:
         return self.cluster.scheduler.now > changed_at + _RETURN_S
 
     def _judge_interruptions(self):
-        can_be_contained = not self.faulty.is_critical and self.stop != UNSTOPPABLE
+        can_be_contained = self.fault == KEPT_STOPPED or (not self.faulty.is_critical and self.stop != UNSTOPPABLE)
         limit_s = _RETURN_S + (self._timeout_s if any(one.resets for one in self.cluster.machines) else 0)
         violations = []
         for application in self.applications:

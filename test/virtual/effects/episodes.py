@@ -136,6 +136,30 @@ class Episodes:
             for copy in reversed(copies):
                 operator.stop_by_hand(copy)
 
+    async def stop_on_request(self) -> None:
+        """Stop one resource, perhaps in vain. The operator may then start it by hand, before its group has to stop."""
+        operator = self._operator
+        group, name = self._draw_resource()
+        faults = [self._draw_step_fault("stop", [FAILS, HANGS])] if self._draw_chance("has_stop_fault", 0.3) else []
+        is_started_by_hand = self._draw_chance("is_started_by_hand", 0.5) and name in DETECTABLE and not faults
+        cause = self._script.choice("cause", _STOP_CAUSES)
+        mishap = self._draw_mishap(_MISHAPS, 0.35)
+        await operator.clear_failures(group)
+        hosts = operator.list_hosts(group)
+        resource = operator.find_resource(hosts[0], group, name)
+        label = f"{resource.group}.{name}"
+        with _planting(resource, *faults):
+            if await operator.run(hosts[1], f"resource stop {label} --yes"):
+                self._outcomes["stops on request"] += 1
+                self._cluster.invariants.kept_off.add((resource.group, name))
+                if is_started_by_hand and hosts[0].runs(resource.group):
+                    operator.start_by_hand(resource)
+            async with self._suffering(mishap, hosts):
+                await self._cause_stop(cause, group, name, hosts)
+        await self.settle()
+        self._cluster.invariants.kept_off.clear()
+        await operator.run(hosts[1], f"resource start {label}")
+
     async def shut_down(self) -> None:
         """Shut down some or all hosts, one after the other or overlapping."""
         names = list(self._cluster.config.nodes)

@@ -18,8 +18,8 @@ from virtual.effects.rules import EffectInvariants
 from virtual.fault_script import FaultScript
 from virtual.resources import FAILS, StepFault
 
-_EPISODES = ("disturb_stop", "disturb_start", "release", "move_by_hand", "shut_down")
-_WEIGHTS = (3, 3, 3, 1.5, 2)
+_EPISODES = ("disturb_stop", "disturb_start", "release", "move_by_hand", "shut_down", "stop_on_request")
+_WEIGHTS = (3, 3, 3, 1.5, 2, 3)
 _EPISODES_PER_RUN = 2
 #: Routine work that decides no start or stop.
 _SLOW_INTERVALS = {

@@ -30,6 +30,7 @@ class ClientFaults(Faults):
 
     #: A change of the timeout needs an operator if it reaches a node without a coordinator.
     changes = ("app", "server", "cache")
+    stoppable = (("db", "cache"),)  # the client needs all others
     extra_resource = add_frequent_checks(Faults.extra_resource)
 
     def __init__(self, cluster, script, client):
@@ -38,6 +39,7 @@ class ClientFaults(Faults):
         self.commands = []  # for each that has ended: its words, its exit status, and when it began and ended
         self.has_set_clock = False
         self.harmless = [*[self.command] * 3, self.take_offline, self.refuse_stop, self.apply, self.apply_defect]
+        self.harmless.append(self.stop_resource)
         self.of_resources.remove(self.fail_check)
         self.of_resources += [self.hang, self.break_application, self.break_everywhere, self.warm_up_slowly]
         self.of_resources += [self.hang_silently, self.stall_backend, self.block_clients]
@@ -107,6 +109,16 @@ class ClientFaults(Faults):
         await self.run_command(machine, f"group offline {group}")
         await self._last()
         await self._run_if_on(machine, f"group online {group}")
+
+    async def stop_resource(self, machine):
+        """Add the resource if need be. Its stop must cause no downtime and no alarm."""
+        source = machine.run.node.cluster.source
+        if self.extra_resource not in source:
+            path = self.cluster.tmp_path / f"cache-{self.script.choice('number', range(1, 10**6))}.yaml"
+            path.write_text(source + self.extra_resource)
+            await self.run_command(machine, f"apply {path} --yes --json")
+        if machine.is_on:
+            await super().stop_resource(machine)
 
     async def refuse_stop(self, machine):
         """Move web while a shell keeps its pool busy."""

@@ -1,0 +1,73 @@
+"""The guards that keep a resource off on request, and that keep any other stop from counting as such a request."""
+
+from mutants.mutant import Mutant
+
+_TESTS = "scenarios/test_resource_stops.py::"
+_HALTED = _TESTS + "test_suspended_zone_that_was_halted_boots_only_when_its_suspension_ends"
+_RECORD_TESTS = "core/test_stop_records.py::"
+_LEADER = "core/lead/_resource_stops"
+
+MUTANTS = (
+    Mutant(
+        "core/group/permits",
+        "or stop_refusal(entry, groups.get(event.group), event.resource)",
+        "",
+        _TESTS + "test_permit_is_refused_to_a_unit_that_was_enabled_without_a_coordinator",
+    ),
+    Mutant(
+        "daemon/_resource_stops",
+        "unit in self._daemon.execution.snapshots.latest[unit.group].left_disabled",
+        "unit.resource in self._daemon.execution.snapshots.latest[unit.group].off",
+        _TESTS + "test_unit_that_is_enabled_at_boot_is_no_request_to_start",
+    ),
+    Mutant("daemon/groups/_group_stop", "or _has_suspended_zone(track)", "", _HALTED + "[forced move]"),
+    Mutant("daemon/_resource_stops", ", self._record_halts([group])", "", _HALTED + "[move]"),
+    Mutant(
+        "daemon/_resource_stops",
+        "or await in_thread(daemon.loop, self._host.manager.is_coordinator_disabled)",
+        "",
+        _TESTS + "test_stops_of_a_shutdown_are_no_requests",
+    ),
+    Mutant(
+        "daemon/groups/_resource_commands",
+        "is_stop and self._manager.is_coordinator_disabled()",
+        "False",
+        _TESTS + "test_stops_of_a_shutdown_are_no_requests",
+    ),
+    Mutant(
+        "daemon/groups/_partial_group",
+        "*self.stop_failures,",
+        "",
+        _TESTS + "test_failed_stop_is_reported_and_repeated",
+    ),
+    Mutant(
+        "daemon/config_changes/plan",
+        "or _find_renamed_stop(ledger, old, new)",
+        "",
+        _TESTS + "test_resource_stays_off_through_a_failover_and_changes",
+    ),
+    Mutant(
+        "daemon/_clients/authorisation",
+        "stopper is not None",
+        "False",
+        "control/test_rights.py::test_zone_administrator_cannot_end_or_replace_the_stop_of_another_user",
+    ),
+    Mutant(
+        _LEADER,
+        "not request.may_overrule",
+        "False",
+        _RECORD_TESTS + "test_only_an_operator_changes_the_record_of_another_user",
+    ),
+    Mutant(
+        _LEADER,
+        "or (old is not None and not old.halted_in)",
+        "",
+        _RECORD_TESTS + "test_finding_of_an_owner_changes_no_request_and_no_later_epoch",
+    ),
+    Mutant(
+        _LEADER,
+        "or not is_final",
+        "",
+        _RECORD_TESTS + "test_record_of_a_removed_resource_stays_until_the_change_is_final",
+    ),
+)
