@@ -89,6 +89,11 @@ OPERATIONS = """
 0 balance --dry-run
 0 group restart g1
 0 resource restart r1
+0 resource stop r1 --dry-run
+0 resource stop r1 --reason text1 --yes
+0 status g1
+0 resource list
+0 resource start r1
 0 group offline g*
 0 status
 1 resource restart r1

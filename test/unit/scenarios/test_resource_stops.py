@@ -130,6 +130,7 @@ def test_resource_stays_off_through_a_failover_and_changes(tmp_path):
         await apply(n1, source)
         renamed = source.replace("mail: {", "post: {").replace("[mail]", "[post]").replace("e: mail}", "e: post}")
         assert "web.post" in (await apply(n1, renamed, 1)).err
+        assert "cannot keep running" in (await run(n1, "group remove web --keep-running --yes", 1)).err
         n1.power_off()
         await cluster.until(lambda: cluster.is_online("web", "n2"), 60)
         assert list_active(n2) == REST

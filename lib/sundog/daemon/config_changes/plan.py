@@ -201,12 +201,19 @@ def _evaluate(
 
 
 def _validate_release(plan: ChangePlan) -> Optional[SundogError]:
-    """Return an error if the ledger cannot record the resources that keep running."""
+    """Return an error if the resources cannot keep running, or the ledger cannot record them."""
     groups = plan.list_releases()
     if not groups:
         return None
     if not supports(plan.ledger.format, Feature.RESOURCE_RELEASES):
         return _releases.refuse_mixed_versions()
+    for name, released in groups.items():
+        for resource in plan.ledger.groups[name].stop_records.keys() & set(released.resources):
+            # The host would start it at its next boot.
+            return ConfigProblem(
+                msg("{resource} is stopped on request, so it cannot keep running", resource=f"{name}.{resource}"),
+                msg("start it first, or remove it from the configuration"),
+            )
     release = Release("", plan.old.digest, plan.new.digest, False, groups)
     projected = _releases.record_release(release, 0, ledger_size.project_ledger(plan.ledger, plan.new))
     if measure_ledger(projected) > ledger_size.MAX_BYTES:
