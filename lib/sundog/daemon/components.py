@@ -44,6 +44,7 @@ from sundog.daemon.groups.unknown_groups import UnknownGroups
 from sundog.daemon.handover.detach_leaving_groups_running import Reattacher
 from sundog.daemon.handover.graceful_shutdown import shut_down_gracefully
 from sundog.daemon.handover.host_shutdown import HostShutdown
+from sundog.daemon.health_reports._application_availability import ApplicationAvailability
 from sundog.daemon.health_reports.aggregator import HealthAggregator
 from sundog.daemon.health_reports.exception_guard import InternalErrors
 from sundog.daemon.health_reports.exchange import HealthExchange
@@ -71,7 +72,6 @@ from sundog.daemon.remote_events.service import RemoteEventService
 from sundog.daemon.replication.component import ReplicationComponent
 from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.daemon.service_verdicts import ServiceVerdicts
-from sundog.daemon.status._application_availability import ApplicationAvailability
 from sundog.daemon.status.cluster_status import explain_group
 from sundog.daemon.status.disk_heartbeats import DiskHeartbeatWatch
 from sundog.daemon.status.link_matrix import build_link_matrix

@@ -4,9 +4,9 @@ from typing import Protocol, cast
 
 from sundog.control.replies.groups import ApplicationStatus
 from sundog.control.replies.status import ClusterStatus
+from sundog.daemon.health_reports._application_availability import ApplicationAvailability
 from sundog.daemon.health_reports.aggregator import HealthAggregator
 from sundog.daemon.health_reports.exception_guard import HEALTH, InternalErrors
-from sundog.daemon.status._application_availability import ApplicationAvailability
 from sundog.daemon.status._patch_progress import describe_run
 from sundog.daemon.status.cluster_status import StatusContext, build_status
 from sundog.daemon.strays.local_scan import StrayScanner
