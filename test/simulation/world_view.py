@@ -68,11 +68,11 @@ class WorldView(WorldBuilder):
         """Return the active voters with their store IDs."""
         return self.invariants.latest.voters
 
-    def has_all_voters(self) -> bool:
-        """Return whether the ledger names every wanted voter with its current store ID."""
+    def has_all_voters(self, aside: str = "") -> bool:
+        """Return whether every wanted voter but `aside` votes, with its current store ID."""
         latest = self.invariants.latest
         return not latest.next_voters and latest.voters == {
-            name: self._store_id(name) for name in site_votes.wanted_names(self.cluster, latest)
+            name: self._store_id(name) for name in site_votes.wanted_names(self.cluster, latest) if name != aside
         }
 
     def _store_id(self, voter: str) -> str:

@@ -151,7 +151,8 @@ def _find_moved_votes(session: Session) -> tuple[str, list[str]]:
         quorum = session.control.ask(op="quorum")["quorum"]
     except SundogError:
         return "", []
-    return quorum.get("vote_site") or "", [name for name, voter in quorum["holders"].items() if voter["votes"]]
+    names = [name for name, voter in quorum["holders"].items() if voter["votes"] or voter.get("set_aside")]
+    return quorum.get("vote_site") or "", names
 
 
 def check_on_nodes(session: Session, cluster: Cluster) -> tuple[list[str], list[str]]:

@@ -225,8 +225,9 @@ def change_quorum_devices(
     for _ in polling.attempts(_CHANGE_TIMEOUT_S, _POLL_S):
         answer = session.control.quorum()
         names = {name for name, voter in answer["holders"].items() if voter["votes"]}
+        kept = names | {name for name, voter in answer["holders"].items() if voter.get("set_aside")}
         awaited = set() if answer.get("vote_site") else set(added)  # an added vote may have to wait for the failback
-        if awaited <= names and not set(removed) & names and not answer["changing"]:
+        if awaited <= kept and not set(removed) & kept and not answer["changing"]:
             break
         session.step(answer["waits"] or msg("the voters are changing"))
     else:

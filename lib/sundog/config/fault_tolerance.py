@@ -5,6 +5,7 @@ The underlying rules are in docs/reference/quorum.md and docs/safety.md.
 
 from typing import Any, NamedTuple
 
+from sundog.config._dispensable_votes import list_dispensable
 from sundog.config.model import Cluster, DiskHolder, PingArbiter, ZooKeeperHolder
 from sundog.config.sections import ping_tie_breaker
 from sundog.messages import join, msg, msg_plural
@@ -150,6 +151,12 @@ def _describe_majority(cluster: Cluster, all_voters: tuple[Voter, ...]) -> Toler
         if count > majority
         else []
     )
+    dispensable = list_dispensable(cluster, [voter.name for voter in all_voters])
+    if dispensable:
+        first = msg("one of them") if len(dispensable) == count else join_with_conjunction(dispensable, "or")
+        protects.append(
+            msg("the loss of {count} of them, if {first} fails two timeouts earlier", count=count // 2, first=first)
+        )
     if voteless:
         protects.append(
             msg_plural(
@@ -172,6 +179,8 @@ def _describe_majority(cluster: Cluster, all_voters: tuple[Voter, ...]) -> Toler
         leaves = msg("the loss of {voters}", voters=join_with_conjunction(names, "or"))
     else:
         leaves = msg("the loss of {count} of them at once", count=count - majority + 1)
+        if count % 2 == 0 and not dispensable:
+            leaves = msg("{loss} or in a row", loss=leaves)
         outside = [str(voter) for voter in all_voters if voter.kind != "node"]
         if outside and count - majority == 1:
             leaves = msg(

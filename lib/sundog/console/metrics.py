@@ -373,8 +373,8 @@ def _link_samples(reply: Answer, status: Answer) -> Samples:
 
 
 def _quorum_samples(reply: Answer, status: Answer) -> Samples:
-    voters = {name: voter for name, voter in reply["holders"].items() if voter["votes"]}
-    yield "votes", len(voters)
+    voters = {name: voter for name, voter in reply["holders"].items() if voter["votes"] or voter.get("set_aside")}
+    yield "votes", sum(voter["votes"] for voter in voters.values())
     yield "votes_needed", max(reply["majority"], default=None)
     for name, voter in voters.items() if reply["leader"] else ():
         yield "vote_answering", voter["answers"], name, voter["kind"]

@@ -79,6 +79,7 @@ class LeaderHandlers:
                 agreed,
                 voting.roll.acknowledgement_ages(now),
                 locations=voting.roll.locator.locations,
+                silent=voting.roll.list_silent_voters(now),
             )
             leadership.abandoned = self._state.former.abandoned
             ledger = leadership.plan(

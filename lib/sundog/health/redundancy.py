@@ -142,6 +142,7 @@ def find_ping_target_problems(node: str, arbiter: Mapping[str, Any]) -> Iterator
 def _vote_lost(evidence: Evidence, name: str, reason: str) -> Problem:
     node = name if name in evidence.cluster.nodes else None
     warning = msg("see 'sundog quorum status'; the next failure may stop every group")
+    is_needed = evidence.has_quorum and name not in evidence.ledger.set_aside
     return Problem(
         "vote-lost",
         name,
@@ -151,7 +152,7 @@ def _vote_lost(evidence: Evidence, name: str, reason: str) -> Problem:
             voter=_describe_voter(evidence, name),
             reason=_VOTE_REASONS.get(reason) or "it " + reason,
         ),
-        warning if evidence.has_quorum else msg("see 'sundog quorum status'"),
+        warning if is_needed else msg("see 'sundog quorum status'"),
     )
 
 

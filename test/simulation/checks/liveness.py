@@ -183,8 +183,15 @@ class LivenessChecker:
             for ledger in world.invariants.ballots.possible_ledgers()
             for voter_set in voters.active_sets(ledger, before)
         ]
+        # A vote that is set aside excuses nothing: a majority of the sets that include it must be enough too.
+        whole_sets = [
+            {**ledger.set_aside, **voter_set}
+            for ledger in world.invariants.ballots.possible_ledgers()
+            for voter_set in voters.active_sets(ledger, before)
+        ]
+        has_majority = any(voters.has_quorum(counted, {**nodes, **disks}) for counted in (sets, whole_sets))
         # Disks alone may be a majority, but a host has to lead.
-        able = nodes and since >= 0 and voters.has_quorum(sets, {**nodes, **disks})
+        able = nodes and since >= 0 and has_majority
         outside = [
             one
             for key, one in world.machines.items()
@@ -322,12 +329,12 @@ class LivenessChecker:
         waited for. A host that has just booted may stand at once, because it may be the last leader.
         """
         since = self.world.now - self.world.cluster.timing.timeout_s
-        in_force = self.world.invariants.latest.voters
+        in_force = self.world.invariants.latest.admitted_voters
         return any(
             other.disturbed_at > since
             and (
                 self._disconnected_at.get(frozenset((key, other.key)), NEVER) > since
-                or other.stored.ledger.voters != in_force
+                or other.stored.ledger.admitted_voters != in_force
                 or self._elected.get(other.name, NEVER) > since
                 or other.booted_at > since
             )

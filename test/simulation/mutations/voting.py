@@ -121,28 +121,28 @@ MUTATIONS: tuple[Mutation, ...] = (
     ),
     *of(
         "vote/voter_changes",
-        ("or _check_arbiter_change(ledger.voters, goal, present.answering)", ""),
+        ("or _check_arbiter_change(admitted, goal, present.answering)", ""),
         (
             "for name in wanted}))",
             "for name in wanted if name in present.answering}))",
             "choice: a voter that has not answered yet would be added later, and until then a majority of fewer voters "
             "would suffice",
         ),
-        ("replace(ledger, next_voters=goal)", "replace(ledger, voters=goal)"),
+        ("replace(ledger, next_voters=voting,", "replace(ledger, voters=voting,"),
         ("if awaited:", "if False:"),
         (
-            "if not present.agreed:",
+            "if goal != admitted and not present.agreed:",
             "if False:",
             "availability: a node that does not have the new configuration yet cannot reach a new voter",
         ),
         (
-            "ReconfigurationStep(ledger, reason) if reason is not None else ReconfigurationStep(",
-            "ReconfigurationStep(",
+            "if reason is not None:",
+            "if False:",
             "availability: the cluster would stop if no majority of the next voter set responds",
         ),
         ("if new else ledger", "if False else ledger"),
         ("if store_id is not None and ledger.distrusted.get(name) != store_id:", "if store_id is not None:"),
-        ("if goal.keys() != ledger.voters.keys() else None", "if False else None"),
+        ("if goal.keys() != admitted.keys() else None", "if False else None"),
     ),
     *of(
         "vote/election_staggering",

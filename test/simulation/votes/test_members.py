@@ -31,12 +31,12 @@ def apply_and_wait(world: World, cluster: Cluster, at: str = "n1") -> tuple[bool
     return reply.ok, reply.text
 
 
-def add(world: World, name: str) -> None:
+def add(world: World, name: str, aside: str = "") -> None:
     if name not in world.machines:
         world.add_machine(name, name, f"hostid-{name}")
     assert apply_and_wait(world, with_node(world.cluster, name))[0]
     world.machines[name].cluster = world.cluster
-    world.boot(name).run(until=lambda: world.joined(name) and world.has_all_voters(), within_s=10)
+    world.boot(name).run(until=lambda: world.joined(name) and world.has_all_voters(aside), within_s=10)
 
 
 def remove(world: World, name: str, at: str = "n1") -> None:
@@ -72,7 +72,7 @@ def test_removed_host_stays_idle_until_it_is_added_again(world: World) -> None:
 
 def test_node_that_missed_an_addition_joins_under_the_new_node_as_leader(world: World) -> None:
     world.power_off("n3").run(5)
-    add(world, "n4")
+    add(world, "n4", aside="n3")
     specs = {name: replace(spec, votes=int(name == "n4")) for name, spec in world.cluster.nodes.items()}
     assert apply_and_wait(world, replace(world.cluster, nodes=specs))[0]
     world.run(until=lambda: set(world.voters()) == {"n4"})

@@ -113,8 +113,10 @@ def test_a_dead_disk_is_replaced_while_groups_run() -> None:
     world = replaced(1, 0)
     world.partitions["disk1"].failing = 1.0
     world.run(5)
-    for disks in REPLACED[1:]:
-        change(world, ("n1", "n2"), disks)
+    assert world.await_reply(world.apply(with_voters(world.cluster, ("n1", "n2"), REPLACED[1]), "n1")).ok
+    world.run(until=lambda: world.has_all_voters(aside="disk1") and "disk2" in world.voters())
+    change(world, ("n1", "n2"), REPLACED[2])
+    assert not world.run(1).invariants.latest.set_aside
     assert world.resets == 0 and world.stopped("n1", "web") == float("-inf")
     assert_survives(world, "n1")
 

@@ -49,7 +49,8 @@ SWITCH = (
             FOUR,
             [
                 "votes: n1, n2, n3 and n4; 3 of 4 are a majority",
-                "protects from: the loss of any one of them",
+                "protects from: the loss of any one of them; the loss of 2 of them, if one of them fails two timeouts "
+                "earlier",
                 f"does not protect from: the loss of 2 of them at once, or a split into equal halves: {STOPS}",
             ],
         ),

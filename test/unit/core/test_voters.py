@@ -2,10 +2,14 @@
 
 from dataclasses import replace
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sundog.core.ledger import incarnation
+from simulation.world import World
+from sundog.config._dispensable_votes import list_dispensable
+from sundog.config.model import Cluster
+from sundog.core.ledger import formats, incarnation
 from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.member import join
 from sundog.core.messages.frames import Block
@@ -104,6 +108,48 @@ def test_last_node_does_not_depend_on_a_quorum_disk_until_another_node_returns()
     alone = Ledger(1, voters={"n1": "a"})
     assert not step(alone, names, answering=there, **kinds).ledger.next_voters
     assert step(alone, names, answering=there, devices=frozenset({"disk1"})).ledger.next_voters == there
+
+
+def build_cluster(nodes: str, disks: str = "", **sites: tuple[str, ...]) -> Cluster:
+    world = World().nodes(*nodes)
+    for disk in disks:
+        world.disk(disk)
+    return (world.sites(sites) if sites else world).cluster
+
+
+@pytest.mark.parametrize(
+    ("nodes", "disks", "sites", "dispensable"),
+    [
+        ("ab", "", {}, ""),
+        ("abc", "", {}, ""),
+        ("abcd", "", {}, "abcd"),
+        ("abc", "x", {}, "abcx"),
+        ("abcd", "x", {}, ""),
+        ("abcd", "xy", {}, "xy"),
+        ("abcd", "", {"east": ("a", "b"), "west": ("c", "d")}, ""),
+        ("abcd", "", {"east": ("a", "b"), "west": ("c",), "north": ("d",)}, "ab"),
+    ],
+)
+def test_only_an_even_set_has_votes_to_spare_and_no_side_gains_a_majority(
+    nodes: str, disks: str, sites: dict[str, tuple[str, ...]], dispensable: str
+) -> None:
+    assert list_dispensable(build_cluster(nodes, disks, **sites), [*nodes, *disks]) == [*dispensable]
+
+
+@pytest.mark.parametrize(("ledger_format", "aside"), [(formats.SIXTH, {}), (formats.NEWEST, {"d": "1"})])
+def test_a_vote_is_set_aside_only_if_every_node_knows_that_record(ledger_format: int, aside: dict[str, str]) -> None:
+    ledger = replace(LEDGER, voters={**ABC, "d": "1"}, format=ledger_format)
+    present = VoterPresence(ABC, silent=frozenset("d"))
+    after = voter_changes.next_step(ledger, (*"abcd",), present, build_cluster("abcd")).ledger
+    assert (after.set_aside, after.next_voters) == (aside, ABC if aside else {})
+
+
+def test_the_ping_tie_breaker_waits_for_a_voter_that_is_set_aside() -> None:
+    voting = {"a": "1", "x": "1", "y": "1"}
+    ledger = replace(LEDGER, voters=voting, set_aside={"b": "1"}, format=formats.NEWEST)
+    present = VoterPresence({**voting, voters.ARBITER: voters.PING})
+    result = voter_changes.next_step(ledger, ("a", "b", voters.ARBITER), present, build_cluster("ab"))
+    assert result.ledger is ledger and "silent: b" in result.waits
 
 
 def test_configuration_with_silent_voters_is_refused_unless_they_are_new() -> None:

@@ -36,7 +36,8 @@ async def apply(cluster, quorum, size=2):
 
 async def change_voters(cluster, *names):
     assert (await apply(cluster, devices(*names)))["ok"]
-    assert cluster["n1"].run.node.ledger.voters.keys() == {"n1", "n2", *names}
+    ledger = cluster["n1"].run.node.ledger
+    assert ledger.admitted_voters.keys() == {"n1", "n2", *names} and not ledger.next_voters
 
 
 async def await_takeover(cluster):
@@ -65,11 +66,11 @@ def test_standby_follows_the_old_disk_to_the_new_devices(tmp_path, changes):
     async def scene(cluster):
         for names in changes.split():
             await change_voters(cluster, *names.split(","))
-        voters = cluster["n1"].run.node.ledger.voters
+        voters = cluster["n1"].run.node.ledger.admitted_voters
         cluster["n1"].power_off()
         cluster["n2"].boot()
         await await_takeover(cluster)
-        assert cluster["n2"].run.node.ledger.voters == voters
+        assert cluster["n2"].run.node.ledger.admitted_voters == voters
         assert not Path(cluster["n2"].paths.var, "holders").exists()
 
     run_without_standby(tmp_path, devices("disk1"), scene)

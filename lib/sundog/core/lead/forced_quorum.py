@@ -149,6 +149,7 @@ def build_first_ledger(cluster: Cluster, survivors: Sequence[Survivor], now_us: 
         members={**old.members, **ended},
         voters=_surviving_voters(cluster, ledger, survivors),
         next_voters={},
+        set_aside={},
         chosen_alone_by="",
         # The decision to abandon the old generation may have been accepted without being chosen.
         abandoned=tuple(one for one in old.abandoned if one != old.generation),

@@ -217,7 +217,7 @@ def _voter_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
         for name, store_id in new.distrusted.items()
         if old.distrusted.get(name) != store_id
     ]
-    if new.next_voters and new.next_voters != old.next_voters:
+    if new.next_voters and new.next_voters not in (old.next_voters, old.voters):
         entries.append(
             JournalMessage(
                 "VOTERS-CHANGE",
@@ -230,9 +230,10 @@ def _voter_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
             )
         )
     elif new.voters != old.voters:
-        entries.append(
-            JournalMessage("VOTERS", "notice", msg("the voters are {voters}", voters=_format_voters(new.voters)))
-        )
+        text = msg("the voters are {voters}", voters=_format_voters(new.voters))
+        for name in new.set_aside:
+            text = msg("{text}; the vote of {voter} is set aside until it answers", text=text, voter=name)
+        entries.append(JournalMessage("VOTERS", "notice", text))
     return entries
 
 

@@ -374,7 +374,8 @@ def _admit_nodes(view: LeaderView, draft: PlanDraft) -> None:
         elif decision is None and view.now < view.peers.unresponsive_at(node, beat.boot_id):
             if join.is_restored(node, beat.boot_id, beat.incarnation, draft.ledger):
                 draft.ledger = forgotten_copies.without_copies_of(node, draft.ledger)
-                draft.ledger = voter_changes.with_distrusted(draft.ledger, {node: draft.ledger.voters.get(node, "")})
+                store_id = draft.ledger.admitted_voters.get(node, voters.NO_STORE)
+                draft.ledger = voter_changes.with_distrusted(draft.ledger, {node: store_id})
             draft.ledger = draft.ledger.with_member(node, Member(beat.boot_id, beat.incarnation, beat.hostid))
             view.admitted_at[node] = view.now
             owned = {
@@ -406,7 +407,7 @@ def _change_voters(
         nodes=frozenset(view.cluster.nodes),
     )
     draft.ledger = site_votes.follow_groups(view.cluster, draft.ledger)
-    step = voter_changes.next_step(draft.ledger, node_removal.wanted_voters(view, draft.ledger), present)
+    step = voter_changes.next_step(draft.ledger, node_removal.wanted_voters(view, draft.ledger), present, view.cluster)
     draft.effects += vote_handover.journal_entries(draft.ledger, step.ledger, present.handing_over)
     draft.ledger = step.ledger
     draft.waits = step.waits

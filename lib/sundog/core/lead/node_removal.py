@@ -118,7 +118,7 @@ def prepare_removal(
                 reason=entry.reason,
             ),
         )
-    voting = [node for node in going if node in ledger.voters or node in ledger.next_voters]
+    voting = [node for node in going if node in ledger.voter_names]
     waits = ": " + present.waits if present.waits else ""
     return RequestOutcome(ledger, True, msg("{node} votes", node=", ".join(voting)) + waits if voting else "")
 
@@ -173,7 +173,8 @@ def _check_votes(
             msg("without {nodes} the cluster would have no quorum: {reason}", nodes=", ".join(going), reason=reason),
             msg("see 'sundog quorum status'; bring the silent voters back, or add others first"),
         )
-    emptied = replace(ledger, groups={}, voters=voter_changes.without_voters(ledger.voters, going), next_voters={})
+    staying = voter_changes.without_voters(ledger.admitted_voters, going)
+    emptied = replace(ledger, groups={}, voters=staying, next_voters={}, set_aside={})
     apply = ApplyConfiguration(_PENDING_DIGEST, nodes=request.remaining, voters=request.voters, changes_members=True)
     final = operator_requests.apply_configuration(apply, base_digest, emptied, present)
     return None if final.ok else final

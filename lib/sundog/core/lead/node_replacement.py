@@ -37,7 +37,7 @@ def replace_node(request: ReplaceNode, base_digest: str, view: LeaderView, ledge
     if voters.ARBITER not in ledger.voters:
         # The ping tie-breaker needs both nodes among the voters. With it, the old store ID is revoked when the new host
         # joins.
-        ledger = voter_changes.with_distrusted(ledger, {node: ledger.voters.get(node, voters.NO_STORE)})
+        ledger = voter_changes.with_distrusted(ledger, {node: ledger.admitted_voters.get(node, voters.NO_STORE)})
     ledger = forgotten_copies.without_copies_of(node, ledger).without_fence_record(node)
     ledger = ledger.with_groups(
         {name: failure_records.clear_failures(entry, node) for name, entry in ledger.groups.items() if entry.failures}

@@ -236,7 +236,7 @@ def removal_obstacle(node: str, ledger: Ledger) -> str:
     sole = forgotten_copies.sole_source_groups(node, ledger)
     if sole:
         return msg("only {node} has the last writes of group {groups}", node=node, groups=", ".join(sole))
-    return msg("{node} votes", node=node) if node in ledger.voters or node in ledger.next_voters else ""
+    return msg("{node} votes", node=node) if node in ledger.voter_names else ""
 
 
 def _refuse_removal(nodes: Iterable[str], ledger: Ledger) -> Optional[RequestOutcome]:

@@ -139,7 +139,7 @@ def _find_unheard_nodes(cluster: Cluster, ledger: Ledger, beats: Mapping[str, La
 def _list_silent_sites(cluster: Cluster, group: Group, ledger: Ledger, unheard: Mapping[str, bool]) -> tuple[str, ...]:
     silent = {_site_of(cluster, node) for node in group.nodes if node in unheard}
     home = _site_of(cluster, manual_standbys.home_node(group, ledger.groups[group.name]))
-    if any(ledger.voters.get(node) and node not in unheard for node in cluster.sites.get(home, ())):
+    if any(ledger.admitted_voters.get(node) and node not in unheard for node in cluster.sites.get(home, ())):
         silent.discard(home)
     return tuple(site for site in cluster.list_sites_to_await(group.name) if site in silent)
 

@@ -153,7 +153,8 @@ def answer_shutdown_query(
         return RequestOutcome(ledger, True, msg("the shutdown of {nodes} has not finished", nodes=nodes))
     if not others:
         return RequestOutcome(ledger, True, "")
-    if not voters.has_quorum(voters.active_sets(ledger, {}), staying):
+    sets = (*voters.active_sets(ledger, {}), voter_changes.voters_to_hand_over(ledger, present.answering))
+    if not voters.has_quorum(sets, staying):
         return RequestOutcome(
             ledger,
             True,
@@ -169,8 +170,8 @@ def answer_shutdown_query(
 
 def journal_entries(before: Ledger, after: Ledger, parting: frozenset[str]) -> list[Effect]:
     """Log a handover of votes, because the operator must know which nodes the next cluster start needs."""
-    gone = before.voters.keys() - after.next_voters.keys()
-    if before.next_voters or not after.next_voters or not gone & parting:
+    gone = before.admitted_voters.keys() - after.next_voters.keys()
+    if before.next_voters or not after.next_voters or not gone & parting or after.set_aside:
         return []
     return [
         JournalMessage(

@@ -344,11 +344,18 @@ class Ledger:
     patch: Optional[PatchRun] = field(default=None, metadata=formats.IN_SIXTH)  # the last `sundog upgrade --os`
     # The resources that the active configuration has removed without a stop (core/lead/_releases.py).
     release: Optional[Release] = field(default=None, metadata=formats.IN_SEVENTH)
+    # A silent voter that counts towards no majority until it answers -> its store ID (core/vote/voter_changes.py).
+    set_aside: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SEVENTH)
 
     @property
     def voter_names(self) -> set[str]:
-        """The names in both voter sets."""
-        return {*self.voters, *self.next_voters}
+        """The names in both voter sets, and that of a voter that is set aside."""
+        return {*self.voters, *self.next_voters, *self.set_aside}
+
+    @property
+    def admitted_voters(self) -> Mapping[str, str]:
+        """The voters with their store IDs, including one that is set aside."""
+        return {**self.set_aside, **self.voters}
 
     @property
     def generation(self) -> int:

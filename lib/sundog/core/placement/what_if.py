@@ -3,9 +3,12 @@
 from dataclasses import replace
 from typing import Iterable, Mapping, Optional
 
+from sundog.config._dispensable_votes import list_dispensable
+from sundog.config.fault_tolerance import join_with_conjunction
 from sundog.config.model import Cluster, DiskHolder, Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
+from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.placement import (
     balance,
@@ -19,6 +22,7 @@ from sundog.core.placement.constraints import NodeConditions, assume_switchover
 from sundog.core.placement.manual_standbys import automatic_nodes
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.replica import data_placement
+from sundog.core.vote import voter_changes, voters
 from sundog.json_types import Plain
 from sundog.messages import msg
 
@@ -101,8 +105,29 @@ def simulate_failures(
         "nodes": {name: {"state": result.states[name], **load} for name, load in node_loads(cluster, after).items()},
         "groups": groups,
         "homeless": [name for name, group in groups.items() if group["outcome"] == "homeless"],
-        "notes": notes if has_quorum else list(result.notes),
+        "notes": notes if has_quorum else [*result.notes, *_describe_order(cluster, ledger, present, list(kinds))],
     }
+
+
+def _describe_order(
+    cluster: Cluster, ledger: Ledger, present: survivor_forecast.ClusterCondition, failing: list[str]
+) -> list[str]:
+    """Return a note if the quorum would survive these failures in a row, because the first vote is set aside."""
+    electorate = ledger.voters or voters.configured_set(cluster)
+    if ledger.voters and not supports(ledger.format, Feature.VOTES_SET_ASIDE):
+        return []
+    first = []
+    for name in list_dispensable(cluster, electorate):
+        if name in failing:
+            before = survivor_forecast.forecast_outage(cluster, ledger, present, [name])
+            reduced = replace(ledger, voters=voter_changes.without_voters(electorate, (name,)))
+            after = survivor_forecast.forecast_outage(cluster, reduced, present, failing)
+            if before.votes >= before.needed and after.votes >= after.needed:
+                first.append(name)
+    if not first:
+        return []
+    voter_names = join_with_conjunction(first, "or")
+    return [msg("quorum would hold if {voters} failed two timeouts earlier", voters=voter_names)]
 
 
 def _site_takeover_hint(group: Group, entry: GroupEntry, states: Mapping[str, str]) -> str:

@@ -47,7 +47,8 @@ def remote_nodes(cluster: Cluster, ledger: Ledger) -> frozenset[str]:
 
 def is_excluding_nodes(ledger: Ledger, lost: Collection[LostNetwork], remote: Collection[str]) -> bool:
     """Return whether a node may be evicted only because the leader has lost a network that another voter reaches."""
-    has_successor = any(node in ledger.voters and node not in remote for loss in lost for node in loss.better_nodes)
+    admitted = ledger.admitted_voters
+    has_successor = any(node in admitted and node not in remote for loss in lost for node in loss.better_nodes)
     return has_successor and not all(member.joined for member in ledger.members.values())
 
 

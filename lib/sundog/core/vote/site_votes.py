@@ -21,7 +21,8 @@ def wanted_names(cluster: Cluster, ledger: Ledger, departing: Collection[str] = 
     if not nodes:
         return tuple(name for name in voters.configured_names(cluster) if name not in departing)
     if _awaits_first_group(cluster, ledger):
-        return tuple(name for name in ledger.next_voters or ledger.voters if name not in departing)
+        present = {**(ledger.next_voters or ledger.voters), **ledger.set_aside}
+        return tuple(name for name in present if name not in departing)
     devices = [
         name
         for name, device in sorted(cluster.holders.items())

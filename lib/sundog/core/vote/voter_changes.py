@@ -2,15 +2,20 @@
 
 A change uses joint consensus and takes two ledger versions. The first names both the old and the new voter set, and
 needs a majority of each. Once it is chosen, the second names the new set alone. A change begins only while majorities
-of both sets respond and every member has the active configuration.
+of both sets respond. One that adds or removes a voter also waits until every member has the active configuration.
 
 Store IDs come from the voters' own replies. A voter that returns with a new store ID is removed and added again in the
 same change.
+
+An even set of voters sets the vote of a silent one aside until it answers, and then survives one more failure
+(config/_dispensable_votes.py). That voter keeps its store ID in the ledger, and is left out only of the majorities.
 """
 
 from dataclasses import field, replace
 from typing import Container, Mapping, Optional
 
+from sundog.config._dispensable_votes import list_dispensable
+from sundog.config.model import Cluster
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.voter_locations import NO_LOCATIONS, VoterLocations, build_locations
@@ -43,6 +48,7 @@ class VoterPresence:
     devices: frozenset[str] = frozenset()  # the quorum devices
     nodes: frozenset[str] = frozenset()  # the nodes in the leader's configuration
     locations: VoterLocations = NO_LOCATIONS  # those that the leader uses
+    silent: frozenset[str] = frozenset()  # the voters that have acknowledged nothing for a timeout
 
     @property
     def findings(self) -> Findings:
@@ -63,8 +69,10 @@ class ReconfigurationStep:
     waits: str = ""
 
 
-def next_step(ledger: Ledger, wanted: tuple[str, ...], present: VoterPresence) -> ReconfigurationStep:
-    """Return the next step towards the voters `wanted`."""
+def next_step(
+    ledger: Ledger, wanted: tuple[str, ...], present: VoterPresence, cluster: Optional[Cluster] = None
+) -> ReconfigurationStep:
+    """Return the next step towards the voters `wanted`. No vote is set aside without the configuration `cluster`."""
     ledger = with_distrusted(ledger, present.suspects)
     if not ledger.voters:
         # The first set has the configuration's size, so its majority is also a majority of the configuration, whichever
@@ -73,16 +81,18 @@ def next_step(ledger: Ledger, wanted: tuple[str, ...], present: VoterPresence) -
             replace(ledger, voters={name: present.answering.get(name, NO_STORE) for name in wanted})
         )
     if ledger.next_voters:
-        return ReconfigurationStep(replace(ledger, voters=ledger.next_voters, next_voters={}))
-    remaining = remaining_voters(ledger.voters, present)
+        aside = without_voters(ledger.set_aside, ledger.next_voters)
+        return ReconfigurationStep(replace(ledger, voters=ledger.next_voters, next_voters={}, set_aside=aside))
+    remaining = remaining_voters(voters_to_hand_over(ledger, present.answering), present)
     if remaining:
-        return ReconfigurationStep(replace(ledger, next_voters=remaining))
+        return ReconfigurationStep(replace(ledger, next_voters=remaining, set_aside={}))
+    admitted = ledger.admitted_voters
     goal = target_voters(ledger, wanted, without_voters(present.answering, {*present.leaving, *ledger.written_off}))
     awaited = [name for name in wanted if name not in goal and name not in ledger.distrusted]
     if awaited:
         # No voter is removed before its replacements have responded.
         goal = {
-            **{name: store_id for name, store_id in ledger.voters.items() if ledger.distrusted.get(name) != store_id},
+            **{name: store_id for name, store_id in admitted.items() if ledger.distrusted.get(name) != store_id},
             **goal,
         }
         goal = drop_lone_device(goal, present.devices)
@@ -90,25 +100,36 @@ def next_step(ledger: Ledger, wanted: tuple[str, ...], present: VoterPresence) -
         # Next to a single node, the tie-breaker would be a second required vote.
         goal = without_voters(goal, (ARBITER,))
     waits = msg("no contact yet with {awaited}", awaited=", ".join(awaited)) if awaited else ""
-    if goal == ledger.voters:
+    if _check_arbiter_change(admitted, goal, present.answering):
+        # A lost store never responds again, so its voter is readmitted in a change of its own.
+        readmitted = {name: goal.get(name, store_id) for name, store_id in admitted.items()}
+        if readmitted != admitted:
+            goal = readmitted
+    aside = {} if cluster is None else _choose_aside(cluster, ledger, goal, present)
+    voting = without_voters(goal, aside)
+    if (voting, aside) == (ledger.voters, ledger.set_aside):
         return ReconfigurationStep(ledger, waits)
-    if not present.agreed:
+    if goal != admitted and not present.agreed:
         return ReconfigurationStep(
             ledger, msg("not every node has configuration {config_version} yet", config_version=ledger.config_version)
         )
-    if _check_arbiter_change(ledger.voters, goal, present.answering):
-        # A lost store never responds again, so its voter is readmitted in a change of its own.
-        readmitted = {name: goal.get(name, store_id) for name, store_id in ledger.voters.items()}
-        if readmitted != ledger.voters:
-            goal = readmitted
-    reason = check_change(ledger.voters, goal, present.answering) or _check_arbiter_change(
-        ledger.voters, goal, present.answering
+    reason = check_change(ledger.voters, voting, present.answering) or _check_arbiter_change(
+        admitted, goal, present.answering
     )
-    return (
-        ReconfigurationStep(ledger, reason)
-        if reason is not None
-        else ReconfigurationStep(replace(ledger, next_voters=goal))
-    )
+    if reason is not None:
+        return ReconfigurationStep(ledger, reason)
+    # A voter that comes back stays on record until the change is complete.
+    returning = {name: store_id for name, store_id in ledger.set_aside.items() if name in voting}
+    return ReconfigurationStep(replace(ledger, next_voters=voting, set_aside={**returning, **aside}))
+
+
+def _choose_aside(cluster: Cluster, ledger: Ledger, goal: VoterSet, present: VoterPresence) -> VoterSet:
+    """Return the silent voter of `goal` whose vote is set aside, if any. One that already is stays so."""
+    absent = [*without_voters(ledger.set_aside, present.answering), *sorted(present.silent)]
+    if not absent or not supports(ledger.format, Feature.VOTES_SET_ASIDE):
+        return {}
+    dispensable = list_dispensable(cluster, goal)
+    return next(({name: goal[name]} for name in absent if name in dispensable), {})
 
 
 def with_locations(ledger: Ledger, used: VoterLocations, digest: str) -> Ledger:
@@ -139,11 +160,20 @@ def target_voters(ledger: Ledger, wanted: tuple[str, ...], answering: VoterSet) 
     """Return the voter set to change to. A new voter is left out until it responds; a silent one keeps its store ID."""
     goal = {}
     for name in wanted:
-        for store_id in (answering.get(name), ledger.voters.get(name)):
+        for store_id in (answering.get(name), ledger.admitted_voters.get(name)):
             if store_id is not None and ledger.distrusted.get(name) != store_id:
                 goal[name] = store_id
                 break
     return goal
+
+
+def voters_to_hand_over(ledger: Ledger, answering: VoterSet) -> VoterSet:
+    """Return the set of which a shutdown must leave a majority.
+
+    A vote that is set aside counts while that is possible. It would otherwise prevent a handover, after which the
+    remaining voters may survive more failures.
+    """
+    return ledger.admitted_voters if voters.has_quorum((ledger.admitted_voters,), answering) else ledger.voters
 
 
 def remaining_voters(voting: VoterSet, present: VoterPresence) -> VoterSet:
@@ -215,6 +245,7 @@ def check_configuration(ledger: Ledger, wanted: tuple[str, ...], answering: Vote
 
     It is refused if it would have no quorum even if all of its new voters responded.
     """
-    goal: Mapping[str, str] = {name: ledger.voters.get(name) or "new" for name in wanted}
+    admitted = ledger.admitted_voters
+    goal: Mapping[str, str] = {name: admitted.get(name) or "new" for name in wanted}
     assumed = {**answering, **{name: "new" for name, store_id in goal.items() if store_id == "new"}}
-    return _check_majority(goal, _TOO_FEW_NEW_VOTES, assumed) if goal.keys() != ledger.voters.keys() else None
+    return _check_majority(goal, _TOO_FEW_NEW_VOTES, assumed) if goal.keys() != admitted.keys() else None

@@ -148,6 +148,13 @@ class VoterView:
         responding = self._writer.responding_voters(now - _RESPONDING_FRACTION * self._cluster.timing.timeout_s)
         return responding if self.locator.arbiter is None else {**responding, voters.ARBITER: voters.PING}
 
+    def list_silent_voters(self, now: float) -> frozenset[str]:
+        """Return the voters that have acknowledged no write for a timeout, counted at most from this ballot's first."""
+        ages = self.acknowledgement_ages(now)
+        ballot_age_s = now - self._writer.begun_at
+        timeout_s = self._cluster.timing.timeout_s
+        return frozenset(name for name in self.ledger.voters if ages.get(name, ballot_age_s) >= timeout_s)
+
     def acknowledgement_ages(self, now: float) -> Mapping[str, float]:
         """Return the seconds since each voter last acknowledged a write of this ballot, counted from the send time."""
         return {name: now - ack.at for name, ack in self._writer.acknowledged.items()}

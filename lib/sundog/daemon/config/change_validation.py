@@ -112,7 +112,7 @@ def _check_quorum_device_names(active: Cluster, new: Cluster, ledger: Ledger) ->
             ),
             None,
         )
-        if new_name is not None and old.name in ledger.voters:
+        if new_name is not None and old.name in ledger.admitted_voters:
             raise ConfigProblem(
                 msg(
                     "quorum device {new_name} is the same device as {old}, which still votes, and a device can "

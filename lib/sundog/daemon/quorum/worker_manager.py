@@ -63,7 +63,7 @@ def _may_start_empty(holder: str, ledger: Ledger) -> bool:
     """Return whether the device can start empty without loss: there is no ledger yet, or quorum was forced
     without it.
     """
-    return ledger.version == 0 or (ledger.forced is not None and holder not in {*ledger.voters, *ledger.next_voters})
+    return ledger.version == 0 or (ledger.forced is not None and holder not in ledger.voter_names)
 
 
 def worker_factory(

@@ -51,7 +51,7 @@ async def build_quorum_status(daemon: QuorumContext) -> QuorumStatus:
             leader = None
     else:
         waits = explain_no_leader(daemon)
-    names = sorted({*ledger.voters, *ledger.next_voters, *site_votes.wanted_names(daemon.cluster, ledger)})
+    names = sorted({*ledger.voter_names, *site_votes.wanted_names(daemon.cluster, ledger)})
     voter_sets = [voter_set for voter_set in (ledger.voters, ledger.next_voters) if voter_set]
     return {
         "leader": leader,
@@ -192,7 +192,7 @@ def _voter_status(
     daemon: QuorumContext, name: str, heard: Optional[tuple[float, str]], leader: Optional[str]
 ) -> VoterStatus:
     ledger = daemon.node.ledger
-    ledger_store_id = ledger.next_voters.get(name, ledger.voters.get(name, ""))
+    ledger_store_id = ledger.next_voters.get(name, ledger.admitted_voters.get(name, ""))
     seen_store_id = daemon.node.voting.store_ids.by_voter.get(name, "")
     if heard is not None and heard[1]:
         seen_store_id = heard[1]
@@ -208,6 +208,7 @@ def _voter_status(
         "life": ledger_store_id,
         "seen_life": seen_store_id,
         "votes": name in ledger.voters,
+        "set_aside": name in ledger.set_aside and name not in ledger.voters,
         "wanted": name in site_votes.wanted_names(daemon.cluster, ledger),
         "answered_s": None if heard is None else round(heard[0], 3),
         "answers": is_responding,
@@ -307,7 +308,9 @@ def _voter_state(
     if name == voters.ARBITER:
         return _tie_breaker_state(daemon)
     if name not in ledger.voters and name not in ledger.next_voters:
-        return False, msg("is to be added")
+        return False, msg("set aside until it answers the leader") if name in ledger.set_aside else msg(
+            "is to be added"
+        )
     if leader is None and name in daemon.cluster.nodes and ledger_store_id != voters.NO_STORE:
         return (True, msg("answers")) if _is_heard(daemon, name) else (False, msg("silent"))
     if leader is None:

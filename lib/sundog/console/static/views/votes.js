@@ -30,7 +30,8 @@ export function votersOf(cluster, quorum) {
 export function queryVotes(cluster) {
   const quorum = cluster.status.mode !== "single" && hasRight(cluster, "read") && query(cluster, "quorum")?.quorum;
   if (!quorum) return null;
-  const voters = votersOf(cluster, quorum).filter(({ name }) => quorum.holders[name].votes !== false);
+  const isShown = ({ votes, set_aside: isSetAside }) => votes !== false || isSetAside;
+  const voters = votersOf(cluster, quorum).filter(({ name }) => isShown(quorum.holders[name]));
   return { voters, majority: quorum.majority[0] };
 }
 
