@@ -127,7 +127,7 @@ class PeerClient:
         self._key = key
         self._members = members
         self._is_down = is_down
-        self.find_relayed_node: Callable[[], Optional[str]] = lambda: None
+        self.list_relayed_nodes: Callable[[], list[str]] = list
         self.list_forwarders: Callable[[str], Sequence[str]] = lambda node: ()
         self._message_ids = message_ids
         self._idle: dict[tuple[object, ...], IdleConnections] = {}  # by event loop and addresses of the node
@@ -199,7 +199,7 @@ class PeerClient:
             try:
                 return await self._send(node, request, within_s)
             except Unreachable as error:
-                if isinstance(error, PeerTooOld) or node != self.find_relayed_node():
+                if isinstance(error, PeerTooOld) or node not in self.list_relayed_nodes():
                     raise
             raise Unreachable(
                 msg("{observer} reaches {node} only through a quorum device", observer=self.name, node=node),
@@ -244,7 +244,7 @@ class PeerClient:
         ports = self._list_ports(node)
         addresses = [(address, ports[address]) for address in self.paths.sort(ports)]
         idle = self._idle.setdefault((asyncio.get_running_loop(), *addresses), IdleConnections())
-        is_brief = request.get("op") in _QUERIES and self._is_down(node) or node == self.find_relayed_node()
+        is_brief = request.get("op") in _QUERIES and self._is_down(node) or node in self.list_relayed_nodes()
         connect_timeout_s = _HOP_CONNECT_TIMEOUT_S if is_hop else _CONNECT_TIMEOUT_S
         if is_brief:
             connect_timeout_s = _DOWN_CONNECT_TIMEOUT_S

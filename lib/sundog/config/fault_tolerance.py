@@ -6,7 +6,7 @@ The underlying rules are in docs/reference/quorum.md and docs/safety.md.
 from typing import Any, NamedTuple
 
 from sundog.config._dispensable_votes import list_dispensable
-from sundog.config.model import Cluster, DiskHolder, PingArbiter, ZooKeeperHolder
+from sundog.config.model import MAX_NODES_ON_DISK_LINK, Cluster, DiskHolder, PingArbiter, ZooKeeperHolder
 from sundog.config.sections import ping_tie_breaker
 from sundog.messages import join, msg, msg_plural
 
@@ -193,19 +193,26 @@ def _describe_majority(cluster: Cluster, all_voters: tuple[Voter, ...]) -> Toler
     return (
         votes,
         tuple(protects) or (msg("no failure of a vote"),),
-        (join(": ", (leaves, STOPS)), *_disk_majority_risk(all_voters), *((_ONLY_SWITCH,) if count > 1 else ())),
+        (join(": ", (leaves, STOPS)), *_list_disk_risks(cluster, all_voters), *((_ONLY_SWITCH,) if count > 1 else ())),
     )
 
 
-def _disk_majority_risk(all_voters: tuple[Voter, ...]) -> tuple[str, ...]:
-    """Describe the risk of too many quorum disks: an isolated leader keeps quorum through them, against all other
-    nodes.
+def _list_disk_risks(cluster: Cluster, all_voters: tuple[Voter, ...]) -> tuple[str, ...]:
+    """Describe what a failure of the networks costs if the cluster is too large to talk through its quorum disks.
+
+    With too many disks, an isolated leader then keeps quorum through them, against all other nodes.
     """
     disks = [str(voter) for voter in all_voters if voter.kind == "disk"]
-    nodes = sum(voter.kind == "node" for voter in all_voters)
-    if nodes < 3 or 1 + len(disks) <= len(all_voters) // 2:
+    if not disks or len(cluster.nodes) <= MAX_NODES_ON_DISK_LINK:
         return ()
+    no_link = msg(
+        "the loss of all networks: a quorum disk replaces the heartbeat links of at most {limit} nodes",
+        limit=MAX_NODES_ON_DISK_LINK,
+    )
+    if 1 + len(disks) <= len(all_voters) // 2:
+        return (no_link,)
     return (
+        no_link,
         msg(
             "a network failure that isolates the leader: with {disks} it keeps quorum, and takes over the other "
             "nodes' groups; fewer disks avoid that",

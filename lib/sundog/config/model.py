@@ -12,6 +12,8 @@ from sundog.config.fields import Assignment, Field
 from sundog.records import dataclass
 from sundog.units import Unit
 
+#: A quorum disk carries the frames of at most this many nodes, because its reads grow with their square.
+MAX_NODES_ON_DISK_LINK = 8
 #: The limits that keep the ledger within the slot of a quorum disk, and the reports on replicas within a few datagrams.
 MAX_REPLICATED_GROUPS = 64
 MAX_REPLICA_NODES = 8

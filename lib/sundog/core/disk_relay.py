@@ -1,49 +1,95 @@
-"""Lets the nodes of a pair talk through their quorum devices, so that a network fault costs neither its lease.
+"""Lets nodes talk through their quorum devices, so that a network fault costs none of them its lease.
 
-Each node adds a note to the blocks that it writes. As soon as the exchange of heartbeats and grants fails on the links,
-the notes also carry the frames between the leader and its member. Both remain members, and the usual rules decide on
-each group. Votes are never relayed (claims 114 to 120 of docs/developer/timing.md).
+Each node adds a note to the blocks that it writes, with a section for each other node. As soon as the links fail to
+bring a heartbeat, a grant or a vote, that section also carries the frames for the node. All remain members, and the
+usual rules decide on each group (claims 114 to 120 and 124 to 130 of docs/developer/timing.md).
 
-A node that misses its neighbours also asks in its note for the other's contacts, which member/reachability.py judges
+A node that misses its neighbours also asks in its note for the others' contacts, which member/reachability.py judges
 like any others.
 """
 
-from dataclasses import replace
+from collections import deque
+from dataclasses import dataclass, field, replace
 from math import inf
-from typing import Iterable, Mapping, Optional, TypeVar
+from typing import Iterable, Mapping, Optional
 
+from sundog.core import _note_sections
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.member import eviction
 from sundog.core.member._gaps import keep_newest
 from sundog.core.member.reachability import Contact, Contacts, find_missed_neighbours
 from sundog.core.messages.effects import Effect, Send, WriteDisk
 from sundog.core.messages.events import ContactsListed, FrameReceived
-from sundog.core.messages.frames import Ask, Block, Body, DiskNote, Elected, Grant, Heartbeat, LedgerIs, Refused, Told
+from sundog.core.messages.frames import (
+    Ask,
+    Block,
+    Blocks,
+    Body,
+    DiskNote,
+    Elected,
+    Grant,
+    Heartbeat,
+    LedgerIs,
+    NoteSection,
+    Told,
+    Write,
+)
 from sundog.core.node_state import NodeState
-from sundog.core.vote.quorum_devices import find_partner
+from sundog.core.vote import device_polling, ping_tie_breaker, quorum_devices
 
 DISK_LINK_PREFIX = "disk:"  # traffic through a quorum disk is recorded on the link with this prefix
 #: A frame stays in the notes for this many intervals, because a note may be overwritten before it is read.
 _REPEAT_BEATS = 2.5
 #: The links have failed if they have carried no heartbeat, or no grant for one, of the last so many intervals.
 _LINKED_BEATS = 2.5
+#: They have also failed if a write has had no reply for this many intervals, which is less than `_HURRIED_BEATS`.
+_UNANSWERED_BEATS = 0.2
 #: A member counts as relayed after this fraction of the timeout, so that a short fault changes no ledger.
 _RELAYED_FRACTION = 0.5
-#: An owner with less than this fraction of the timeout left of its lease exchanges notes at a faster pace.
-_HURRY_FRACTION = 0.5
-_HURRIED_BEATS = 0.25
-#: The leader answers a note after this many intervals.
+#: Nodes that depend on each other's notes write the first after this many intervals, and the others at this pace.
 _ANSWER_BEATS = 0.01
-#: The other node counts as running for this many intervals after a new note of it was read.
+_HURRIED_BEATS = 0.25
+#: A node counts as running for this many intervals after a new note of it was read.
 _RUNNING_BEATS = 1.5
 #: A note has at most this many gaps of each contact, so that it fits its slot.
 _MAX_GAPS = 8
+#: More numbered frames than one node sends to another while a frame stays in its notes.
+_REMEMBERED_FRAMES = 48
 
-Kind = TypeVar("Kind")
+_Run = tuple[str, int]  # boot ID and incarnation
+_NO_SECTION = NoteSection()
+
+
+@dataclass
+class _Correspondent:
+    """The exchange of notes with one other node."""
+
+    since: float
+    outbox: dict[tuple[type, str], tuple[float, Body]] = field(default_factory=dict)  # the newest frame of each kind
+    # the last numbered frames from it, by any path
+    received: deque[tuple[_Run, type, int]] = field(default_factory=lambda: deque(maxlen=_REMEMBERED_FRAMES))
+    last_notes: dict[str, tuple[_Run, float]] = field(default_factory=dict)  # by device: the run and the time
+    note: Optional[DiskNote] = None
+    section: NoteSection = _NO_SECTION  # the part of `note` that is for this node
+    read_at: float = -inf  # when `note` was first read
+    linked_at: float = -inf  # when a link last brought the leader a heartbeat, or took a member's that was granted
+    unanswered_at: float = inf  # when the oldest write without a reply on a link was sent
+    unanswered: int = 0  # its request number
+    is_linked: bool = True  # the links bring everything that this node expects of it
+    is_on_device: bool = True  # no link has brought a frame since the last one that only a note brought
+    asked_since: float = inf  # since when it has told this leader that the links bring it no grants
+    relayed_at: float = -inf  # when frames last came in a note
+    overheard_at: float = -inf  # when a note last had frames for any node
+
+
+def _find_number(body: Optional[Body]) -> Optional[int]:
+    if isinstance(body, (Heartbeat, Grant)):
+        return body.seq
+    return body.request if isinstance(body, (Write, Blocks)) else None
 
 
 class DiskRelay:
-    """Writes this node's notes, and reads those of the other node."""
+    """Writes this node's notes, and reads those of the other nodes."""
 
     def __init__(self, state: NodeState) -> None:
         self._state = state
@@ -51,17 +97,15 @@ class DiskRelay:
         self._contacts: Mapping[str, Contacts] = {}  # by subnet
         self._listed_at = -inf
         self._is_asking = False
-        self._is_relaying = False
-        self._outbox: dict[tuple[type, str], tuple[float, Body]] = {}  # the newest frame of each kind or request
-        self._last_notes: dict[str, DiskNote] = {}  # by disk
-        self._peer_note: Optional[DiskNote] = None
-        self._read_at = -inf  # when `_peer_note` was first read
-        self._partner: Optional[str] = None
-        self._partner_at = -inf  # since when it has been the partner
-        self._linked_at = -inf  # when a link last brought the leader a heartbeat, or took a member's that was granted
-        self._is_linked = False
-        self._asked_since = inf  # since when the member has told this leader that the links bring it no grants
-        self._relayed_at = -inf  # when frames last came in a note
+        self._others: dict[str, _Correspondent] = {}
+        self._partner: Optional[str] = None  # the other node of a pair
+        self._interval_at = -inf  # when the current interval began
+        self._was_hurried = False  # at that time
+        self._exchanged_at = -inf  # when a device was last read
+
+    @property
+    def _has_sections(self) -> bool:
+        return supports(self._state.ledger.format, Feature.NOTE_SECTIONS)
 
     # ---- contacts
 
@@ -73,71 +117,99 @@ class DiskRelay:
         self._is_asking = any(map(find_missed_neighbours, self._contacts.values()))
 
     def is_in_use(self, now: float) -> bool:
-        """Return whether either node needs the other's notes."""
-        note = self._recent_note(now)
-        return self._is_asking or self._is_relaying or (note is not None and (note.is_asking or note.is_relaying))
+        """Return whether either node of a pair needs the other's notes."""
+        return self.needs_contacts(now) or any(
+            self._is_relaying(now, other) or (self._is_recent(now, other) and other.section.has_frames)
+            for name, other in self._others.items()
+            if name == self._partner
+        )
 
     def needs_contacts(self, now: float) -> bool:
-        note = self._recent_note(now)
-        return self._is_asking or (note is not None and note.is_asking)
+        return self._is_asking or any(
+            other.note is not None and other.note.is_asking and self._is_recent(now, other)
+            for other in self._others.values()
+        )
 
     def list_peer_contacts(self, now: float, subnet: str) -> dict[str, Contacts]:
-        """Return the other node's contacts under its name, if they are fresh. Time in transit is no silence."""
-        note = self._peer_note
-        if note is None or not note.contacts or not self._is_fresh(now, note):
-            return {}
-        age_s = now - note.echo_at
-        changes = note.changes.get(subnet, {})
-        contacts = {
-            address: Contact(last_s, first_s, is_router, silent_after_s + age_s, changes.get(address, ())).aged(age_s)
-            for address, (last_s, first_s, is_router, silent_after_s) in note.contacts.get(subnet, {}).items()
+        """Return the fresh contacts of the other nodes, by name. Time in transit is no silence."""
+        return {
+            name: _read_contacts(other.note, subnet, now - other.section.echo_at)
+            for name, other in self._others.items()
+            if other.note is not None and other.note.contacts and self._is_fresh(now, other.section)
         }
-        return {} if self._partner is None else {self._partner: contacts}
 
     # ---- reading
 
     def read_notes(self, now: float, disk: str, blocks: Iterable[Block]) -> list[FrameReceived]:
-        """Return the frames in a new note of the other node."""
-        block = next((one for one in blocks if one.note is not None and one.writer == self._partner), None)
-        if block is None or block.note is None or block.note == self._last_notes.get(disk):
-            return []
-        note = self._last_notes[disk] = block.note
+        """Return the frames for this node in the new notes of the others."""
+        read = tuple(blocks)
+        if read:
+            self._exchanged_at = now
+        return [
+            FrameReceived(DISK_LINK_PREFIX + disk, block.writer, *block.note.run, body)
+            for block in read
+            if block.note is not None and self._accept_note(now, disk, block.writer, block.note)
+            for body in self._take_frames(now, block, block.note.run, read)
+        ]
+
+    def _accept_note(self, now: float, disk: str, writer: str, note: DiskNote) -> bool:
+        """Record a note, and return whether it is the newest of a node that this one corresponds with."""
+        other = self._others.get(writer)
+        if other is None or other.last_notes.get(disk) == (note.run, note.written_at):
+            return False
+        other.last_notes[disk] = (note.run, note.written_at)
         if note.timeout_s and self._own_timeout_s not in (0.0, note.timeout_s):
-            return []  # the links drop the frames of such a node too
-        if self._peer_note is not None and self._peer_note.run != note.run:
-            self._outbox.clear()
-            self._asked_since = inf
-        elif self._peer_note is not None and note.written_at <= self._peer_note.written_at:
-            return []  # another device was faster
-        self._peer_note = note
-        self._read_at = now
-        is_asked = not note.hears_reader and self._state.leadership is not None
-        self._asked_since = min(now, self._asked_since) if is_asked else inf
-        self._is_relaying |= not note.hears_reader
-        if not (note.is_relaying and self._is_fresh(now, note)):
+            return False  # the links drop the frames of such a node too
+        if other.note is None or other.note.run != note.run:
+            other.outbox.clear()
+            other.asked_since = inf
+        elif note.written_at <= other.note.written_at:
+            return False  # another device was faster
+        other.note = note
+        other.read_at = now
+        if note.sections or writer != self._partner:
+            other.section = note.sections.get(self._state.name, _NO_SECTION)
+        else:
+            other.section = _note_sections.read_pair_note(note)
+        if note.frames or other.section.has_frames:
+            other.overheard_at = now
+        is_asked = not other.section.hears_reader and self._state.leadership is not None
+        other.asked_since = min(now, other.asked_since) if is_asked else inf
+        return True
+
+    def _take_frames(self, now: float, block: Block, run: _Run, blocks: tuple[Block, ...]) -> list[Body]:
+        """Return the frames of a note that was just accepted, except for those that have come before (claim 129)."""
+        other = self._others[block.writer]
+        if not (other.section.has_frames and self._is_fresh(now, other.section)):
             return []
-        self._relayed_at = now
-        # An earlier version repeats its announcement after it has resigned.
-        bodies = [body for body in note.frames if block.leads or not isinstance(body, Elected)]
+        other.relayed_at = now
         # A slot has no room for a second ledger.
         chosen = eviction.newest_chosen_ledger([block], self._state.ledger)
-        if block.leads and chosen is not self._state.ledger:
-            bodies.insert(0, LedgerIs(chosen, block.bal))
-        return [FrameReceived(DISK_LINK_PREFIX + disk, block.writer, *note.run, body) for body in bodies]
+        bodies: list[Body] = [LedgerIs(chosen, block.bal)] if block.leads and chosen is not self._state.ledger else []
+        for body in _note_sections.list_frames(other.section, blocks):
+            number = _find_number(body)
+            if number is None:
+                # An earlier version repeats its announcement after it has resigned.
+                bodies += [body] if block.leads or not isinstance(body, Elected) else []
+            elif (run, type(body), number) not in other.received:
+                other.received.append((run, type(body), number))
+                other.is_on_device = True
+                bodies.append(body)
+        return bodies
 
-    def _is_fresh(self, now: float, note: DiskNote) -> bool:
-        """Return whether the note answers one that this run has written within the timeout.
+    def _is_fresh(self, now: float, section: NoteSection) -> bool:
+        """Return whether the section answers a note that this run has written within the timeout.
 
         An echo from the future answers this run as it was before its virtual machine was reverted.
         """
-        return note.echo_run == self._run and note.echo_at <= now < note.echo_at + self._state.timing.timeout_s
+        return section.echo_run == self._run and section.echo_at <= now < section.echo_at + self._state.timing.timeout_s
 
-    def _recent_note(self, now: float) -> Optional[DiskNote]:
-        return self._peer_note if now < self._read_at + self._state.timing.timeout_s else None
+    def _is_recent(self, now: float, other: _Correspondent) -> bool:
+        return now < other.read_at + self._state.timing.timeout_s
 
     @property
     def _own_timeout_s(self) -> float:
-        """The timeout that the other node must share, or 0 if that does not matter or cannot be told."""
+        """The timeout that the other nodes must share, or 0 if that does not matter or cannot be told."""
         ledger = self._state.ledger
         is_needed = ledger.timeouts is None and supports(ledger.format, Feature.NOTE_TIMEOUTS)
         return self._state.timing.timeout_s if is_needed else 0.0
@@ -146,106 +218,173 @@ class DiskRelay:
 
     def record_link_frame(self, now: float, event: FrameReceived) -> None:
         """Record a frame that has come on a network or a serial line."""
-        if event.sender != self._partner:
+        other = self._others.get(event.sender)
+        if other is None:
             return
         body = event.body
+        other.is_on_device = False
+        if number := _find_number(body):
+            other.received.append(((event.boot_id, event.incarnation), type(body), number))
         if type(body) is Grant and body.sent_at <= now:
-            self._linked_at = max(self._linked_at, body.sent_at)
+            other.linked_at = max(other.linked_at, body.sent_at)
         elif type(body) is Heartbeat and self._state.leadership is not None:
-            self._linked_at = now
-        if self._state.peers.relayed_node is not None:
-            self._update_relayed_node()
+            other.linked_at = now
+            if body.vote == ping_tie_breaker.NONE:
+                other.unanswered_at = inf  # a node that distrusts its store answers no write
+        elif type(body) is Blocks and body.request >= other.unanswered:
+            other.unanswered_at = inf
+        if self._state.peers.relayed_nodes:
+            self._update_relayed_nodes()
 
     def update_relaying(self, now: float, not_ready: Iterable[str] = ()) -> None:
-        """Begin or end the relay of frames, once in each interval. `not_ready` has no effect."""
+        """Begin or end the relay of frames to each node, once in each interval. `not_ready` has no effect."""
         state = self._state
-        partner = find_partner(state.name, state.peers.peers, state.ledger)
-        if partner != self._partner:
-            self._partner, self._partner_at = partner, now
-            self._peer_note = None
-            self._outbox.clear()
-        note = self._recent_note(now)
-        self._is_linked = now < self._linked_at + _LINKED_BEATS * state.timing.beat_s
-        self._is_relaying = partner is not None and not (self._is_linked and (note is None or note.hears_reader))
-        state.voting.has_note = partner is not None and self.is_in_use(now)
-        self._update_relayed_node()
+        self._partner = quorum_devices.find_partner(state.name, state.peers.peers, state.ledger)
+        names = [] if self._partner is None else [self._partner]
+        if device_polling.PULSE in state.voting.roll.idle.values() and quorum_devices.is_disk_a_link(
+            state.peers.peers, state.ledger
+        ):
+            names = state.other_nodes()
+        self._others = {name: self._others.get(name) or _Correspondent(now) for name in names}
+        beat_s = state.timing.beat_s
+        leader = state.leader
+        awaited = state.voting.roll.write_targets() if names and leader == state.name and self._has_sections else []
+        for name, other in self._others.items():
+            if name not in awaited:
+                other.unanswered_at = inf
+            other.is_linked = leader not in (None, name, state.name) or (
+                now < min(other.linked_at + _LINKED_BEATS * beat_s, other.unanswered_at + _UNANSWERED_BEATS * beat_s)
+            )
+            oldest_at = now - _REPEAT_BEATS * beat_s
+            other.outbox = {key: (at, body) for key, (at, body) in other.outbox.items() if at > oldest_at}
+        self._interval_at = now
+        self._was_hurried = self._is_hurried(now)
+        state.voting.has_note = self._partner is not None and self.is_in_use(now)
+        state.voting.relays_votes = self._has_sections and not all(other.is_linked for other in self._others.values())
+        self._update_relayed_nodes()
 
-    def _update_relayed_node(self) -> None:
-        """Tell the planner whether the partner has long been answering in notes, but not on the links."""
+    def _is_relaying(self, now: float, other: _Correspondent) -> bool:
+        return not other.is_linked or (not other.section.hears_reader and self._is_recent(now, other))
+
+    def _update_relayed_nodes(self) -> None:
+        """Tell the planner which nodes have long been answering in notes, but not on the links."""
         state = self._state
-        links = state.peers.last_heard_by_link(self._partner or "")
-        heard_at = max([self._partner_at, *(at for link, at in links.items() if not link.startswith(DISK_LINK_PREFIX))])
-        is_relayed = self._relayed_at > min(heard_at, self._asked_since) + _RELAYED_FRACTION * state.timing.timeout_s
-        node = self._partner if is_relayed else None
-        if node != state.peers.relayed_node and state.leadership is not None:
+        nodes = frozenset(name for name in self._others if self._is_relayed(name))
+        if nodes != state.peers.relayed_nodes and state.leadership is not None:
             state.leadership.dirty = True
-        state.peers.relayed_node = node
+        state.peers.relayed_nodes = nodes
+
+    def _is_relayed(self, name: str) -> bool:
+        other = self._others[name]
+        if other.overheard_at == -inf:
+            return False
+        links = self._state.peers.last_heard_by_link(name)
+        heard_at = max([other.since, *(at for link, at in links.items() if not link.startswith(DISK_LINK_PREFIX))])
+        timeout_s = self._state.timing.timeout_s
+        # Two followers only greet each other, which takes less than a timeout.
+        is_unheard = other.overheard_at > heard_at + timeout_s
+        return is_unheard or other.relayed_at > min(heard_at, other.asked_since) + _RELAYED_FRACTION * timeout_s
 
     # ---- writing
 
-    def find_next_write_at(self, now: float, effects: Iterable[Effect]) -> float:
-        """Return when this node must write its next note, if that cannot wait for the next interval (claim 122)."""
+    def _is_hurried(self, now: float) -> bool:
+        """Return whether an authority, a lease or an election depends on the notes of a running node (claim 126)."""
         state = self._state
-        if not self._is_relaying or now >= self._read_at + _RUNNING_BEATS * state.timing.beat_s:
+        return any(
+            now < other.read_at + _RUNNING_BEATS * state.timing.beat_s
+            and self._is_relaying(now, other)
+            and (other.is_on_device or state.leader in (name, state.name))
+            for name, other in self._others.items()
+        )
+
+    def find_next_write_at(self, now: float) -> float:
+        """Return when this node must write its next note, if that cannot wait for the next interval.
+
+        Only a read hastens a write, so that none queues up behind a slow device.
+        """
+        if now != self._exchanged_at or not self._is_hurried(now):
             return inf
-        if state.leadership is not None:
-            # A heartbeat needs a probe with a later send time, and its grant needs another note.
-            has_granted = any(isinstance(one, Send) and isinstance(one.body, Grant) for one in effects)
-            return now + _ANSWER_BEATS * state.timing.beat_s if has_granted or self._relayed_at == now else inf
-        is_short = not state.following.has_lease(now + _HURRY_FRACTION * state.timing.timeout_s)
-        return now + _HURRIED_BEATS * state.timing.beat_s if is_short and state.agent.active else inf
+        beat_s = self._state.timing.beat_s
+        soonest_at = now + _ANSWER_BEATS * beat_s
+        return max(soonest_at, self._interval_at + _HURRIED_BEATS * beat_s) if self._was_hurried else soonest_at
 
     def attach_notes(self, now: float, effects: list[Effect]) -> None:
         """Add this node's note, with the frames among these effects, to each write to a quorum device among them.
 
         There is a note even while the links work, so that each node can echo a recent one as soon as they fail.
         """
-        if self._partner is None:
+        if not self._others:
             return
-        if self._outbox:
-            oldest_at = now - _REPEAT_BEATS * self._state.timing.beat_s
-            self._outbox = {key: (at, body) for key, (at, body) in self._outbox.items() if at > oldest_at}
-        for effect in effects if self._is_relaying else ():
-            if isinstance(effect, Send) and effect.to == self._partner:
-                body = effect.body
-                self._outbox[type(body), body.ask if isinstance(body, (Ask, Told)) else ""] = (now, body)
+        for effect in effects:
+            if isinstance(effect, Send) and effect.to in self._others:
+                self._record_sent(now, self._others[effect.to], effect.body)
         for index, effect in enumerate(effects):
             if isinstance(effect, WriteDisk) and effect.block is not None:
-                effects[index] = replace(effect, block=replace(effect.block, note=self._build_note(now)))
+                effects[index] = replace(effect, block=replace(effect.block, note=self._build_note(now, effect.device)))
 
-    def _build_note(self, now: float) -> DiskNote:
-        answered = self._peer_note
-        leadership = self._state.leadership if self._is_relaying else None
+    def _record_sent(self, now: float, other: _Correspondent, body: Body) -> None:
+        if isinstance(body, Write) and other.unanswered_at == inf:
+            other.unanswered_at = now
+            other.unanswered = body.request
+        # An announcement is renewed for each note, and blocks that answer no write must not displace a vote.
+        if not isinstance(body, (Elected, LedgerIs)) and _find_number(body) != 0:
+            other.outbox[type(body), body.ask if isinstance(body, (Ask, Told)) else ""] = (now, body)
+
+    def _build_note(self, now: float, device: str) -> DiskNote:
         contacts = {
             subnet: {address: contact.aged(now - self._listed_at) for address, contact in by_address.items()}
             for subnet, by_address in self._contacts.items()
             if self.needs_contacts(now)
         }
-        return DiskNote(
+        sections = {name: self._build_section(now, device, other) for name, other in self._others.items()}
+        note = DiskNote(
             run=self._run,
             written_at=now,
-            echo_run=None if answered is None else answered.run,
-            echo_at=0.0 if answered is None else answered.written_at,
+            echo_run=None,
+            echo_at=0.0,
             is_asking=self._is_asking,
-            is_relaying=self._is_relaying,
-            hears_reader=self._is_linked,
+            is_relaying=False,
+            hears_reader=True,
             contacts={
                 subnet: {address: contact[:4] for address, contact in by_address.items()}
                 for subnet, by_address in contacts.items()
             },
             changes={
-                subnet: {address: keep_newest(one.changes_s, _MAX_GAPS) for address, one in by_address.items()}
+                subnet: {address: keep_newest(contact.changes_s, _MAX_GAPS) for address, contact in by_address.items()}
                 for subnet, by_address in contacts.items()
                 if supports(self._state.ledger.format, Feature.NETWORK_GAPS)
             },
-            elections=() if leadership is None else (Elected(leadership.ballot, self._state.ledger.version),),
-            grants=self._list_frames(Grant),
-            refusals=self._list_frames(Refused),
-            heartbeats=self._list_frames(Heartbeat),
-            requests=self._list_frames(Ask),
-            replies=self._list_frames(Told),
             timeout_s=self._own_timeout_s,
+            sections=sections if self._has_sections else {},
+        )
+        if self._has_sections or self._partner is None:
+            return note
+        return _note_sections.write_pair_note(note, sections[self._partner])
+
+    def _build_section(self, now: float, device: str, other: _Correspondent) -> NoteSection:
+        state = self._state
+        answered = other.note
+        section = NoteSection(hears_reader=other.is_linked)
+        if answered is not None:
+            section = NoteSection(answered.run, answered.written_at, other.is_linked)
+        if not self._is_relaying(now, other):
+            return section
+        frames = [body for _, body in other.outbox.values()]
+        if state.leadership is not None:
+            frames.append(Elected(state.leadership.ballot, state.ledger.version))
+        view = state.voting.disks.by_name.get(device)
+        if view is None or state.voting.roll.idle.get(device) != device_polling.PULSE:
+            # Only the client of a disk leaves out what does not fit.
+            return _note_sections.fill_section(section, frames, lambda block: True)
+        stored = view.last_blocks.values()
+        return _note_sections.fill_section(
+            section, frames, lambda block: bool(_note_sections.find_ledger(block, stored))
         )
 
-    def _list_frames(self, kind: type[Kind]) -> tuple[Kind, ...]:
-        return tuple(body for _, body in self._outbox.values() if isinstance(body, kind))
+
+def _read_contacts(note: DiskNote, subnet: str, age_s: float) -> Contacts:
+    changes = note.changes.get(subnet, {})
+    return {
+        address: Contact(last_s, first_s, is_router, silent_after_s + age_s, changes.get(address, ())).aged(age_s)
+        for address, (last_s, first_s, is_router, silent_after_s) in note.contacts.get(subnet, {}).items()
+    }

@@ -159,13 +159,11 @@ class Node:
         """Return when a frame from this boot last arrived, on a link or through a quorum device."""
         return self._peers.last_frame_at(node, boot_id)
 
-    def find_relayed_node(self, now: float) -> Optional[str]:
-        """Return the other member of a pair if it is alive, but no heartbeat link works (core/disk_relay.py)."""
-        name = self._peers.relayed_node
-        member = self.ledger.members.get(name or "")
-        if name is None or member is None or not member.joined:
-            return None
-        return name if now <= self._peers.last_heard(name) + self.cluster.timing.timeout_s else None
+    def list_relayed_nodes(self, now: float) -> list[str]:
+        """Return the members that are alive, but are heard only through a quorum device (core/disk_relay.py)."""
+        since = now - self.cluster.timing.timeout_s
+        members = self._peers.list_relayed_members(self.ledger)
+        return sorted(name for name in members if self._peers.last_heard(name) >= since)
 
     def find_carrier(self, now: float, node: str) -> Optional[str]:
         """Return the node or quorum device through which `node` is heard, if that is the only way."""
@@ -292,7 +290,7 @@ class Node:
         effects = self._out.copy()
         self._out.clear()
         self.disk_relay.attach_notes(now, effects)
-        self._heartbeats.next_at = min(self._heartbeats.next_at, self.disk_relay.find_next_write_at(now, effects))
+        self._heartbeats.next_at = min(self._heartbeats.next_at, self.disk_relay.find_next_write_at(now))
         voting = self.voting
         if (
             voting.blocks is not self._stored.blocks

@@ -234,7 +234,7 @@ def attach_components(
     daemon.peers = PeerClient(
         lambda: rollout.cluster, daemon.name, run.key, daemon.members, message_ids=True, is_down=daemon.is_down
     )
-    daemon.peers.find_relayed_node = daemon.find_relayed_node
+    daemon.peers.list_relayed_nodes = daemon.list_relayed_nodes
     daemon.peers.list_forwarders = daemon.lan.list_forwarders
     run_replication = functools.partial(run.host.manager.set_daemon_running, "replication")
     daemon.replication = ReplicationComponent(daemon, daemon.peers, run_replication, paths.var)

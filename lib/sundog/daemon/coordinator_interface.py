@@ -5,7 +5,7 @@ protocol lists exactly what the component uses, and mypy refuses any other acces
 """
 
 import asyncio
-from typing import Any, Coroutine, Mapping, Optional, Protocol
+from typing import Any, Coroutine, Mapping, Protocol
 
 from sundog.config.model import Cluster
 from sundog.core.messages import events
@@ -55,8 +55,8 @@ class Coordinator(Protocol):
     def members(self) -> list[str]:
         """Return the nodes that have joined the cluster."""
 
-    def find_relayed_node(self) -> Optional[str]:
-        """Return the member that this node reaches only through a quorum device."""
+    def list_relayed_nodes(self) -> list[str]:
+        """Return the members that this node reaches only through a quorum device."""
 
     def describe_outage(self, group: str) -> str:
         """Return why a group of this node has the verdict "failed", or "" if it has another."""

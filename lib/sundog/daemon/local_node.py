@@ -104,8 +104,8 @@ class LocalNode:
         heard_at = max([self._listening_since, *self.node.last_heard_by_link(name).values()])
         return self.loop.time() > heard_at + self.cluster.timing.timeout_s
 
-    def find_relayed_node(self) -> Optional[str]:
-        return self.node.find_relayed_node(self.loop.time())
+    def list_relayed_nodes(self) -> list[str]:
+        return self.node.list_relayed_nodes(self.loop.time())
 
     async def request(self, request: LeaderRequest) -> Answer:
         """Send a request to the leader and return the reply. Raises NotPermitted if the leader refuses."""

@@ -118,7 +118,7 @@ def _lost_votes(node: Node, now: float) -> dict[str, str]:
             continue  # each node pings the targets itself, and reports the result
         if name in ledger.distrusted and ledger.distrusted[name] == (seen or named):
             lost[name] = DISTRUSTED
-        elif name == node.find_relayed_node(now):
+        elif name in node.list_relayed_nodes(now):
             continue  # it has a problem of its own, and would still vote if this node failed
         elif name != voters.ARBITER and ages.get(name, float("inf")) > node.cluster.timing.timeout_s:
             lost[name] = SILENT

@@ -98,12 +98,13 @@ class Evidence(NamedTuple):
     observer: str = ""  # the node that has this evidence
     has_listened: bool = True  # False: its coordinator has just started, so silence means nothing yet
     missing_votes: tuple[str, ...] = ()  # as in the status
-    relayed_node: Optional[str] = None  # the member that the observer reaches only through a quorum device
+    relayed_node: Optional[str] = None  # only for old programs
     #: The node and the command that show why something has failed (resource/parts/_inspections.py).
     find_inspection: Callable[..., Optional[tuple[str, str]]] = lambda *failure: None
     takeover: str = ""  # the state of the observer's last takeover, from _takeover_state.py; "" if there was none
     interrupted_s: Mapping[str, float] = {}  # by group: for how long a planned stop or start has interrupted it
     last_reports: Mapping[str, NodeReport] = {}  # by node, however old
+    relayed_nodes: tuple[str, ...] = ()  # the members that the observer reaches only through a quorum device
 
     def is_up(self, node: str) -> bool:
         """Return whether the node sends heartbeats and, if there is quorum to admit it, has joined the cluster."""

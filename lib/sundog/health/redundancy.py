@@ -62,8 +62,7 @@ def read_faults(evidence: Evidence) -> ClusterCondition:
             lost.add(voter)
     fence_errors = collect_fence_errors({node: report.fence_tests for node, report in reports.items()})
     paths = frozenset((node, peer, link) for node, report in reports.items() for peer, link in report.silent_links)
-    if evidence.relayed_node is not None:
-        paths |= {(evidence.observer, evidence.relayed_node, link) for link in evidence.cluster.links}
+    paths |= {(evidence.observer, node, link) for node in evidence.relayed_nodes for link in evidence.cluster.links}
     distrusted = frozenset(node for node, report in reports.items() if report.is_distrusted)
     return ClusterCondition(evidence.leader, frozenset(lost), paths, frozenset(unreached), fence_errors, distrusted)
 
@@ -189,7 +188,7 @@ def _link_problems(evidence: Evidence, reports: Reports) -> Iterator[Problem]:
         for peer, link in report.silent_links:
             if evidence.is_up(peer) and not _is_disk_unreached(link, reports, node, peer):
                 pairs.setdefault(link, set()).add(frozenset([node, peer]))
-    if (other := evidence.relayed_node) and evidence.is_up(other):
+    for other in filter(evidence.is_up, evidence.relayed_nodes):
         yield Problem(
             "all-links-lost",
             other,
@@ -197,7 +196,7 @@ def _link_problems(evidence: Evidence, reports: Reports) -> Iterator[Problem]:
             describe_relay(evidence.observer, other),
             msg(
                 "check the cables and switches of both nodes, and see 'sundog link list'; "
-                "until a link works, losing the quorum device stops every group"
+                "until a link works, losing the quorum device can stop every group"
             ),
         )
     for link, broken in pairs.items():

@@ -3,6 +3,7 @@
 from typing import NamedTuple, Sequence
 
 from sundog.config.model import Cluster
+from sundog.core.ledger._features import Feature, supports
 from sundog.core.vote import voters
 from sundog.health.evidence import Evidence
 from sundog.health.problem import Problem
@@ -22,7 +23,9 @@ def count_votes(evidence: Evidence, problems: Sequence[Problem]) -> VoteCount:
     """Count the voters in the ledger. A new cluster has none there yet, and needs all configured ones."""
     admitted = evidence.ledger.voters
     names = tuple(sorted(admitted or voters.configured_names(evidence.cluster)))
-    codes = ("node-down", "node-detached", "all-links-lost", "vote-lost")
+    codes = {"node-down", "node-detached", "vote-lost"}
+    if not supports(evidence.ledger.format, Feature.NOTE_SECTIONS):
+        codes.add("all-links-lost")  # no votes pass through the quorum device yet
     lost = {problem.name for problem in problems if problem.code in codes}
     if not evidence.has_quorum:
         lost.update(evidence.missing_votes)

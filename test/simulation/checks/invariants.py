@@ -559,5 +559,5 @@ def list_grants(node: str, event: Event) -> list[tuple[str, frames.Grant]]:
         (block.writer, grant)
         for block in event.blocks or ()
         if block.note is not None and block.writer != node
-        for grant in block.note.grants
+        for grant in block.note.sections.get(node, block.note).grants
     ]

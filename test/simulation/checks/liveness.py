@@ -17,6 +17,7 @@ partition while hosts across a cut, too recently disturbed to be stable, have a 
   reach, that knew only old voters, that has booted, or that had just been elected. Nor is L2 checked
   while a stable host lacks the configuration and has lost the majority of the voters that it knows.
 * L3: Whatever the links do, no host of a pair is reset while both have long run and reached all their quorum devices.
+  The same holds for up to eight hosts with a quorum disk, if no exchange has taken over a quarter of an interval.
 """
 
 from collections import Counter
@@ -25,6 +26,7 @@ from typing import TYPE_CHECKING, Sequence
 
 from simulation.checks import exemptions
 from simulation.checks.group_waits import WaitChecker
+from sundog.config.model import DiskHolder
 from sundog.config.sections.quorum_devices import ENSEMBLE
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import STOP_FAILED
@@ -36,6 +38,7 @@ if TYPE_CHECKING:
 
 _LIMIT_TIMEOUTS = 10  # in L
 _MAX_DELAY = 0.05  # in L: a link with longer delays is not good
+_MAX_RELAY_DELAY = 0.0125  # in L, for a write and again for a read: the limit of a disk that carries votes
 NEVER = float("-inf")
 
 
@@ -56,6 +59,7 @@ class LivenessChecker:
             frozenset[str], float
         ] = {}  # two hosts -> when a frame between them was last lost or late
         self._no_path: dict[tuple[str, str], float] = {}  # disk, host -> when the host last failed to reach the disk
+        self._too_slow_at = NEVER  # when a disk was last too slow to carry votes
         self._outsider_at = NEVER  # when a host outside the stable partition last led
         self._elected: dict[str, float] = {}  # node -> when a voter last accepted its ballot
         self._lagged: dict[str, float] = {}  # host -> when it last lacked the active configuration
@@ -132,6 +136,8 @@ class LivenessChecker:
             relabelled = self._labels.setdefault(name, disk.labels) != disk.labels
             self._labels[name] = disk.labels
             disk.late_s = 2 * self._max_delay_s  # a write and a read
+            if disk.slowest_s > _MAX_RELAY_DELAY * self.world.cluster.timing.timeout_s:
+                self._too_slow_at = self.world.now
             bad = relabelled or disk.hung or disk.failing or disk.slowest_s > self._max_delay_s
             for key in self.world.machines if bad else disk.unreachable:
                 self._no_path[name, key] = self.world.now
@@ -281,8 +287,8 @@ class LivenessChecker:
         slow = world.invariants.latest.voters.keys() == {ENSEMBLE}
         stable = self.stable_hosts()
         if machine.key not in stable:
-            if not stuck and self._is_pair_on_its_devices():
-                world.invariants.fail("L3", f"{machine.key} is reset ({reason}), though both reach their devices")
+            if not stuck and self._can_rely_on_devices():
+                world.invariants.fail("L3", f"{machine.key} is reset ({reason}), though all reach their devices")
             return
         if stuck:
             world.cost_checker.check_reset(machine)
@@ -296,8 +302,8 @@ class LivenessChecker:
         else:
             world.invariants.fail("L2", f"{machine.key} is reset ({reason}), though it is stable")
 
-    def _is_pair_on_its_devices(self) -> bool:
-        """Return whether two hosts have been undisturbed for 10 L, and each has had a majority with the devices."""
+    def _can_rely_on_devices(self) -> bool:
+        """Return whether all hosts have been undisturbed for 10 L, and each has had a majority through the devices."""
         world = self.world
         since = world.now - self.long_s
         self._record_disk_faults()
@@ -307,8 +313,21 @@ class LivenessChecker:
             for ledger in world.invariants.ballots.possible_ledgers()
             for voter_set in voters.active_sets(ledger, voters.configured_set(world.first))
         ]
+        has_disk_link = (
+            len(world.machines) <= 8
+            and supports(world.invariants.latest.format, Feature.NOTE_SECTIONS)
+            and self._too_slow_at < since
+            and all(at < since for at in self._lagged.values())
+            and any(
+                isinstance(disk, DiskHolder) and all(map(disk.is_attached_to, world.cluster.nodes))
+                for disk in world.cluster.holders.values()
+            )
+        )
+        if has_disk_link:
+            devices.update({host.name: host.stored.store_id for host in world.machines.values() if not host.distrusted})
         return (
-            len(world.machines) == len(world.cluster.nodes) == 2
+            len(world.machines) == len(world.cluster.nodes)
+            and (has_disk_link or len(world.machines) == 2)
             and supports(world.invariants.latest.format, Feature.DISK_RELAY)
             and all(at < since for at in self._no_path.values())
             and all(

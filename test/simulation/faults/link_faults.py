@@ -23,6 +23,7 @@ class LinkFaults(FaultMixin):
             ("ring", 1, self.ring),
             ("heard by some", 2, self.heard_by_some),
             ("forwarded pair", 0, self.forwarded_pair),
+            ("switches reboot", 0, self.switches_reboot),
             ("targets lost", 0, self.targets_lost),
         ]
 
@@ -104,6 +105,13 @@ class LinkFaults(FaultMixin):
         before = set(self.world.wire.cuts)
         for key in side:
             self.world.cut(key, *others, one_way=one_way)
+        return self._heal_later(before)
+
+    def switches_reboot(self) -> bool:
+        """Cut every link between all nodes."""
+        before = set(self.world.wire.cuts)
+        for key in self.world.machines:
+            self.world.cut(key)
         return self._heal_later(before)
 
     def ring(self) -> bool:

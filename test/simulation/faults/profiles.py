@@ -44,6 +44,14 @@ PING_TARGETS = {
     "all power cut": 2,
     "targets lost": 24,
 }
+#: Faults while a quorum disk is often the only link. Hosts and disks fail seldom enough for L3 to apply in between.
+SWITCHES = {
+    **dict.fromkeys(LINKS, 4),
+    "switches reboot": 20,
+    "operator": 8,
+    "resource dies": 3,
+    **dict.fromkeys(("power cut", "power cut in a step", "daemon crash", "stall", "hung disk", "lost path"), 1),
+}
 #: Faults while coordinators are disabled and enabled again.
 MAINTENANCE = {
     "leave": 20,
@@ -246,6 +254,14 @@ PROFILES = {
             _boost(*DISKS, by=10.0),
             (1, 2, 3),
         ),
+        Profile(
+            "switches",
+            "three to eight nodes that lose their networks, and vote through a quorum disk",
+            (3, 3, 4, 5, 8),
+            (3.0,),
+            disks=(1, 1, 2),
+            weights=SWITCHES,
+        ),
         Profile("hosts", "power cuts, frozen hosts and coordinator crashes", (2, 3, 3, 5), (3.0,), _boost(*HOSTS)),
         Profile("clocks", "clocks that stop with their hosts, or are set", (2, 3, 4), (4.0,), _boost(*CLOCKS)),
         Profile("votes", "voter changes, and voters that lose their storage", (2, 3, 4, 5), (3.0,), _boost(*VOTES)),
@@ -413,6 +429,7 @@ NIGHTLY = (
     "power",
     "sites",
     "forwarding",
+    "switches",
 )
 
 

@@ -69,9 +69,7 @@ SWITCH = (
             [
                 "votes: n1, n2, n3, disk d1 and disk d2; 3 of 5 are a majority",
                 "protects from: the loss of any 2 of them",
-                f"does not protect from: the loss of 3 of them at once: {STOPS}; a network failure that isolates the "
-                "leader: with disk d1 and disk d2 it keeps quorum, and takes over the other nodes' groups; fewer disks "
-                "avoid that",
+                f"does not protect from: the loss of 3 of them at once: {STOPS}",
             ],
         ),
         (
@@ -130,9 +128,14 @@ def test_every_description_states_its_limits_and_assumptions(text: str) -> None:
     assert any("targets" in line for line in found.assumptions()) == (text is PING)
 
 
-def test_one_quorum_disk_does_not_give_one_of_three_nodes_quorum() -> None:
-    one = DISKS.replace(", d2: {type: disk, device: /dev/rdsk/c0t6d0s6}", "")
-    assert "network" not in describe_fault_tolerance(cluster(one)).lines()[2]
+@pytest.mark.parametrize("nodes, disks, risks", [(8, 2, 0), (9, 1, 1), (9, 2, 2)])
+def test_quorum_disks_are_no_link_for_more_than_eight_nodes(nodes: int, disks: int, risks: int) -> None:
+    added = "".join(f"  n{n}: {{addresses: [10.0.0.{n}, 10.1.0.{n}], votes: 0}}\n" for n in range(4, nodes + 1))
+    text = DISKS.replace("links:", f"{added}links:")
+    if disks == 1:
+        text = text.replace(", d2: {type: disk, device: /dev/rdsk/c0t6d0s6}", "")
+    line = describe_fault_tolerance(cluster(text)).lines()[2]
+    assert ("at most 8 nodes" in line, "isolates the leader" in line) == (risks >= 1, risks == 2)
 
 
 @pytest.mark.parametrize(

@@ -141,7 +141,7 @@ def test_the_vote_of_a_node_that_has_just_died_does_not_count(monkeypatch, dead,
         node=site.nodes["n1"],
         loop=SimpleNamespace(time=lambda: site.now),
         request=request,
-        find_relayed_node=lambda: None,
+        list_relayed_nodes=list,
         assess_health=lambda: SimpleNamespace(
             evidence=Evidence(NETWORKED, site.nodes["n1"].ledger, "n1", True, None, {})
         ),

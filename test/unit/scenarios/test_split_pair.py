@@ -67,7 +67,7 @@ def test_both_nodes_report_the_split_as_one_problem(tmp_path):
             for node, other, theirs in (("n1", "n2", "db"), ("n2", "n1", "web")):
                 status = await cluster[node].status()
                 assert await list_root_causes(cluster[node]) == ["all-links-lost"]
-                assert (status["votes"]["missing"], status.get("notices")) == ([other], None)
+                assert (status["votes"]["missing"], status.get("notices")) == ([], None)  # the votes pass too
                 assert status["groups"][theirs]["service"]["state"] == "unknown"
                 assert CAUSE in await run(cluster, node, "health", 1)
                 assert CAUSE in await run(cluster, node, "quorum status")

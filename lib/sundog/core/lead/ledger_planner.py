@@ -569,6 +569,7 @@ def _reset_removed_groups(view: LeaderView, draft: PlanDraft) -> None:
 def _move_groups(view: LeaderView, draft: PlanDraft, nodes: group_placement.NodeConditions) -> None:
     """Begin the failovers, node removals, failbacks and drains that are due for running groups."""
     groups = view.cluster.groups
+    is_split = bool(view.peers.list_relayed_members(draft.ledger))
     for group in groups.values():
         before = draft.ledger
         if before.maintenance and find_suspension(before.maintenance, group.name) is not None:
@@ -582,7 +583,7 @@ def _move_groups(view: LeaderView, draft: PlanDraft, nodes: group_placement.Node
         is_kept = any(name in draft.stop_aborted or view.in_use_backoff.is_waiting(view.now, name) for name in tied)
         if not is_kept and not view.in_use_backoff.is_waiting(view.now, group.name):
             _vacate_group(draft, group, nodes)
-            if view.peers.relayed_node is None:  # otherwise the preferred node may be the one without a network
+            if not is_split:  # otherwise the preferred node may be the one without a network
                 failback.fail_back(view, draft, group, nodes)
         draft.ledger = dependent_stops.propagate_stops(groups, before, draft.ledger)
     before = draft.ledger

@@ -88,7 +88,7 @@ class LinkMonitor:
             heard = peers.last_heard_by_link(peer)
             times = [at for link, at in heard.items() if link in links or link.startswith(INDIRECT_PREFIX)]
             alive = self._track_presence(now, peer, max(times, default=NEVER))
-            alive |= peer == peers.relayed_node and peers.last_heard(peer) > now - self.patience_s / 2
+            alive |= peer in peers.relayed_nodes and peers.last_heard(peer) > now - self.patience_s / 2
             for link in links:
                 entries += self._check_link(now, (peer, link), heard.get(link, NEVER), alive)
         return entries

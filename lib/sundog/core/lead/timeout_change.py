@@ -182,13 +182,16 @@ def _find_lone_owners(view: LeaderView, ledger: Ledger, answering: Container[str
     joined = {node for node, member in ledger.members.items() if member.joined}
     leaving = {node for node in joined if view.peers.has_announced_shutdown(node, ledger.members[node])}
     away = {node for node in view.peers.peers if node not in joined and node not in answering}
-    is_split = view.peers.relayed_node in joined
-    if not supports(ledger.format, Feature.LONG_LEASES) or not (away or leaving or is_split):
+    relayed = view.peers.list_relayed_members(ledger)
+    if not supports(ledger.format, Feature.LONG_LEASES) or not (away or leaving or relayed):
         return {}
     sets = voters.active_sets(ledger, {})
     if view.cluster.arbiter is not None or any(voters.ARBITER in voter_set for voter_set in sets):
         return {}  # the other node could lead without learning of the long lease
     owners = ledger.active_owners()
+    # A lease rests on a quorum device if its grants pass through it, or if the leader has no majority without it.
+    unlinked = relayed.union(*(voter_set.keys() - joined for voter_set in sets))
+    on_device = joined if relayed and not voters.can_reach_quorum(sets, unlinked) else relayed
     away |= leaving
     stopping = find_stopping_owners(leaving, ledger)
     silent = {node for node in away if node not in answering}  # one that shuts down takes no group, but may still vote
@@ -201,13 +204,14 @@ def _find_lone_owners(view: LeaderView, ledger: Ledger, answering: Container[str
         node: _long_lease_s(view.cluster, ledger, node, away, node in stopping, view.lost_networks)
         for node in sorted(joined - (leaving - owners))
         if (node in owners or node in ledger.long_leases)  # it keeps the lease between two attempts to start a group
-        and (is_split or is_alone(node))  # in a split, either lease rests on the quorum devices alone
+        and (node in on_device or is_alone(node))
     }
-    unreachable = away | joined if is_split else away
     return {
         node: length_s
         for node, length_s in lengths.items()
-        if not _has_standby_to_keep_in_step(view.cluster, ledger, node, unreachable, leaving, length_s)
+        if not _has_standby_to_keep_in_step(
+            view.cluster, ledger, node, away | (joined if node in relayed else relayed), leaving, length_s
+        )
     }
 
 

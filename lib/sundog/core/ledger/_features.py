@@ -93,6 +93,7 @@ class Feature:
     CALLED_OFF_FAILOVERS = 7  # an owner declines a failover if the fault of its host has ended before the stop
     FORWARDING = 7  # frames and requests travel through another node while the links between two nodes fail
     PATCH_BASELINES = 7  # a patch run records the services that did not serve before it, and goes on without them
+    NOTE_SECTIONS = 7  # up to eight nodes exchange frames and votes through their quorum disk
     NAMED_STRAYS = 7  # reports and checks of strays name the resources, so that a group can follow them
     RESOURCE_STOPS = 7  # the ledger keeps single resources stopped
     ZONE_EDITS = 7  # every node reports its changes with zonecfg under a code of their own

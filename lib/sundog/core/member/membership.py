@@ -96,8 +96,12 @@ class Membership:
         self._members: tuple[str, ...] = ()
         self._timeout_s = timeout_s
         self._version = 0  # of the newest ledger
-        self.relayed_node: Optional[str] = None  # the node that is heard only through a quorum device
+        self.relayed_nodes: frozenset[str] = frozenset()  # the nodes that are heard only through a quorum device
         self._boots: dict[str, list[str]] = {}  # node -> the boots that the ledger has named, oldest first
+
+    def list_relayed_members(self, ledger: Ledger) -> set[str]:
+        """Return those of `relayed_nodes` that have joined. A node that has died stays in that set."""
+        return {node for node in self.relayed_nodes if node in ledger.members and ledger.members[node].joined}
 
     def set_nodes(self, names: Iterable[str]) -> None:
         """Switch to the nodes of a new configuration. Nodes that remain keep their records."""

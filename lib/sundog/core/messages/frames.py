@@ -278,8 +278,76 @@ Body = Union[
 
 
 @dataclass(frozen=True)
+class CarriedBlock:
+    """A `Block` inside a note, where it cannot have a note of its own (core/_note_sections.py)."""
+
+    writer: str
+    mbal: Ballot
+    bal: Ballot
+    ledger: Optional[Ledger]
+    version: int
+    counter: int
+    committed: int
+    leads: bool
+    led: int
+    timeout_s: float
+    begun_timeout_s: float
+    omits_ledger: bool  # it is that of a block on the device with the same `bal` and `version`
+
+
+@dataclass(frozen=True)
+class CarriedWrite:
+    """A `Write` inside a note."""
+
+    request: int
+    block: CarriedBlock
+
+
+@dataclass(frozen=True)
+class CarriedVote:
+    """The reply `Blocks` inside a note."""
+
+    request: int
+    accepted: bool
+    blocks: tuple[CarriedBlock, ...]
+    need_ledger: bool
+    refused_for_s: float
+    leader_age_s: Optional[float]
+    store_id: str
+
+
+@dataclass(frozen=True)
+class NoteSection:
+    """The part of a `DiskNote` that is for one reader. While the links work, it has no frames."""
+
+    echo_run: Optional[tuple[str, int]] = None  # with `echo_at`: the same of the reader's newest note
+    echo_at: float = 0.0
+    hears_reader: bool = True  # the links bring the writer what it expects of the reader
+    heartbeats: tuple[Heartbeat, ...] = field(default=(), metadata=formats.IN_SEVENTH)
+    votes: tuple[CarriedVote, ...] = field(default=(), metadata=formats.IN_SEVENTH)
+    writes: tuple[CarriedWrite, ...] = field(default=(), metadata=formats.IN_SEVENTH)
+    elections: tuple[Elected, ...] = field(default=(), metadata=formats.IN_SEVENTH)
+    grants: tuple[Grant, ...] = field(default=(), metadata=formats.IN_SEVENTH)
+    refusals: tuple[Refused, ...] = field(default=(), metadata=formats.IN_SEVENTH)
+    requests: tuple[Ask, ...] = field(default=(), metadata=formats.IN_SEVENTH)
+    replies: tuple[Told, ...] = field(default=(), metadata=formats.IN_SEVENTH)
+
+    @property
+    def frames(self) -> tuple[Body, ...]:
+        """The frames other than writes and votes."""
+        return (*self.elections, *self.grants, *self.refusals, *self.heartbeats, *self.requests, *self.replies)
+
+    @property
+    def has_frames(self) -> bool:
+        return bool(self.writes or self.votes or self.frames)
+
+
+@dataclass(frozen=True)
 class DiskNote:
-    """A message from one node of a pair to the other, sent through a quorum device (core/disk_relay.py)."""
+    """A message to the other nodes, sent through a quorum device (core/disk_relay.py).
+
+    Before format 7 it is for the other node of a pair, and has the fields of that node's section itself.
+    """
 
     run: tuple[str, int]  # the writer's boot ID and incarnation
     written_at: float
@@ -298,7 +366,10 @@ class DiskNote:
     timeout_s: float = field(default=0.0, metadata=formats.IN_SIXTH)  # the writer's, unless its ledger has timeouts
     # The `changes_s` of each contact.
     changes: Mapping[str, Mapping[str, tuple[float, ...]]] = field(default_factory=dict, metadata=formats.IN_SIXTH)
+    sections: Mapping[str, NoteSection] = field(default_factory=dict, metadata=formats.IN_SEVENTH)  # by reader
 
     @property
     def frames(self) -> tuple[Body, ...]:
-        return (*self.elections, *self.grants, *self.refusals, *self.heartbeats, *self.requests, *self.replies)
+        """The frames for all readers, other than writes and votes."""
+        own = (*self.elections, *self.grants, *self.refusals, *self.heartbeats, *self.requests, *self.replies)
+        return (*own, *(body for section in self.sections.values() for body in section.frames))

@@ -2,7 +2,7 @@
 
 A leader needs a majority of the votes, and a new one must be a node that becomes a candidate. Every other node needs a
 network or a serial line to that leader, or networks to one node that has a network to it.
-In a pair, a quorum device that both nodes reach is enough.
+A quorum disk that both reach is enough for up to eight nodes, and any quorum device in a pair.
 """
 
 from dataclasses import field
@@ -10,7 +10,7 @@ from typing import AbstractSet, Iterable, Mapping, Optional
 
 from sundog._old_keywords import accepts_old_keywords
 from sundog.config.fields import quoted
-from sundog.config.model import Cluster, SerialLink
+from sundog.config.model import Cluster, DiskHolder, SerialLink
 from sundog.config.schema_shapes import closest_match
 from sundog.config.sections import heartbeat_links
 from sundog.core.ledger._features import Feature, supports
@@ -90,6 +90,11 @@ def forecast_outage(
         lines = {link.name for link in cluster.links.values() if isinstance(link, SerialLink)}
         by_lan = _reachable_nodes(cluster, alive, failed | lines, present)
         reach = {node: peers.union(*(by_lan[peer] for peer in by_lan[node])) for node, peers in reach.items()}
+    disks = {name for name, device in cluster.holders.items() if isinstance(device, DiskHolder)}
+    for disk in {*disks, *cluster.heartbeat_disks} - present.silent_voters:
+        users = {node for node in alive if _reaches_device(cluster, node, disk, failed)}
+        if quorum_devices.is_disk_a_link(cluster.nodes, ledger):
+            reach = {node: peers | users if node in users else peers for node, peers in reach.items()}
     votes = {
         node: sum(
             voter in reach[node] if voter in cluster.nodes else _reaches_device(cluster, node, voter, failed)

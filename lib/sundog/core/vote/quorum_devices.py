@@ -9,7 +9,7 @@ module means any quorum device.
 from dataclasses import dataclass, field
 from typing import Collection, Container, Iterable, Mapping, Optional
 
-from sundog.config.model import Timing
+from sundog.config.model import MAX_NODES_ON_DISK_LINK, Timing
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.effects import WriteDisk
@@ -178,6 +178,11 @@ class DeviceViews:
 
 def _has_advanced(before: Block, now: Block) -> bool:
     return (before.counter, before.mbal, before.bal, before.version) != (now.counter, now.mbal, now.bal, now.version)
+
+
+def is_disk_a_link(nodes: Collection[str], ledger: Ledger) -> bool:
+    """Return whether a quorum disk, if there is one, carries the frames between all of these nodes."""
+    return len(nodes) <= MAX_NODES_ON_DISK_LINK and supports(ledger.format, Feature.NOTE_SECTIONS)
 
 
 def find_partner(node: str, nodes: Collection[str], ledger: Ledger) -> Optional[str]:

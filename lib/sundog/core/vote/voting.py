@@ -80,6 +80,7 @@ class Voting:
         self.leads = self.elected = False
         self.sends_disk_heartbeat = False  # true while we hold a lease, or run groups that need one
         self.has_note = False  # the other node of a pair needs our note, so we write to every device
+        self.relays_votes = False  # votes may come in notes, so a candidate keeps writing to a device that has promised
         self.chosen: Optional[Ledger] = None
 
     def is_leading(self, now: float) -> bool:
@@ -272,9 +273,8 @@ class Voting:
                 if node not in writer.promises
             ]
         for disk in self.disks.by_name:
-            if writer.phase == WRITING or (
-                disk not in writer.promises and not self.disks.refusal_remaining_s(now, disk)
-            ):
+            is_needed = disk not in writer.promises or self.relays_votes
+            if writer.phase == WRITING or (is_needed and not self.disks.refusal_remaining_s(now, disk)):
                 self._send_to_device(now, WriteDisk(disk, request, block))
             elif disk not in writer.promises:
                 self._send_to_device(

@@ -162,10 +162,10 @@ class HealthAggregator:
         self._reports[self._name] = self._own_report(now)
         has_quorum = core_evidence.has_quorum(node, now)
         rebooted = frozenset(self._find_rebooted_members() if has_quorum else ())
-        relayed_node = node.find_relayed_node(now)
-        if relayed_node is not None and self._latest is not None and self._latest.evidence.relayed_node is None:
+        relayed = node.list_relayed_nodes(now)
+        if self._latest is not None and (newly_relayed := set(relayed) - set(self._latest.evidence.relayed_nodes)):
             # The ledger goes on changing, and the last report would soon contradict it.
-            self._unheard.add(relayed_node)
+            self._unheard |= newly_relayed
             self._unheard_until = now + REPORT_LIFETIME_S
         doubted = self._follow_unheard_nodes(now, has_quorum) | rebooted
         reports = {name: report for name, report in self.current_reports().items() if name not in doubted}
@@ -180,7 +180,8 @@ class HealthAggregator:
             last_reports={name: item.report for name, item in self._reports.items()},
             rebooted=rebooted,
             observer=self._name,
-            relayed_node=relayed_node,
+            relayed_node=min(relayed, default=None),
+            relayed_nodes=tuple(relayed),
             find_inspection=find_inspection,
             takeover=find_takeover_state(node.ledger, node.former),
             interrupted_s=self._onsets.measure_interruptions(now),

@@ -180,13 +180,15 @@ def _refuse_stops(plan: ChangePlan) -> Optional[ConfigProblem]:
 
 async def _refuse_in_split(daemon: Daemon, new: Cluster) -> Optional[ConfigProblem]:
     """Return an error if a member could not fetch a new configuration, which does not fit on a quorum device."""
-    node = daemon.find_relayed_node()
-    if node is None or new.digest == daemon.node.ledger.config_digest:
+    relayed = daemon.list_relayed_nodes()
+    if not relayed or new.digest == daemon.node.ledger.config_digest:
         return None
-    if (await daemon.peers.ask_all({"op": "versions", "here": True}, [node]))[node].get("ok"):
+    replies = await daemon.peers.ask_all({"op": "versions", "here": True}, relayed)
+    unreached = ", ".join(node for node in relayed if not replies[node].get("ok"))
+    if not unreached:
         return None  # only the heartbeats are blocked
     return ConfigProblem(
-        describe_relay(daemon.name, node), msg("repair a heartbeat link, or shut one of the nodes down first")
+        describe_relay(daemon.name, unreached), msg("repair a heartbeat link, or shut one of the nodes down first")
     )
 
 

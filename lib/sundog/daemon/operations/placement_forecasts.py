@@ -87,7 +87,7 @@ async def _confirm_votes(
     daemon = call.daemon
     timing = daemon.cluster.timing
     unconfirmed = (
-        daemon.node.ledger.voters.keys() - present.silent_voters - {voters.ARBITER, leaving, *_list_split_pair(call)}
+        daemon.node.ledger.voters.keys() - present.silent_voters - {voters.ARBITER, leaving, *_list_split_nodes(call)}
     )
     began_at = daemon.loop.time()
     wait_s = min(timing.timeout_s / 2, _MAX_VOTE_WAIT_S)
@@ -125,15 +125,15 @@ async def _query_current_faults(call: ClientCall) -> survivor_forecast.ClusterCo
     known = read_faults(daemon.assess_health().evidence)
     return replace(
         known,
-        silent_voters=frozenset(store_ids.keys() - answering - _list_split_pair(call)),
+        silent_voters=frozenset(store_ids.keys() - answering - _list_split_nodes(call)),
         silent_paths=known.silent_paths.union((node, peer, link) for node, peer, _, link in peer_links),
     )
 
 
-def _list_split_pair(call: ClientCall) -> set[str]:
-    """Return the nodes that reach each other only through a quorum device. Each would vote if the other failed."""
-    other = call.daemon.find_relayed_node()
-    return set() if other is None else {call.daemon.name, other}
+def _list_split_nodes(call: ClientCall) -> set[str]:
+    """Return the nodes that reach each other only through a quorum device. Each would vote if another failed."""
+    others = call.daemon.list_relayed_nodes()
+    return {call.daemon.name, *others} if others else set()
 
 
 HANDLERS = {

@@ -205,9 +205,9 @@ async def _plan_takeover(daemon: Daemon, site: str) -> SitePlan:
             code="site-down",
         )
     has_quorum = daemon.node.leader is not None
-    if not lost_sites and (node := daemon.find_relayed_node()):
+    if not lost_sites and (relayed := daemon.list_relayed_nodes()):
         raise NotPermitted(
-            msg("no site is lost, but {cause}", cause=describe_relay(daemon.name, node)),
+            msg("no site is lost, but {cause}", cause=describe_relay(daemon.name, ", ".join(relayed))),
             msg("repair a heartbeat link, or shut one of the nodes down first"),
             code="site-answers",
         )
@@ -242,7 +242,7 @@ async def _find_answering_nodes(daemon: Daemon) -> set[str]:
     replies = await daemon.peers.ask_all({"op": "quorum-survivor"}, asked)
     silent = {node for node, reply in replies.items() if reply.get("unreachable") and not reply.get("older")}
     await polling.wait_until_async(
-        lambda: daemon.node.leader is None or silent.intersection(daemon.members()) <= {daemon.find_relayed_node()},
+        lambda: daemon.node.leader is None or silent.intersection(daemon.members()) <= {*daemon.list_relayed_nodes()},
         3 * daemon.node.ledger.wait_s(daemon.cluster.timing),
         _POLL_S,
     )

@@ -99,7 +99,7 @@ def build_status(
     load = LoadIndex(daemon.rollout.cluster).update(ledger.groups)
     votes = count_votes(assessment.evidence, assessment.problems)
     # The leader's view of the standbys does not pass through a quorum device.
-    knows_standbys = assessment.evidence.relayed_node is None or node.leader == daemon.name
+    knows_standbys = node.leader not in assessment.evidence.relayed_nodes
     return {
         "cluster": daemon.cluster.name,
         "node": daemon.name,

@@ -319,9 +319,11 @@ def _voter_state(
     if ledger_store_id == voters.NO_STORE or heard is None:
         return False, msg("has not answered yet")
     is_responding = heard[0] <= daemon.cluster.timing.timeout_s
-    relayed_node = daemon.find_relayed_node()
-    if relayed_node is not None and name != leader and name in (relayed_node, daemon.name):
-        return False, describe_relay(leader, name)
+    relayed = daemon.list_relayed_nodes()
+    if name in relayed and name != leader:
+        return is_responding, describe_relay(daemon.name, name)
+    if name == daemon.name and leader in relayed:
+        return is_responding, describe_relay(leader, name)
     state = msg("answers") if is_responding else msg("silent")
     return is_responding, state if name in site_votes.wanted_names(daemon.cluster, ledger) else msg(
         "{state}; is to be removed", state=state

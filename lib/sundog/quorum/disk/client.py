@@ -382,8 +382,12 @@ def _pack_for_slot(block: Block) -> bytes:
     room = SLOT_BYTES - _SLOT_HEAD.size - _MAC_BYTES
     if block.note is None or len(packed) <= room:
         return packed
-    without_requests = replace(block.note, requests=(), replies=())
-    for note in without_requests, replace(without_requests, contacts={}, changes={}), None:
+    sections = {reader: replace(section, requests=(), replies=()) for reader, section in block.note.sections.items()}
+    without_requests = replace(block.note, requests=(), replies=(), sections=sections)
+    without_contacts = replace(without_requests, contacts={}, changes={})
+    # A promise may carry a whole ledger, which must not displace a heartbeat.
+    sections = {reader: replace(section, votes=()) for reader, section in sections.items()}
+    for note in without_requests, without_contacts, replace(without_contacts, sections=sections), None:
         packed = pack(replace(block, note=note))
         if len(packed) <= room:
             break

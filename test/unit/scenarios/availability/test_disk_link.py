@@ -1,0 +1,125 @@
+"""No host of three to eight is reset while it reaches a majority through the quorum disk."""
+
+import asyncio
+import contextlib
+
+import pytest
+
+from virtual.availability.matrix import with_tiers
+from virtual.availability.partitions import DISK_NAME, LASTING_S, check_no_healthy_host_is_reset, row, run_room
+from virtual.cabling import BOTH
+
+REBOOT_S = 30.0
+MOVE_S = 45.0
+
+
+@contextlib.contextmanager
+def switches_down(room):
+    with contextlib.ExitStack() as cables:
+        for name in room.names:
+            cables.enter_context(room.cabling.pull_cables(name, BOTH))
+        room.keep_only(())
+        yield
+        room.cluster.heal()
+
+
+def have_kept_their_groups(room):
+    return all(room.has_kept_its_group(name) for name in room.names)
+
+
+async def switches_reboot(room):
+    with switches_down(room):
+        await asyncio.sleep(REBOOT_S)
+    await asyncio.sleep(REBOOT_S)
+    assert have_kept_their_groups(room)
+
+
+async def racks_lose_each_other(room):
+    half = len(room.names) // 2
+    room.cluster.partition(room.names[:half], room.names[half:])
+    await asyncio.sleep(LASTING_S)
+    assert have_kept_their_groups(room)
+
+
+async def no_frame_reaches_the_leader(room):
+    room.cut(room.members, [room.leader])
+    await asyncio.sleep(LASTING_S)
+    assert have_kept_their_groups(room)
+
+
+async def disk_pauses_while_the_switches_reboot(room):
+    with switches_down(room):
+        await asyncio.sleep(12)
+        room.cluster.device(DISK_NAME).is_hung = True
+        await asyncio.sleep(20)
+        room.cluster.device(DISK_NAME).repair()
+        await asyncio.sleep(REBOOT_S)
+    assert not any(machine.resets for machine in room.cluster.machines)
+
+
+async def coordinator_of_the_leader_restarts_while_the_switches_reboot(room):
+    with switches_down(room):
+        await asyncio.sleep(12)
+        room.cluster[room.leader].kill()
+        await asyncio.sleep(2 * REBOOT_S)
+
+
+async def leader_dies_while_the_switches_reboot(room):
+    with switches_down(room):
+        await asyncio.sleep(12)
+        room.cluster[room.leader].power_off()
+        await asyncio.sleep(2 * REBOOT_S)
+
+
+async def unplug(room, name):
+    """The group leaves the node that no client reaches, and the others stay where they are."""
+    group = f"g{name[1:]}"
+    with room.cabling.drop_traffic(name, BOTH):
+        await room.cluster.until(lambda: room.cluster.owner(group) not in ("", name), MOVE_S)
+        await asyncio.sleep(REBOOT_S)
+        assert all(room.has_kept_its_group(other) for other in room.names if other != name)
+
+
+async def member_is_unplugged(room):
+    await unplug(room, room.members[0])
+
+
+async def leader_is_unplugged(room):
+    await unplug(room, room.leader)
+
+
+CASES = [
+    *row(switches_reboot, disks=[True]),
+    *row(racks_lose_each_other, disks=[True]),
+    *row(no_frame_reaches_the_leader, (3, 8), [True]),
+    *row(disk_pauses_while_the_switches_reboot, (3, 5), [True]),
+    *row(coordinator_of_the_leader_restarts_while_the_switches_reboot, (3, 5), [True]),
+    *row(leader_dies_while_the_switches_reboot, (3, 5), [True]),
+    *row(member_is_unplugged, (3, 5), [True]),
+    *row(leader_is_unplugged, (3, 5), [True]),
+]
+
+
+@pytest.mark.parametrize("case", with_tiers(CASES, "switches_reboot-3-disk", "leader_is_unplugged-3-disk"))
+def test_no_healthy_host_is_reset(tmp_path, case):
+    check_no_healthy_host_is_reset(tmp_path, case)
+
+
+@pytest.mark.slow
+def test_every_node_names_the_member_that_has_only_the_disk_and_refuses_a_change(tmp_path):
+    async def scene(room):
+        other, isolated = room.members
+        room.cluster.isolate(isolated)
+        await asyncio.sleep(15)
+        for name, subjects in (room.leader, [isolated]), (other, [isolated]), (isolated, [room.leader]):
+            status = await room.cluster[name].status()
+            assert [
+                problem["node"] for problem in status["problems"] if problem["code"] == "all-links-lost"
+            ] == subjects
+            assert status["votes"]["missing"] == []
+        changed = tmp_path / "changed.yaml"
+        changed.write_text(room.cluster.source + "# changed\n")
+        ran = await room.cluster[other].sundog("apply", str(changed))
+        assert ran.status and f"reaches {isolated} only through a quorum device" in ran.err
+
+    run_room(tmp_path, 3, scene, has_disk=True)
