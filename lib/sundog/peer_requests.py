@@ -251,8 +251,8 @@ class PeerClient:
         try:
             return await exchange(node, addresses, self._key, request, within_s, idle, connect_timeout_s)
         except Unreachable as error:
-            if not _is_timeout(error) or not addresses or self._is_down(node):
-                raise
+            if not _is_timeout(error) or not addresses or self._is_down(node) or node in self.list_relayed_nodes():
+                raise  # a test of a dead path would find it lossy if it returned meanwhile
         first = addresses[0][0]
         self.paths.note_failure(first)
         for address in self.paths.begin_tests(ports):
