@@ -272,8 +272,9 @@ def test_force_is_refused_while_there_is_quorum_or_an_election_may_succeed() -> 
 def test_force_is_refused_while_another_node_is_heard_on_a_link_or_a_disk() -> None:
     world = lose_all_but(three(), "n2", "n3").cut("n3", "n2", one_way=True).run(30 * L)
     assert try_force(world, "n3") == forced_quorum.STILL_HEARD
-    world = World(1).nodes("n1", "n2", "n3", "n4").disk().group("db", on="n1").settle().run(5)
-    world.cut("n4").run(30 * L)
+    world = World(1, links=1).nodes("n1", "n2", "n3", "n4").disk()
+    world.nodes("n5", "n6", "n7", "n8", "n9", votes=0)  # too many to talk through the disk
+    world.group("db", on="n1").settle().run(5).cut("n4").run(30 * L)
     assert try_force(world, "n4") == forced_quorum.STILL_HEARD and world.invariants.latest.forced is None
 
 
