@@ -36,9 +36,9 @@ MUTANTS = (
     ),
     Mutant(
         "daemon/groups/_partial_group",
-        "*self.stop_failures,",
+        "*self.outcomes.leftovers(), *self.stop_failures,",
         "",
-        _TESTS + "test_failed_stop_is_reported_and_repeated",
+        _TESTS + "test_failed_stop_is_reported_and_repeated[stays]",
     ),
     Mutant(
         "daemon/config_changes/plan",

@@ -246,13 +246,18 @@ def test_stop_ends_the_recovery_of_a_broken_resource(tmp_path):
     play(tmp_path, scene)
 
 
-def test_failed_stop_is_reported_and_repeated(tmp_path):
+@pytest.mark.parametrize("is_moved", [False, True], ids=["stays", "moved"])
+def test_failed_stop_is_reported_and_repeated(tmp_path, is_moved):
     async def scene(cluster, n1, n2):
         n1.resource("web", "relay").stop_error = "busy"
         assert "busy" in (await run(n2, "resource stop mail --yes", 1)).err
         await sleep(3)
         assert (await n2.status())["groups"]["web"]["service"]["state"] == "failed"
-        await run(n2, "group move web", 1)
+        if is_moved:
+            await run(n2, "group move web", 1)
+        else:
+            n1.smf.stop([n1.smf.find_unit("web", name) for name in ("mail", "relay")])  # ends the maintenance state
+            await sleep(3)
         assert list_active(n2) == []
         n1.resource("web", "relay").stop_error = ""
         await cluster.until(lambda: list_active(n1) == REST, 90)
