@@ -125,9 +125,14 @@ class NetworkWatch:
             if any(own[address].is_router for address in find_missed_neighbours(own)):
                 link = self._links.troubled.get(key)
                 impaired[key.removeprefix(LINK_PREFIX)] = link.datalink if link else ""
-        for loss in self._reported:
-            impaired.pop(loss.subnet, None)
-        return impaired
+        lost = {loss.subnet for loss in self._reported}
+        # A link may carry several networks, as with IPv4 and IPv6. One stands for it: if possible, one with heartbeats.
+        cluster = self._daemon.cluster
+        beating = {subnet for link in cluster.links for subnet in cluster.subnets.get(link, ())}
+        by_fault: dict[str, str] = {}
+        for subnet in sorted(impaired, key=lambda subnet: (subnet not in lost, subnet not in beating, subnet)):
+            by_fault.setdefault(impaired[subnet] or subnet, subnet)
+        return {subnet: impaired[subnet] for subnet in by_fault.values() if subnet not in lost}
 
     def list_warnings(self) -> list[Finding]:
         """Return the closed ports and missing routes."""
