@@ -39,7 +39,7 @@ _INSTALL_S = 1800  # each node's share of the multiplier's duration, which must 
 _STDERR = 2
 _PATCH_TIMEOUT_S = 1800
 _PACKAGE_OPTIONS = {"line": "--run", "via": "--via", "factor": "--stretch"}
-_PATCH_OPTIONS = {"pkg_args": "--pkg-args", "wait": "--no-wait", "cancel": "--cancel"}
+_PATCH_OPTIONS = {"pkg_args": "--pkg-args", "wait": "--no-wait", "cancel": "--cancel", "yes": "--yes"}
 
 
 def _parse_via_option(context: click.Context, option: click.Parameter, value: str) -> list[str]:
@@ -66,6 +66,7 @@ def _split_words(context: click.Context, option: click.Parameter, value: str) ->
     help="With --os: further arguments of 'pkg update', such as --accept.",
 )
 @click.option("--wait/--no-wait", default=True, help="With --os: follow the run until it ends.  [default: wait]")
+@click.option("--yes", is_flag=True, help="With --os: do not ask for confirmation at a terminal.")
 @click.option("--cancel", is_flag=True, help="With --os: stop the run in progress, or give up one that has failed.")
 @click.option(
     "--run",
@@ -119,6 +120,7 @@ def command(
     factor: float,
     within_s: int,
     dry_run: bool,
+    yes: bool = False,
 ) -> None:
     """Upgrade Sundog or patch the operating system, node by node.
 
@@ -128,7 +130,7 @@ def command(
 
     With --os, each node that has updates is drained, updated into a new boot environment, rebooted and resumed.
     Standbys go first, and zones are updated last. The coordinators do the work, so it continues when this host reboots.
-    After a failure, repeat the command.
+    At a terminal, the command shows its plan and asks first. After a failure, repeat the command.
 
     On Linux, upgrade with pip instead, and then repeat the host's 'sundog init' command.
 
@@ -151,7 +153,8 @@ def command(
     if cancel:
         _patching.cancel(session)
     elif patches:
-        _patching.patch(session, nodes, pkg_args, within_s if "within_s" in given else _PATCH_TIMEOUT_S, dry_run, wait)
+        timeout_s = within_s if "within_s" in given else _PATCH_TIMEOUT_S
+        _patching.patch(session, nodes, pkg_args, timeout_s, dry_run, wait, yes)
     else:
         _upgrade_package(session, nodes, line, via, factor, within_s, dry_run)
 

@@ -139,6 +139,7 @@ def _node_problems(evidence: Evidence) -> Iterator[Problem]:
                 planned=True,
             )
         elif not evidence.is_up(node):
+            is_drained = maintenance.find_drain(ledger.maintenance, node) is not None
             yield Problem(
                 "node-down",
                 node,
@@ -152,7 +153,7 @@ def _node_problems(evidence: Evidence) -> Iterator[Problem]:
                     "boot {node} if it is off, else check the network and run 'svcs -x sundog' there; see 'sundog log'",
                     node=node,
                 ),
-                planned=is_stopped or maintenance.find_drain(ledger.maintenance, node) is not None,
+                planned=is_stopped or (is_drained and not _patch_run.must_be_up(ledger.patch, node)),
             )
         elif node in evidence.older:
             yield Problem(

@@ -90,3 +90,20 @@ def test_aborted_stop_that_has_interrupted_the_group_ends_the_run(tmp_path):
         await cluster.until(lambda: read_run(cluster).state == "failed", 120)
 
     play(tmp_path, PAIR, scene)
+
+
+def test_at_a_terminal_the_run_begins_only_after_its_plan_is_confirmed(tmp_path, monkeypatch):
+    async def scene(cluster):
+        answers = [True, False]
+        monkeypatch.setattr("sys.stdin.isatty", lambda: True, raising=False)
+        monkeypatch.setattr("click.confirm", lambda question, err: answers.pop())
+        refused = await cluster["n1"].sundog("upgrade", "--os", "--no-wait")
+        assert (refused.status, read_run(cluster)) == (1, None) and "web moves from n1 to n2" in refused.err
+        assert (await cluster["n1"].sundog("upgrade", "--os", "--dry-run")).status == 0
+        for words in ([], ["--yes"]):
+            assert (await cluster["n1"].sundog("upgrade", "--os", "--no-wait", *words)).status == 0
+            assert (read_run(cluster).state, read_run(cluster).nodes, answers) == ("running", ("n2", "n1"), [])
+            assert (await cluster["n1"].sundog("upgrade", "--os", "--cancel")).status == 0
+            await asyncio.sleep(5)
+
+    play(tmp_path, PAIR, scene)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from typing import TYPE_CHECKING, Iterator, Sequence
 
 from sundog import runtime
@@ -21,30 +22,46 @@ _POLL_S = 1.0
 
 
 def patch(
-    session: Session, nodes: Sequence[str], pkg_args: Sequence[str], within_s: int, dry_run: bool, wait: bool
+    session: Session,
+    nodes: Sequence[str],
+    pkg_args: Sequence[str],
+    within_s: int,
+    dry_run: bool,
+    wait: bool,
+    yes: bool = False,
 ) -> None:
     """Raises Failed, Refused."""
+
+    def request_plan(names: Sequence[str], is_preview: bool) -> PatchPlanReply:
+        return session.ask_as_step(
+            _PLAN_TIMEOUT_S,
+            msg("asking each node for its updates"),
+            op="patch",
+            nodes=list(names),
+            pkg_args=list(pkg_args),
+            timeout_s=within_s,
+            dry_run=is_preview,
+            by=current_user_label(),
+        )
+
     session.record_change(False)
-    plan = session.ask_as_step(
-        _PLAN_TIMEOUT_S,
-        msg("asking each node for its updates"),
-        op="patch",
-        nodes=list(nodes),
-        pkg_args=list(pkg_args),
-        timeout_s=within_s,
-        dry_run=dry_run,
-        by=current_user_label(),
-    )
+    confirmed = ""
+    if not (yes or dry_run or session.json) and sys.stdin.isatty():
+        preview = request_plan(nodes, is_preview=True)
+        confirmed = _confirm_plan(session, preview)
+        nodes = preview["nodes"] or nodes  # not a node that has got updates while the question was open
+    plan = request_plan(nodes, dry_run)
     text = join("\n", _describe_plan(plan))
     session.record_change(plan["started"] and bool(plan["nodes"]))
     if not plan["started"]:
         session.print_result(text, plan)
         return
     notice = msg("the run continues if this command ends or this host reboots; 'sundog status' shows it on every node")
+    text = notice if text == confirmed else join("\n", (text, notice))
     if not wait:
-        session.print_result(join("\n", (text, notice)), plan)
+        session.print_result(text, plan)
         return
-    print_progress(session, join("\n", (text, notice)))
+    print_progress(session, text)
     with continues_after_interrupt(msg("the patching")):
         result = _follow(session, within_s)
     session.record_change(result["updated_resources"] > 0)
@@ -62,6 +79,18 @@ def cancel(session: Session) -> None:
         session.print_result(msg("the cluster is not being patched"), {"ok": True})
         return
     session.print_result(join("; ", (_describe_step(run), run["remedy"])), {"ok": True, "patch": run})
+
+
+def _confirm_plan(session: Session, plan: PatchPlanReply) -> str:
+    """Ask if the plan reboots or restarts anything. Return the text that was shown. Raises Failed."""
+    if not (plan["nodes"] or plan["restarts"]):
+        return ""
+    text = join("\n", _describe_plan(plan))
+    session.close()
+    dialogue.echo(text, err=True)
+    if not dialogue.confirm(msg("Begin this patch run?"), err=True):
+        raise Failed(msg("nothing was changed"))
+    return text
 
 
 def _describe_plan(plan: PatchPlanReply) -> Iterator[str]:

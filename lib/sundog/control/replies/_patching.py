@@ -3,6 +3,7 @@
 from typing import Annotated, Optional, TypedDict
 
 from sundog.control.replies.common import Reply
+from sundog.control.replies.optional import NotRequired
 
 
 class PatchedNode(TypedDict):
@@ -22,6 +23,7 @@ class PatchStatus(TypedDict):
     changed_at: Annotated[int, "The last change, in seconds since 1970."]
     node: Annotated[str, "The node whose turn it is, or was."]
     step: Annotated[str, "`check`, `drain`, `update`, `reboot` or `verify`; after the last node, `resources`."]
+    node_lost: NotRequired[Annotated[bool, "True while that node is down outside its reboot, so that the step waits."]]
     text: Annotated[str, "The step or the result, for people."]
     problem: Annotated[str, "The reason why the step waits or has failed; otherwise empty."]
     remedy: Annotated[str, "After a failure: the next steps, with the way back."]

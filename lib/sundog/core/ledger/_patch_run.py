@@ -64,3 +64,8 @@ class PatchRun:
 def find_running(run: Optional[PatchRun]) -> Optional[PatchRun]:
     """Return the run unless it has ended."""
     return run if run is not None and run.state == RUNNING else None
+
+
+def must_be_up(run: Optional[PatchRun], node: str) -> bool:
+    """Return whether the node has its turn, and does not reboot. Its loss is then a fault, although it is drained."""
+    return run is not None and run.state == RUNNING and run.node == node and run.step != REBOOT

@@ -14,6 +14,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.lead import cluster_stop, journal_entries
 from sundog.core.ledger import maintenance as ledger_maintenance
 from sundog.core.ledger._features import Feature, supports
+from sundog.core.ledger._patch_run import must_be_up
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.replicas import ON_CONSENT, ON_IN_STEP
 from sundog.core.messages.effects import JournalMessage as Line
@@ -439,7 +440,7 @@ def _describe_node_down(name: str, before: Ledger, ledger: Ledger, leaving: Coll
         # Earlier versions recognise a planned shutdown by this wording (core/cause/legacy.py).
         text = msg("{name} has left the cluster: its coordinator was ended", name=name)
         cause = codes.SHUTDOWN
-    elif ledger_maintenance.find_drain(ledger.maintenance, name) is not None:
+    elif ledger_maintenance.find_drain(ledger.maintenance, name) is not None and not must_be_up(ledger.patch, name):
         text = msg("{name} is down while it is drained", name=name)
         cause = codes.DRAINED
     elif proof is not None:

@@ -181,6 +181,8 @@ class Turn:
         else:
             running = ledger.groups[group.name].without_stopped(group)
             count = sum(self._update_resource(group, one) for one in list_updatable(running))
+            with suppress(Refused):  # health shows the outdated zones again when the run ends
+                self._control.ask(op="preflight", groups=[group.name], here=True, skip_fencing=True)
             self._record(last_group=group.name, updated_resources=self._run.updated_resources + count)
 
     def _update_resource(self, group: Group, one: Resource) -> bool:

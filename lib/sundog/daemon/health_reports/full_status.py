@@ -31,7 +31,7 @@ def build_full_status(daemon: FullStatusContext) -> ClusterStatus:
         _add_applications(daemon, status)
         ledger = daemon.node.ledger
         if ledger.patch is not None:
-            status["patch"] = describe_run(ledger, ledger.patch)
+            status["patch"] = describe_run(ledger, ledger.patch, assessment.evidence.is_up(ledger.patch.node))
         return status
 
 

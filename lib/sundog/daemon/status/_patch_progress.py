@@ -43,8 +43,9 @@ def summarise(run: PatchRun) -> str:
     return step
 
 
-def describe_run(ledger: Ledger, run: PatchRun) -> PatchStatus:
-    """Return the field `patch` of the status."""
+def describe_run(ledger: Ledger, run: PatchRun, is_node_up: bool = True) -> PatchStatus:
+    """Return the field `patch` of the status. `is_node_up` is about the node whose turn it is."""
+    is_node_lost = _patch_run.must_be_up(run, run.node) and not is_node_up
     steps = {**dict.fromkeys(run.unpatched, "waiting"), **dict.fromkeys(run.unpatched[:1], run.step)}
     return {
         "state": run.state,
@@ -53,8 +54,9 @@ def describe_run(ledger: Ledger, run: PatchRun) -> PatchStatus:
         "changed_at": run.changed_at,
         "node": run.node,
         "step": run.step,
-        "text": summarise(run),
-        "problem": run.problem,
+        "node_lost": is_node_lost,
+        "text": msg("waiting for {node}, which is down", node=run.node) if is_node_lost else summarise(run),
+        "problem": "" if is_node_lost else run.problem,
         "remedy": describe_remedy(ledger, run) if run.state == _patch_run.FAILED else "",
         "nodes": [
             {"node": node, "step": steps.get(node, "done"), "boot_environment": name}
