@@ -10,7 +10,7 @@ from typing import Callable, Optional
 from sundog._old_keywords import accepts_old_keywords
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
-from sundog.core.group.service_verdict import FAILED, SERVING, Stoppage, Verdict, assess_service
+from sundog.core.group.service_verdict import FAILED, SERVING, CheckEvidence, Stoppage, Verdict, assess_service
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, GroupEntry
 from sundog.core.messages.events import ServiceAssessed
@@ -27,6 +27,7 @@ from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.health_reports.exception_guard import HEALTH, HISTORY, InternalErrors
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
+from sundog.health.evidence import StartError
 from sundog.incident._service_records import SERVES
 from sundog.messages import msg
 
@@ -41,7 +42,12 @@ class _Assignment:
         self.applications = ApplicationVerdicts(owner, group, assessment)
         self.assessment = assessment
         self.verdict: Optional[Verdict] = None
+        self.start_errors: dict[str, StartError] = {}  # by resource, until it has started
         self.quiet_inputs: object = None  # the inputs of the assessment, if time alone cannot change it
+
+    def add_start_error(self, check: CheckEvidence) -> CheckEvidence:
+        error = self.start_errors.get(check.name)
+        return check._replace(start_error=error.text) if error else check
 
 
 class ServiceVerdicts:
@@ -80,7 +86,21 @@ class ServiceVerdicts:
         verdict = self.find_verdict(group)
         return sentences.render_cause(verdict.cause) if verdict is not None and verdict.state == FAILED else ""
 
+    def list_start_errors(self, group: str) -> dict[str, StartError]:
+        """Return the error of each failed resource whose last start here has failed."""
+        assignment = self._assignments.get(group)
+        if assignment is None:
+            return {}
+        states = assignment.assessment.resource_states
+        return {name: error for name, error in assignment.start_errors.items() if states.get(name) == FAILED}
+
     # ---- new evidence
+
+    def record_start_error(self, group: str, resource: str, error: StartError) -> None:
+        """Record why a start has failed. Its outcome follows, in which the error and the remedy are one text."""
+        assignment = self._find_assignment(group)
+        if assignment is not None and resource:
+            assignment.start_errors[resource] = error
 
     def _follow_step(self, step: Step) -> None:
         group = step.snapshot.group.name
@@ -126,6 +146,7 @@ class ServiceVerdicts:
         assignment.meter.note_method(resource, has_started)
         assignment.applications.note_method(resource, has_started)
         if has_started:
+            assignment.start_errors.pop(resource, None)
             assignment.units.record_start(self._daemon.loop.time(), resource)
             self.examine(group)
         elif method == "start" and is_down and not (refused and self._groups[group].phase == DEACTIVATING):
@@ -174,8 +195,10 @@ class ServiceVerdicts:
             is_quiet = inputs == assignment.quiet_inputs and not stopped
             if is_quiet and assignment.meter.extend_proof(now) and assignment.applications.extend_proofs(now):
                 return  # an idle node comes here twice a second for each group
-            checks = self._checks.list_evidence(group)
+            checks = [assignment.add_start_error(check) for check in self._checks.list_evidence(group)]
             assessment = assess_service(assignment.assessment, stopped, checks, units.has_just_started(now))
+            for name in assignment.start_errors.keys() - assessment.resource_states.keys():
+                del assignment.start_errors[name]  # it serves, so its start has ended after the method
             assignment.quiet_inputs = inputs if assessment.state == SERVING and not assessment.unsettled else None
             self._publish(group, assignment, assessment)
             stopped_at = min([now - stopping_s, *units.stopped_at.values()]) if units.has_run else None

@@ -2,20 +2,20 @@
 
 from typing import Iterator, Sequence
 
-from sundog.core.group.readiness import USER_REQUIRED, Finding
+from sundog.core.group.readiness import USER_REQUIRED, WARNING, ZONE_OUTDATED, Finding
 from sundog.core.ledger import maintenance
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
-from sundog.health.problem import Problem
+from sundog.health.problem import Problem, join_names
 from sundog.messages import join, msg
 
 _MAX_FINDINGS = 3
 
 
 def describe_findings(group: str, node: str, findings: Sequence[Finding], ledger: Ledger) -> Iterator[Problem]:
-    """Yield one problem for each resource with findings."""
+    """Yield one problem for each resource with findings, and one for those of the whole group."""
     by_resource: dict[str, list[Finding]] = {}
-    for one in findings:
+    for one in _merge_outdated_zones(findings):
         if one.code != USER_REQUIRED:  # the server's health check reports that, because it changes how it checks
             by_resource.setdefault(one.resource, []).append(one)
     for resource, found in by_resource.items():
@@ -39,3 +39,14 @@ def describe_findings(group: str, node: str, findings: Sequence[Finding], ledger
         )
         # An earlier release would show an unknown code as a missing report.
         yield problem if supports(ledger.format, Feature.OWNER_CHECKS) else problem._replace(code="check-warning")
+
+
+def _merge_outdated_zones(findings: Sequence[Finding]) -> list[Finding]:
+    """An update of the host outdates all its zones at once, so that is one finding of the group."""
+    merged = [finding for finding in findings if finding.code != ZONE_OUTDATED]
+    names = [finding.resource for finding in findings if finding.code == ZONE_OUTDATED]
+    if names:
+        text = msg("the core packages of these zones differ from those of their host: {names}", names=join_names(names))
+        remedy = msg("run 'sundog upgrade --os', which updates the zones after the last node")
+        merged.append(Finding(ZONE_OUTDATED, "", WARNING, text, remedy))
+    return merged

@@ -61,6 +61,7 @@ class _CauseRules:
             "vote-unreachable": self._explain_lost_vote,
             "link-lost": self._explain_lost_link,
             "all-links-lost": lambda one: self._find("network-impaired"),
+            "network-lost": self._find_ipv4_loss,
             "network-impaired": self._explain_impaired_network,
             "report-missing": lambda one: self._find("all-links-lost", node=one.node),
             "ping-target-lost": lambda one: self._find_dead_network([one.name], one.node),
@@ -75,6 +76,7 @@ class _CauseRules:
             "group-needs-start": lambda one, group, entry: self._find("group-awaits-site", name=group.name),
             "group-recovering": self._explain_recovery,
             "group-unhealthy": self._explain_unhealthy_group,
+            "application-down": self._explain_unhealthy_group,
             "failure-recorded": self._explain_fail_count,
             "check-failed": self._explain_check,
             "check-unknown": self._explain_check,
@@ -158,7 +160,12 @@ class _CauseRules:
     def _explain_impaired_network(self, problem: Problem) -> Optional[Problem]:
         """A network that several nodes miss has one fault, such as a switch."""
         first = min(self._index[problem.code, problem.name], key=lambda one: one.node or "")
-        return None if first.node == problem.node else first
+        return self._find_ipv4_loss(problem) if first.node == problem.node else first
+
+    def _find_ipv4_loss(self, problem: Problem) -> Optional[Problem]:
+        """A node that misses both an IPv4 and an IPv6 network has one fault, such as a cable."""
+        alike = self._index[problem.code, None] if ":" in problem.name else ()
+        return next((other for other in alike if other.node == problem.node and ":" not in other.name), None)
 
     def _explain_failed_channel(self, problem: Problem) -> Optional[Problem]:
         """Return the silent site that has the channel's server, in a subnet that no other site shares."""
@@ -212,7 +219,7 @@ class _CauseRules:
 
     def _explain_unhealthy_group(self, problem: Problem, group: Group, entry: GroupEntry) -> Optional[Problem]:
         """A monitor tests the service, which needs the required groups. A resource's own check does not."""
-        failure = service_state.find_failure(group.name, self._evidence)
+        failure = service_state.find_failure(group.name, self._evidence, problem.resource)
         network = self._explain_failed_address(group, failure.resource, entry.owner)
         return network or (self._find_required_outage(group) if failure.monitor else None)
 
@@ -228,15 +235,22 @@ class _CauseRules:
         return outage if outage is not None and self.find_direct_cause(outage) is None else None
 
     def _explain_check(self, problem: Problem, group: Group, entry: GroupEntry) -> Optional[Problem]:
-        """Return the group's outage if the check tests the failed resource, or is a member of the failed monitor."""
-        failure = service_state.find_failure(group.name, self._evidence)
-        related = {failure.resource, failure.monitor}
-        for monitor in group.monitors:
-            if monitor.name == failure.monitor:
-                related.update(monitor.members)
-            elif failure.resource and monitor.resource == failure.resource:
-                related.add(monitor.name)
-        return self._find("group-unhealthy", name=group.name) if problem.name.partition(".")[2] in related else None
+        """Return the outage whose failed resource the check tests, or of whose failed monitor it is a member."""
+        outages: list[Problem] = [
+            *self._index.get(("group-unhealthy", group.name), ()),
+            *self._index.get(("application-down", None), ()),
+        ]
+        for outage in (other for other in outages if other.group == group.name):
+            failure = service_state.find_failure(group.name, self._evidence, outage.resource)
+            related = {failure.resource, failure.monitor}
+            for monitor in group.monitors:
+                if monitor.name == failure.monitor:
+                    related.update(monitor.members)
+                elif failure.resource and monitor.resource == failure.resource:
+                    related.add(monitor.name)
+            if problem.name.partition(".")[2] in related:
+                return outage
+        return None
 
     # ---- standbys
 

@@ -36,6 +36,13 @@ class DrillResult(NamedTuple):
     text: str  # the reason for a failure
 
 
+class StartError(NamedTuple):
+    """Why the last start of a resource has failed. `remedy` may be empty."""
+
+    text: str
+    remedy: str
+
+
 class NodeReport(NamedTuple):
     """The facts that only the node itself knows.
 
@@ -61,6 +68,8 @@ class NodeReport(NamedTuple):
     kept_datasets: Mapping[str, str] = {}  # only earlier releases report it
     failed_services: Mapping[str, Mapping[str, tuple[str, ...]]] = {}  # group -> check -> FMRIs in its last bad result
     carriers: Mapping[str, str] = {}  # peer -> the node or quorum device through which alone its frames arrive
+    start_errors: Mapping[str, Mapping[str, StartError]] = {}  # by group and resource, while the resource is down
+    unchecked_groups: tuple[str, ...] = ()  # they run here, and not all risks to their next start are known
 
 
 class ClusterView(NamedTuple):

@@ -7,7 +7,7 @@ from typing import Any, Mapping, Optional
 
 from sundog.core.cause import codes
 from sundog.core.group.service_verdict import Verdict
-from sundog.health.evidence import ClusterView, DrillResult, FenceTest, NodeReport
+from sundog.health.evidence import ClusterView, DrillResult, FenceTest, NodeReport, StartError
 from sundog.health.problem import Key, Problem
 from sundog.health.problem_codes import PROBLEM_TYPES
 from sundog.health.problem_start_times import Onset
@@ -66,6 +66,11 @@ def read_report(plain: Mapping[str, Any]) -> NodeReport:
             str(group): {str(check): tuple(map(str, fmris)) for check, fmris in by_check.items()}
             for group, by_check in plain.get("failed_services", {}).items()
         },
+        start_errors={
+            str(group): {str(resource): StartError(str(row[0]), str(row[1])) for resource, row in rows.items()}
+            for group, rows in plain.get("start_errors", {}).items()
+        },
+        unchecked_groups=tuple(map(str, plain.get("unchecked_groups", ()))),
     )
 
 

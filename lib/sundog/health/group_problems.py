@@ -4,6 +4,7 @@ from typing import Collection, Iterator, Optional
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
+from sundog.core.cause.sentences import render_cause, render_check_result
 from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group.service_verdict import FAILED, INTERRUPTED, SERVING
 from sundog.core.ledger import maintenance
@@ -44,7 +45,7 @@ def find_group_problems(evidence: Evidence) -> Iterator[Problem]:
         if outage is not None:
             if is_planned_interruption(entry, service) and evidence.interrupted_s.get(name, 0.0) >= _OVERDUE_S:
                 outage = outage._replace(planned=False, is_critical=True, is_overdue=True)
-            yield outage
+            yield from _divide_outage(outage, evidence) if outage.code == "group-unhealthy" else [outage]
             yield from _site_wait_problems(group, entry, evidence)
         yield from _placement_problems(group, entry, evidence, load)
         yield from _recorded_problems(name, entry, service, evidence)
@@ -165,6 +166,37 @@ def _describe_outage(name: str, entry: GroupEntry, service: ServiceState, eviden
     if entry.state == OFFLINE:
         return Problem("group-down", name, None, message, explain, name)
     return Problem("group-recovering", name, None, message, msg("if this lasts, {explain}", explain=explain), name)
+
+
+def _divide_outage(outage: Problem, evidence: Evidence) -> Iterator[Problem]:
+    """Give each failed resource that is not critical a problem of its own. Its group neither moves nor stops for it.
+
+    The first is the group's problem, unless that is about a critical resource.
+    """
+    group = outage.name
+    failures = service_state.list_contained_failures(group, evidence)
+    first = service_state.find_failure(group, evidence).resource
+    if first not in failures:
+        yield outage
+    for resource, cause in failures.items():
+        message = _describe_contained_failure(group, outage.node or "", cause, evidence)
+        if resource == first:
+            yield outage._replace(message=message, resource=resource)
+        else:
+            name = f"{group}.{resource}"
+            yield Problem("application-down", name, outage.node, message, outage.remedy, group, resource=resource)
+
+
+def _describe_contained_failure(group: str, node: str, cause: codes.Cause, evidence: Evidence) -> str:
+    name = f"{group}.{cause.resource}"
+    error = evidence.reports[node].start_errors.get(group, {}).get(cause.resource)
+    if error is None:
+        reason = render_check_result(cause) if cause.code == codes.RESOURCE_FAILED else render_cause(cause)
+        return msg("resource {resource} is unhealthy: {reason}", resource=name, reason=reason)
+    resource = evidence.cluster.groups[group].find_resource(cause.resource)
+    if resource is not None and resource.recovery_role == "container":
+        return error.text  # it names the zone
+    return msg("resource {resource} cannot start: {error}", resource=name, error=error.text)
 
 
 def _find_offline_problem(name: str, entry: GroupEntry, service: ServiceState) -> Optional[Problem]:

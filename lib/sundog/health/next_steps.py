@@ -20,6 +20,7 @@ from sundog.health.service_state import is_blame_uncertain
 from sundog.health.votes import VoteCount
 from sundog.messages import join, msg
 
+_UNHEALTHY = ("group-unhealthy", "application-down")
 #: The text that follows the problem's own remedy. For any other action, that remedy already names the command.
 _ADVICE = {
     "site-takeover": msg("if you have verified that the site is powered off, run 'sundog site takeover {site}'"),
@@ -102,7 +103,13 @@ def _add_inspection(root: Problem, evidence: Evidence) -> Problem:
         return root
     entry = evidence.ledger.groups.get(root.group or "", NEW_ENTRY)
     owner = (entry.target or entry.owner) if root.group else root.node
-    services = evidence.reports.get(failure.node, NodeReport()).failed_services.get(root.group or "", {})
+    report = evidence.reports.get(failure.node, NodeReport())
+    error = report.start_errors.get(root.group or "", {}).get(failure.resource)
+    if error is not None and error.remedy and root.code in _UNHEALTHY:
+        return root._replace(remedy=error.remedy)
+    if error is not None:
+        failure = failure.with_code(codes.CANNOT_START, failure.node)
+    services = report.failed_services.get(root.group or "", {})
     found = evidence.find_inspection(evidence.cluster, root.group or "", failure, owner or "", services)
     if found is None:
         return root
@@ -125,15 +132,15 @@ def _find_failure(root: Problem, evidence: Evidence) -> Optional[Cause]:
         name = root.name.partition(".")[2]
         resource = next((one.resource for one in group.monitors if one.name == name), name)
         return Cause(code, node, resource=resource, monitor=name)
-    if group is None or root.code not in ("group-unhealthy", "group-recovering", "group-down", "failure-recorded"):
+    if group is None or root.code not in (*_UNHEALTHY, "group-recovering", "group-down", "failure-recorded"):
         return None
     entry = evidence.ledger.groups.get(group.name, NEW_ENTRY)
-    failure = service_state.find_failure(group.name, evidence)
+    failure = service_state.find_failure(group.name, evidence, root.resource)
     if entry.failures and (root.code == "failure-recorded" or not failure.resource):
         last = entry.failures[-1]
         if root.code != "failure-recorded" and entry.cause.code not in (codes.NO_NODE, codes.RETRIED):
             return None
-        failure = last.finding.with_code(codes.UNHEALTHY if last.was_online else codes.FAILED, last.node)
+        failure = last.finding.with_code(codes.UNHEALTHY if last.was_online else codes.CANNOT_START, last.node)
     elif not failure.node:
         node = entry.owner or ""
         stopped = evidence.reports.get(node, NodeReport()).resources.get(group.name, {})
@@ -186,8 +193,8 @@ def _choose_group_step(root: Problem, consequences: Sequence[Problem], evidence:
     is_kept_down = root.code == "group-down" and has_failures and entry.cause.code == codes.NO_NODE
     if root.code in ("group-stop-failed", "group-cost-host", "failure-recorded") or is_kept_down:
         return {"action": "clear", "group": group}
-    if root.code == "group-unhealthy" and entry.is_unhealthy:  # before that, the owner restarts it by itself
-        failure = service_state.find_failure(group, evidence)
+    if root.code in _UNHEALTHY and entry.is_unhealthy:  # before that, the owner restarts it by itself
+        failure = service_state.find_failure(group, evidence, root.resource)
         is_guess = group in evidence.cluster.groups and is_blame_uncertain(evidence.cluster.groups[group], failure)
         if failure.resource and failure.code != codes.CLIENTS_BLOCKED and not is_guess:
             return {"action": "restart", "group": group, "resource": failure.resource}

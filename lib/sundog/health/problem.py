@@ -35,6 +35,7 @@ class Problem(NamedTuple):
     next_step: Optional[NextStep] = None
     commands: tuple[Mapping[str, Optional[str]], ...] = ()  # as in the status
     is_overdue: bool = False  # its delay has passed while it was planned, so an alert is due at once
+    resource: str = ""  # the resource that `message` is about, if the rest of its group is not concerned
 
     @property
     def id(self) -> str:
@@ -43,6 +44,11 @@ class Problem(NamedTuple):
     @property
     def key(self) -> Key:
         return self.code, self.name, self.node or ""
+
+    @property
+    def onset_key(self) -> Key:
+        """The problem of a single resource keeps its age when it changes between its two codes."""
+        return ("application-down", f"{self.group}.{self.resource}", "") if self.resource else self.key
 
     @property
     def severity(self) -> str:
@@ -72,6 +78,7 @@ class Problem(NamedTuple):
             "next_step": self.next_step,
             "commands": list(self.commands),
             **({"site": self.site} if self.site else {}),
+            **({"resource": self.resource} if self.resource else {}),
             **({"count": self.occurrences} if self.occurrences else {}),
         }
 

@@ -64,6 +64,13 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
         "a resource of an online group failed its health check, or is not online",
         incident=True,
     ),
+    "application-down": ProblemType(
+        CRITICAL,
+        "resource",
+        30,
+        "a further resource of an unhealthy group has failed, and is not critical",
+        incident=True,
+    ),
     "group-recovering": ProblemType(
         CRITICAL, "group", 60, "the group is stopping or starting after a failure", incident=True
     ),

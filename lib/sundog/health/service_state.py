@@ -147,11 +147,24 @@ def _read_online_group(group: str, entry: GroupEntry, evidence: Evidence) -> Ser
     return service
 
 
-def find_failure(group: str, evidence: Evidence) -> codes.Cause:
-    """Return the cause that names the group's failed resource and monitor: the owner's, or else the ledger's."""
+def find_failure(group: str, evidence: Evidence, resource: str = "") -> codes.Cause:
+    """Return the cause that names the group's failed resource and monitor: the owner's, or else the ledger's.
+
+    `resource` selects one of `list_contained_failures` instead.
+    """
+    if resource:
+        return list_contained_failures(group, evidence)[resource]
     entry = evidence.ledger.groups.get(group, NEW_ENTRY)
     verdict = _find_verdict(group, entry, evidence)
     return verdict.cause if verdict is not None and verdict.state == FAILED else entry.cause
+
+
+def list_contained_failures(group: str, evidence: Evidence) -> dict[str, codes.Cause]:
+    """Return the cause of each failed application by its resource, if that resource is not critical."""
+    verdict = _find_verdict(group, evidence.ledger.groups.get(group, NEW_ENTRY), evidence)
+    causes = [part.cause for part in verdict.applications.values() if part.state == FAILED] if verdict else []
+    resources = (evidence.cluster.groups[group].find_resource(cause.resource) for cause in causes)
+    return {cause.resource: cause for cause, found in zip(causes, resources) if found and not found.critical}
 
 
 def _find_verdict(group: str, entry: GroupEntry, evidence: Evidence) -> Optional[Verdict]:

@@ -21,6 +21,7 @@ class RootCauses:
 
     def __init__(self, status: Optional[Mapping[str, Any]]) -> None:
         self._folds: list[list[Problem]] = fold_problems(status.get("problems", ()) if status else ())
+        self._groups = status.get("groups", {}) if status else {}
 
     def list_problems(self) -> list[Problem]:
         """Return all problems. A root cause has the messages of its `consequences`."""
@@ -48,12 +49,21 @@ class RootCauses:
                 since = parse_timestamp(incident.changed) + _LATEST_ONSET_S
                 return problem["since"] <= since and problem["node"] in (None, outcome.was) and not incident.asked
             is_down = not incident.ended and outcome.state not in (SERVES, OFF)
+            if "resource" in problem:
+                return is_down and self._has_application_of(incident, problem)
             return is_down and code in (*OUTAGE_CODES, "group-awaits-site")
 
         folds = [fold for fold in self._folds if "id" in fold[0] and any(map(is_reported, fold))]
         if incident.leaderless:  # its own cause names the missing votes
             folds = [[root, *(one for one in rest if one["code"] != "no-quorum")] for root, *rest in folds]
         return [_add_consequences(fold) for fold in folds]
+
+    def _has_application_of(self, incident: Incident, problem: Problem) -> bool:
+        """Return whether the problem's resource keeps an application of this incident down, and not of another."""
+        affected = [item for item in getattr(incident, "applications", ()) if item["group"] == problem["group"]]
+        states = self._groups.get(problem["group"], {}).get("applications", {})
+        down = [states.get(item["application"], {}) for item in affected if not item["ended"]]
+        return not affected or any(state.get("resource") == problem["resource"] for state in down)
 
 
 def list_site_groups(problem: Problem) -> list[str]:

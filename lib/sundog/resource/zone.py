@@ -157,10 +157,25 @@ def bring_up(host: Host, params: Params, permit: Permit) -> None:
         configure_zone(host, params, existing)
     if state not in (*INACTIVE_STATES, "ready"):
         raise ZoneFailed(msg("zone {zone} is {state}", zone=params.zone, state=state), state_remedy(params.zone, state))
-    with accept_brand_changes(host, params.zone, copy_path(params.zone)):
+    with accept_brand_changes(host, params.zone, copy_path(params.zone)), _explaining_failure(host, params):
         if state in ("configured", "unavailable"):
             _attach_and_update(host, params, permit, None if is_reconfigured else existing)
         zones.run_zoneadm(host.run, params.zone, "boot", timeout_s=BOOT_TIMEOUT_S)
+
+
+@contextlib.contextmanager
+def _explaining_failure(host: Host, params: Params) -> Iterator[None]:
+    """Replace an error of zoneadm by its cause, if that can be found. The log keeps the output."""
+    try:
+        yield
+    except ZoneFailed as failed:
+        from sundog.resource.parts._zone import zone_next_start
+
+        cause = zone_next_start.explain_failed_boot(host.run, params.zone, read_config(params) or "")
+        if cause is None:
+            raise
+        log(f"sundog: {failed}")
+        raise cause from None
 
 
 def _attach_and_update(host: Host, params: Params, permit: Permit, existing: Optional[zones.Zone]) -> None:

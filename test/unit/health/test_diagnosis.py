@@ -153,3 +153,12 @@ def test_only_a_mail_server_at_the_silent_site_fails_with_it(is_routed, server, 
     cluster = parse(source, name="cluster.yaml", types=parameters(), files={})
     evidence = build(EAST, reports={"n3": {"problems": (Problem("alert-channel-failed", "ops", "n3", "", ""),)}})
     assert len(list_roots(evidence._replace(cluster=cluster))) == count
+
+
+@pytest.mark.parametrize(
+    ("node", "network", "is_root"),
+    [("n2", "2001:db8::/64", False), ("n2", "198.51.100.0/24", True), ("n1", "2001:db8::/64", True)],
+)
+def test_a_node_that_loses_its_ipv4_and_ipv6_networks_has_one_fault(node, network, is_root):
+    roots = list_roots(build(lost_networks=(("n2", "192.0.2.0/24"), (node, network))))
+    assert (f"network-lost {network}" in roots) == is_root and "network-lost 192.0.2.0/24" in roots

@@ -38,6 +38,8 @@ LOG = 'tail -30 $(svcs -L "svc:/system/sundog/resource/*:erp[,.]%s")'
         (codes.UNHEALTHY, "box", "smf", "n2", ("n2", "zlogin erp1 svcs -xv")),
         (codes.UNHEALTHY, "box", "smf", "", ("n1", LOG % "box")),
         (codes.FAILED, "box", "", "n2", ("n1", LOG % "box")),
+        (codes.CANNOT_START, "box", "", "n2", ("n1", "sundog explain erp")),
+        (codes.CANNOT_START, "outer", "", "n2", ("n1", "svcs -x svc:/site/outer:default")),
         (codes.NONE, "box", "", "n1", None),
         (codes.UNHEALTHY, "box", "box", "n2", ("n2", "zoneadm -z erp1 list -v")),
         (codes.UNHEALTHY, "vm", "", "n2", ("n2", "zoneadm -z vm1 list -v")),

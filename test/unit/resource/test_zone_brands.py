@@ -420,3 +420,16 @@ def test_starting_coordinator_releases_zones_whose_pool_is_gone(path: Path) -> N
     group = Group("web", ("n1", "n2"), (Resource("zone", "zone", (), ZONE),))
     this.came_up(Cluster("shop", "/etc/sundog/key", {}, {}, {"web": group}))
     assert zone_commands(script) == ["mark -F configured"]
+
+
+@pytest.mark.parametrize("is_missing", [True, False])
+def test_a_failed_boot_names_a_missing_path_of_the_zone(path: Path, is_missing: bool) -> None:
+    (path.parent / "web1.cfg").write_text(
+        f"create -b\nset zonepath={path}\nadd fs\nset dir=/films\nset special=/tank/films\nset type=lofs\nend\n"
+    )
+    here, script = host_with_zone("configured", path, "lx", sh=(0, "/tank/films\n" if is_missing else "", ""))
+    script.answers["zoneadm -z web1 boot"] = (1, "", "zoneadm: zone web1 failed to verify\n")
+    with pytest.raises(ZoneFailed) as failed:
+        zone.start(here, ZONE, ORDERLY)
+    cause = "zone web1 cannot boot: /tank/films does not exist" if is_missing else "zone web1: boot failed"
+    assert failed.value.what == cause

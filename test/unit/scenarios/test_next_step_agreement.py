@@ -9,6 +9,7 @@ from sundog import resource
 from sundog.monitord._zone_services import name_failed_service
 from sundog.monitord.command_cache import CommandCache
 from sundog.monitord.health_state import BAD, GOOD, ProbeResult
+from sundog.platforms.addresses import NextHop
 from sundog.system.run import CommandResult
 from sundog.unavailability import Unavailability
 from virtual import shapes
@@ -64,7 +65,7 @@ CASES = {
     "cable": (lambda cluster, cabling: cabling.pull_cables("n1"), "network-lost", "n1 is cut off from network", None),
     "router": (lambda cluster, cabling: cabling.drop_traffic("n1"), "network-lost", "n1 is cut off from network", None),
     "lost node": (lambda cluster, cabling: cluster["n1"].power_off(), "node-down", "n1 is down", None),
-    "failed start": (fail_start, "group-down", "no such pool", ("n2", APP_LOG.replace("app", "data"))),
+    "failed start": (fail_start, "group-down", "no such pool", ("n2", "sundog explain erp")),
 }
 
 
@@ -189,3 +190,27 @@ def test_a_silent_router_is_logged_once_and_so_is_its_return(tmp_path):
         assert list_codes(cluster["n1"]) == list_codes(cluster["n2"]) == ["NETWORK-IMPAIRED", "NETWORK-STEADY"]
 
     run_cluster(tmp_path, SOURCE, scene, boots=False, types=TYPES)
+
+
+def test_a_link_with_two_networks_is_one_problem_and_one_journal_entry(tmp_path):
+    async def scene(cluster):
+        cabling = Cabling(cluster)
+        for number, machine in enumerate(cluster.machines, 1):
+            machine.smf.next_hops.append(NextHop(f"2001:db8::{number}", "net0", False))
+        cluster.boot()
+        await cluster.until(lambda: cluster.is_online("erp", "n1"), 60)
+        await asyncio.sleep(12)
+        with cabling.pull_cables("n1"), cabling.pull_cables("n2"):
+            await asyncio.sleep(40)
+            problems = (await cluster["n1"].status())["problems"]
+        assert sorted(one["node"] for one in problems if one["code"] == "network-impaired") == ["n1", "n2"]
+        assert cluster["n1"].codes().count("NETWORK-IMPAIRED") == 1
+        assert [mail.message.problem["code"] for mail in cluster.mailbox if mail.message.problem] == [
+            "network-impaired"
+        ]
+
+    source = SOURCE.replace("      box:", "      ip6: {type: floating-ip, address: '2001:db8::100/64'}\n      box:")
+    source = source.replace("192.0.2.1]", "192.0.2.1, '2001:db8::1']").replace(
+        "192.0.2.2]", "192.0.2.2, '2001:db8::2']"
+    )
+    run_cluster(tmp_path, source + "networks: {six: '2001:db8::/64'}\n", scene, boots=False, types=TYPES)

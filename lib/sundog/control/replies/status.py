@@ -160,6 +160,7 @@ class ProblemExtras(TypedDict):
     caused_by: NotRequired[Annotated[Optional[str], "The `id` of its root cause; null for a root cause."]]
     next_step: NotRequired[Annotated[Optional[dict[str, str]], "For a root cause: an `action` with its fields."]]
     commands: NotRequired[Annotated[list[ProblemCommand], "For a root cause: the commands of its remedy, in order."]]
+    resource: NotRequired[Annotated[str, "Only if the problem concerns one resource of `group` alone: its name."]]
     site: NotRequired[Annotated[SilentSite, "Only for `site-unreachable`."]]
 
 
@@ -191,6 +192,9 @@ class NodeReportAge(TypedDict):
 
     age_s: Annotated[Optional[float], "The age in seconds; null without a report."]
     daemons: Annotated[dict[str, DaemonReportAge], "The node's other daemons, by name."]
+    unchecked_groups: NotRequired[
+        Annotated[list[str], "The node's groups for which the absence of `next-start-at-risk` proves nothing yet."]
+    ]
 
 
 class ClusterManager(TypedDict):

@@ -31,6 +31,7 @@ SECRET_OUTDATED = "secret-outdated"
 UNSPECIFIED = "unspecified"
 USER_REQUIRED = "user-required"
 ZONE_EDITED = "zone-edited"
+ZONE_OUTDATED = "zone-outdated"
 
 #: Hints are resource identities that serve only the standbys' checks. For a "program", the latest report counts.
 _HINT_PREFIX = "program hint "

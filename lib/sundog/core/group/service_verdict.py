@@ -5,6 +5,7 @@ as failed until it passes, however often the group is restarted or moved. Time a
 ends the wait of recovery for a check that stays without a result.
 """
 
+from dataclasses import replace
 from typing import Iterable, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.core.cause import codes
@@ -69,6 +70,7 @@ class CheckEvidence(NamedTuple):
     is_running: bool = True  # monitord is connected and responds
     is_suspended: bool = False  # with its resource or its group
     is_frozen: bool = False  # only the monitor is suspended
+    start_error: str = ""  # why its resource's last start has failed, which says more than a result
 
     @property
     def name(self) -> str:
@@ -114,7 +116,7 @@ def assess_service(
     for check in doubted:
         failure = (None if check.is_ignored else check.failure) or before.failures.get(check.name)
         if failure is not None:
-            failures[check.name] = failure
+            failures[check.name] = replace(failure, detail=check.start_error) if check.start_error else failure
     warming_up = {
         one.name
         for one in doubted

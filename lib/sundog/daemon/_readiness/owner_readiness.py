@@ -12,12 +12,14 @@ from typing import Callable, Collection, Iterator, Optional, Protocol
 from sundog.config.model import Group, Resource
 from sundog.core.group import readiness
 from sundog.core.group.readiness import Finding
+from sundog.core.ledger._patch_run import find_running
 from sundog.core.ledger.ledger import NEW_ENTRY
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups._phases import ACTIVE, RESTARTING, RETURNING
 from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.readiness_queries import ReadinessQueries
+from sundog.daemon.service_verdicts import ServiceVerdicts
 from sundog.daemon.tasks import SharedCheck, in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.health._next_start_problems import describe_findings
@@ -39,6 +41,7 @@ _REFRESH_TIMEOUT_S = 8.0
 class OwnerContext(Coordinator, Protocol):
     execution: GroupRunner
     rollout: ConfigRollout
+    service_evidence: ServiceVerdicts
 
 
 @dataclass
@@ -48,6 +51,8 @@ class _Record:
     epoch: int
     complete_at: float  # when a check last had a result for every resource
     findings: tuple[Finding, ...] = ()
+    is_complete: bool = False  # the last check had a result for every resource
+    unstarted: frozenset[str] = frozenset()  # the resources whose start had failed when that check began
 
 
 class OwnerReadiness:
@@ -106,11 +111,34 @@ class OwnerReadiness:
             record = self._find_record(name)
             if record is None:
                 continue
-            findings = [one for one in record.findings if one.code != readiness.NOT_CHECKED]
+            findings = self._select_reported(name, record)
             if daemon.loop.time() > record.complete_at + limit_s:
                 unchecked = [one for one in record.findings if one.code == readiness.NOT_CHECKED]
                 findings += unchecked or [self._describe_late(limit_s)]
             yield from describe_findings(name, daemon.name, findings, daemon.node.ledger)
+
+    def list_unchecked(self) -> tuple[str, ...]:
+        """Return the groups that run here, and may have risks that `list_problems` lacks."""
+        records = {name: self._find_record(name) for name in self._daemon.execution.active()}
+        return tuple(
+            name
+            for name, record in records.items()
+            if not (record and record.is_complete and len(self._select_reported(name, record)) == len(record.findings))
+        )
+
+    def _select_reported(self, group: str, record: _Record) -> list[Finding]:
+        """Omit the findings that are no news.
+
+        The error of a failed start is the group's problem, and an earlier check says nothing about its repair. A patch
+        run updates the outdated zones itself.
+        """
+        daemon = self._daemon
+        unstarted = record.unstarted.union(daemon.service_evidence.list_start_errors(group))
+        omitted = [
+            readiness.NOT_CHECKED,
+            *([readiness.ZONE_OUTDATED] if find_running(daemon.node.ledger.patch) else ()),
+        ]
+        return [one for one in record.findings if one.code not in omitted and one.resource not in unstarted]
 
     def _describe_late(self, seconds: float) -> Finding:
         return readiness.not_checked(
@@ -152,6 +180,7 @@ class OwnerReadiness:
         active = set(daemon.execution.active())
         self._records = {name: record for name, record in self._records.items() if name in active}
         records = {name: record for name in names if (record := self._find_record(name))}
+        unstarted = {name: frozenset(daemon.service_evidence.list_start_errors(name)) for name in records}
         all_groups = tuple(cluster.groups.values())
         checks = [
             GroupCheck(one, ON_OWNER, daemon.node.resource_identities(one.name), self._list_checkable(one), all_groups)
@@ -173,5 +202,7 @@ class OwnerReadiness:
                 if one.code != readiness.NOT_CHECKED and not unchecked.isdisjoint(("", one.resource))
             ]
             record.findings = tuple(readiness.without_repeats([*findings, *kept]))
+            record.is_complete = not unchecked
+            record.unstarted = unstarted[name]
             if not unchecked:
                 record.complete_at = daemon.loop.time()

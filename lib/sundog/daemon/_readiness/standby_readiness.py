@@ -32,7 +32,7 @@ from sundog.core.ledger._node_readiness import (
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.messages.events import PreflightChecked
 from sundog.daemon._readiness import node_findings
-from sundog.daemon._readiness.owner_readiness import OwnerReadiness
+from sundog.daemon._readiness.owner_readiness import OwnerContext, OwnerReadiness
 from sundog.daemon._readiness.zone_edit_watch import ZoneEditWatch
 from sundog.daemon.config.node_name_and_key import NodeIdentity
 from sundog.daemon.config.rollout import ConfigRollout
@@ -67,7 +67,7 @@ _RECENT_S = 10.0
 FindingsByGroup = dict[str, list[Finding]]
 
 
-class ReadinessContext(node_findings.HostFindingsContext, Protocol):
+class ReadinessContext(node_findings.HostFindingsContext, OwnerContext, Protocol):
     execution: GroupRunner
     failfast_settings: FailfastSettings
     health_tracker: HealthTracker

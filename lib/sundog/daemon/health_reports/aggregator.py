@@ -216,7 +216,8 @@ class HealthAggregator:
             for name, entry in node.ledger.groups.items()
             if name in services and is_planned_interruption(entry, services[name])
         ]
-        self._onsets.follow([*(item.key for item in problems), *interruptions], moment, is_complete)
+        keys = [key for item in problems for key in (item.key, item.onset_key)]
+        self._onsets.follow([*keys, *interruptions], moment, is_complete)
         self.services.update(services, node.ledger, moment, {name: self._reports[name].at for name in reports})
         self.applications.update(self._read_applications(services, evidence), node.ledger, moment, {})
         self._latest = Assessment(evidence, problems)
@@ -291,12 +292,12 @@ class HealthAggregator:
     def as_status(self, assessment: Assessment) -> ClusterHealth:
         """Return the fields of the status that follow from the health reports."""
         now = self._clock()
-        onsets = self._onsets.by_key
+        onsets = (self._onsets.by_key[item.onset_key] for item in assessment.problems)
         status: ClusterHealth = {
             "health": overall_health(assessment.problems),
             "problems": [
-                cast(HealthProblem, item.as_json(onsets[item.key].since, max(now - onsets[item.key].at, 0.0)))
-                for item in assessment.problems
+                cast(HealthProblem, item.as_json(onset.since, max(now - onset.at, 0.0)))
+                for item, onset in zip(assessment.problems, onsets)
             ],
             "reports": {name: self._ages(name, now) for name in assessment.evidence.cluster.nodes},
         }
@@ -318,6 +319,7 @@ class HealthAggregator:
         age_s = max(now - received.at, 0.0)
         return {
             "age_s": round(age_s, 1),
+            "unchecked_groups": list(received.report.unchecked_groups),
             "daemons": {
                 daemon: {"age_s": None if then_s is None else round(then_s + age_s, 1)}
                 for daemon, then_s in received.daemons.items()

@@ -17,6 +17,7 @@ from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import ONLINE
 from sundog.core.vote import voters
 from sundog.daemon._readiness.node_findings import HostFindingsContext, list_fence_tests, list_host_findings
+from sundog.daemon._readiness.standby_readiness import Readiness
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.drills.controller import DrillController
 from sundog.daemon.fencing import Fencer
@@ -30,12 +31,13 @@ from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.quorum.pinger import Pinger
 from sundog.daemon.reachability.network_watch import NetworkWatch
+from sundog.daemon.service_verdicts import ServiceVerdicts
 from sundog.daemon.tasks import in_thread
 from sundog.daemon.timestamps.group_state_times import GroupTimestamps
 from sundog.errors import SundogError
 from sundog.health import core_evidence, group_problems, health_check_problems, replica_problems, service_state
 from sundog.health._impaired_networks import find_network_problems
-from sundog.health.evidence import NodeReport
+from sundog.health.evidence import NodeReport, StartError
 from sundog.health.problem import Problem, sort_worst_first
 from sundog.health.redundancy import find_ping_target_problems
 from sundog.json_types import Plain
@@ -62,7 +64,9 @@ class LocalReportContext(HostFindingsContext, Protocol):
     host_health: HostHealth
     network_watch: NetworkWatch
     pinger: Pinger
+    readiness: Readiness
     rollout: ConfigRollout
+    service_evidence: ServiceVerdicts
     shutdown_wait_reason: str
 
     def find_verdict(self, group: str) -> Optional[Verdict]: ...
@@ -132,6 +136,8 @@ class LocalReportBuilder:
             failed_services={
                 group: dict(by_check) for group, by_check in daemon.health_tracker.failed_services.items() if by_check
             },
+            start_errors={group: errors for group in verdicts if (errors := self._list_start_errors(group))},
+            unchecked_groups=daemon.readiness.of_owner.list_unchecked(),
             drill_results=dict(daemon.drills.stored.results),
             running_drill=daemon.drills.running.group if daemon.drills.running else "",
         )
@@ -197,6 +203,13 @@ class LocalReportBuilder:
                 verdict = verdict._replace(cause=replace(verdict.cause, detail=detail))
             verdicts[name] = verdict
         return verdicts
+
+    def _list_start_errors(self, group: str) -> dict[str, StartError]:
+        daemon = self._daemon
+        return {
+            name: StartError(clean(error.text, _MAX_MESSAGE_CHARS), clean(error.remedy, _MAX_MESSAGE_CHARS))
+            for name, error in daemon.service_evidence.list_start_errors(group).items()
+        }
 
     def _describe_for_earlier_releases(self, verdicts: Mapping[str, Verdict]) -> Iterator[Problem]:
         """Yield the verdicts as problems, while a node may neither read nor forward verdicts."""

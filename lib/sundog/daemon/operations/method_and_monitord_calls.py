@@ -8,6 +8,7 @@ from typing import Any
 
 from sundog.core.messages import check_result
 from sundog.daemon.operations import Answer, ClientCall
+from sundog.health.evidence import StartError
 from sundog.messages import msg
 from sundog.system._known_secrets import find_quotations, remove_known_from_quotations
 from sundog.system._secret_scope import SecretScope, secrets_of
@@ -50,6 +51,9 @@ async def receive_outcome(
     if any(find_quotations(error)):  # A method has not seen the values that were replaced before it began.
         with _find_secret_scope(call, group, fmri):
             error = remove_known_from_quotations(error)
+    if method == "start" and error and not refused:
+        resource = call.daemon.execution.find_unit(fmri).resource
+        call.daemon.service_evidence.record_start_error(group, resource, StartError(error, remedy))
     may_retry = call.daemon.record_outcome(
         fmri,
         group,

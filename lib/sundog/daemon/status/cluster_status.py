@@ -56,7 +56,7 @@ from sundog.messages import join, msg
 from sundog.net.heartbeat_links import HeartbeatLinks
 
 #: The problems of a group whose next step `sundog explain` repeats.
-_EXPLAINED_CODES = (*OUTAGE_CODES, "group-awaits-site", "failure-recorded")
+_EXPLAINED_CODES = (*OUTAGE_CODES, "application-down", "group-awaits-site", "failure-recorded")
 
 
 class StatusContext(QuorumContext, forecast_inputs.StandbyQueryContext, Protocol):

@@ -24,15 +24,17 @@ def find_inspection(
 ) -> Optional[tuple[str, str]]:
     """Return the node and the command, or None if none is known. `group` is "" for a host monitor.
 
-    The code of `cause` is FAILED if the resource does not run, and NONE for a mere warning. `owner` may be "".
-    `failed_services` has the services that each check of the group has found to have failed.
+    The code of `cause` is CANNOT_START if a start has failed, FAILED if the resource does not run for another reason,
+    and NONE for a mere warning. `owner` may be "". `failed_services` has the services that each check of the group has
+    found to have failed.
     """
+    is_running = cause.code not in (codes.FAILED, codes.CANNOT_START)
     definition = cluster.groups.get(group)
     monitors = definition.monitors if definition and cause.resource else cluster.monitors
     monitor = next((one for one in monitors if one.name == cause.monitor), None)
     resource = definition.find_resource(cause.resource) if definition else None
     parts: list[Union[Resource, Monitor]] = [one for one in (monitor, resource) if one is not None]
-    for part in parts if cause.code != codes.FAILED else ():
+    for part in parts if is_running else ():
         template = _find_template(part)
         if template and "{" not in template:
             return cause.node, template
@@ -44,7 +46,7 @@ def find_inspection(
         return None
     zone = getattr(resource.params, "zone", "")
     service = by_hook(resource.type, "stands_for", resource.params)  # "" for a service of a zone
-    is_zone = resource.recovery_role == "container" and cause.code != codes.FAILED
+    is_zone = resource.recovery_role == "container" and is_running
     if zone and is_zone and owner and monitor is None and cause.code != codes.CLIENTS_BLOCKED:
         return owner, f"zoneadm -z {zone} list -v"  # its own check has failed, so zlogin would probably fail too
     if zone and owner and (is_zone or service == ""):
@@ -56,6 +58,8 @@ def find_inspection(
         if service == "":
             fmris.insert(0, getattr(resource.params, "service", ""))
         return owner, " ".join([f"zlogin {zone} svcs -xv", *filter(_PLAIN_FMRI.fullmatch, dict.fromkeys(fmris))])
+    if cause.code == codes.CANNOT_START and not service:
+        return cause.node, f"sundog explain {group}"  # it shows the output of the start
     commands = platforms.current().commands
     return cause.node, commands.explain(service) if service else commands.show_resource_log(group, resource.name)
 

@@ -106,7 +106,13 @@ function reasonOf(message) {
 }
 
 const subjectName = ({ subject }) => subject.kind === "maintenance" ? translate(subject.name) : subject.name;
-const ownSentence = (problem) => ALARMS[problem.code]?.({ name: subjectName(problem), node: problem.node });
+const capitalise = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+
+/** The message about a single resource is a plain sentence already. */
+function ownSentence(problem) {
+  if (problem.resource) return capitalise(translate(problem.message));
+  return ALARMS[problem.code]?.({ name: subjectName(problem), node: problem.node });
+}
 
 /** Any other code has the coordinator's message as its headline. */
 export const alarmSentence = (problem) => ownSentence(problem) ?? translate(problem.message);
@@ -121,7 +127,7 @@ function describeSite({ groups, copies }) {
 /** Returns the coordinator's diagnosis, if possible without the words of the headline. */
 export function alarmDiagnosis(status, problem) {
   const { code, group, site, message } = problem;
-  if (!ownSentence(problem) || REPEATED.has(code)) return "";
+  if (!ownSentence(problem) || problem.resource || REPEATED.has(code)) return "";
   if (site?.waiting?.length || site?.takeover) return translate(message);
   if (site?.groups.length === 0) return "";
   if (site?.groups.length <= MAX_GROUPS) return describeSite(site);

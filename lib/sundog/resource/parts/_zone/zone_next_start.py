@@ -1,9 +1,11 @@
 """Finds the changes around a running zone that would keep it from booting again."""
 
+import contextlib
+import itertools
 import os
 import re
 import stat
-from typing import Iterator, Mapping, Sequence
+from typing import Iterator, Mapping, Optional, Sequence
 
 from sundog.kinds import Problem
 from sundog.messages import msg
@@ -15,7 +17,7 @@ from sundog.solaris.storage import zfs
 from sundog.solaris.storage._listing import read_listing
 from sundog.solaris.zone import _package_data, zones
 from sundog.solaris.zone.brands import get_brand
-from sundog.system.run import CommandFailed, Run
+from sundog.system.run import CommandFailed, CommandNotRun, Run
 
 #: A path may be on storage that hangs, so a command tests it.
 _LIST_MISSING = 'for f; do [ -e "$f" ] || printf "%s\\n" "$f"; done'
@@ -25,7 +27,13 @@ _AUTOBOOT = re.compile(r"""<zone\s[^>]*\bautoboot=["']true""")
 
 def find_problems(host: Host, zone: str, text: str, known: Mapping[str, str], manual_edit: str = "") -> list[Problem]:
     """`text` is the zone's file. Only a daemon of 0.5.0 passes the warning `manual_edit`. Raises CommandFailed."""
-    problems = [*_check_paths(host.run, zone, text), *_check_datasets(host.run, zone, text)]
+    problems: list[Problem] = []
+    for path in _list_missing_paths(host.run, text):
+        what = msg("zone {zone} uses {path}, which does not exist", zone=zone, path=path)
+        problems.append(CodedProblem("file-missing", what, _describe_remedy()))
+    for name in _list_missing_datasets(host.run, text):
+        what = msg("zone {zone} uses dataset {dataset}, which does not exist", zone=zone, dataset=name)
+        problems.append(CodedProblem("storage-missing", what, _describe_remedy()))
     existing = zones.list_zones(host.run).get(zone)
     if existing is not None and get_brand(existing.brand).files:
         problems += _check_parent(zone, existing.path)
@@ -38,6 +46,15 @@ def find_problems(host: Host, zone: str, text: str, known: Mapping[str, str], ma
     elif manual_edit:
         problems.append(CodedProblem("zone-edited", manual_edit))
     return problems
+
+
+def explain_failed_boot(run: Run, zone: str, text: str) -> Optional[zones.ZoneFailed]:
+    """Return an error that names a missing path or dataset of the zone, or None if it is not known to lack one."""
+    with contextlib.suppress(CommandFailed, CommandNotRun):
+        for missing in itertools.chain(_list_missing_paths(run, text), _list_missing_datasets(run, text)):
+            what = msg("zone {zone} cannot boot: {path} does not exist", zone=zone, path=missing)
+            return zones.ZoneFailed(what, _describe_remedy())
+    return None
 
 
 def _compare_packages(zone: str, zonepath: str) -> Iterator[Problem]:
@@ -58,7 +75,7 @@ def _compare_packages(zone: str, zonepath: str) -> Iterator[Problem]:
         )
 
 
-def _check_paths(run: Run, zone: str, text: str) -> Iterator[Problem]:
+def _list_missing_paths(run: Run, text: str) -> Iterator[str]:
     """A mount in the zone survives the rename of its source, but the next boot needs the old name."""
     paths = zone_file.host_paths(text)
     if not paths:
@@ -70,16 +87,13 @@ def _check_paths(run: Run, zone: str, text: str) -> Iterator[Problem]:
     if not result.ok:
         raise CommandFailed(result)
     missing = result.out.splitlines()
-    for path in (path for path in paths if path in missing and directories.get(path) not in ("/", *missing)):
-        what = msg("zone {zone} uses {path}, which does not exist", zone=zone, path=path)
-        yield CodedProblem("file-missing", what, _describe_remedy())
+    yield from (path for path in paths if path in missing and directories.get(path) not in ("/", *missing))
 
 
-def _check_datasets(run: Run, zone: str, text: str) -> Iterator[Problem]:
+def _list_missing_datasets(run: Run, text: str) -> Iterator[str]:
     for name in dict.fromkeys(zone_file.ZoneFile.datasets(text)):
         if name and not set(name) & set("*?[%@") and name not in _list_datasets(run, name.partition("/")[0]):
-            what = msg("zone {zone} uses dataset {dataset}, which does not exist", zone=zone, dataset=name)
-            yield CodedProblem("storage-missing", what, _describe_remedy())
+            yield name
 
 
 def _describe_remedy() -> str:
