@@ -9,6 +9,7 @@ from typing import Any, Callable, Mapping, Optional, Protocol, Union
 
 from sundog.alert import PING, Message
 from sundog.alertd._flapping_nodes import FlappingNodes
+from sundog.alertd._patch_results import PatchResults
 from sundog.alertd.clock import SteadyClock
 from sundog.alertd.delivery_records import Deliveries
 from sundog.alertd.failover_tracker import FailoverTracker
@@ -70,6 +71,7 @@ class AlertDispatcher:
         self._notes = IncidentTracker(self._folder, now, wall(), flapping)
         self._problems = ProblemTracker(self._folder, flapping)
         self._failovers = FailoverTracker(self._folder)
+        self._patch_results = PatchResults(self._folder)
         self._receipts = Receipts(self._folder)
         self._duty = SenderElection(now)
         self._channels: dict[str, AlertChannel] = {}
@@ -109,6 +111,7 @@ class AlertDispatcher:
             advised = self._notes.list_advised_causes()
             due += self._problems.due(cluster, status, self._notes.unresolved, now, wall, recorded, advised)
             due += self._failovers.due(cluster.name, status, recorded)
+            due += self._patch_results.due(cluster.name, status, wall)
             self._catch_up_added(cluster, now, wall)
         for one in due:
             self._problems.record_recoveries(list_recovered_groups(one.message))
@@ -289,6 +292,7 @@ class AlertDispatcher:
             self._notes.save()
             self._problems.save()
             self._failovers.save()
+            self._patch_results.save()
         self._receipts.save(self.queue)
         for channel in self._channels.values():
             channel.repeats.save()

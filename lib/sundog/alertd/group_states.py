@@ -1,19 +1,21 @@
 """Compares messages with the service states in the status, so that none announces a recovery too early. Pure."""
 
-from typing import Any, Mapping, Optional, Sequence
+from typing import Any, Collection, Mapping, Optional, Sequence
 
 from sundog import alert
 from sundog.alert import Message
 from sundog.alert.parts.sanitize import sanitized
 from sundog.health._application_sentence import describe_applications
 from sundog.incident import render
-from sundog.incident.model import SERVES, Incident
+from sundog.incident.model import SERVES, STARTING, Incident
 from sundog.incident.outcome_sentences import join_names
 
 Service = Mapping[str, Any]
 
 _SETTLED = ("serving", "stopped")
 _DOWN = ("interrupted", "failed")
+#: The text of a message must still fit a screen.
+_MAX_STATES = 2
 _UNANSWERED: Service = {"state": "unknown", "reason": "the coordinator does not answer"}
 
 
@@ -26,14 +28,28 @@ class GroupStates:
         else:
             services = {name: one["service"] for name, one in status.get("groups", {}).items() if "service" in one}
         self._unserved = {name: one for name, one in services.items() if one["state"] not in _SETTLED}
+        self._applications: dict[str, Mapping[str, Service]] = {
+            name: status["groups"][name].get("applications", {}) if status else {} for name in self._unserved
+        }
         problems = status.get("problems", ()) if status else ()
         self.has_leader = bool(status and status.get("leader"))
         self._relayed_nodes = {one["node"] for one in problems if one["code"] == "all-links-lost"}
         self._down_nodes = {one["node"] for one in problems if one["code"] == "node-down"}
 
-    def select_unserved(self, groups: Sequence[str]) -> list[str]:
-        """Return those of the groups that should serve, and are not known to."""
-        return [name for name in groups if name in self._unserved]
+    def select_unserved(self, groups: Sequence[str], applications: Collection[str] = ()) -> list[str]:
+        """Return those of the groups that should serve, and are not known to.
+
+        `applications` are those that matter, as GROUP.NAME. A group is omitted if only its other applications fail.
+        """
+        return [name for name in groups if name in self._unserved and self._list_unserved_parts(name, applications)]
+
+    def _list_unserved_parts(self, group: str, applications: Collection[str]) -> dict[str, Service]:
+        """Return the group's unserved applications among those that matter, or else the group itself."""
+        states = {f"{group}.{name}": state for name, state in self._applications[group].items()}
+        unserved = {name: state for name, state in states.items() if state["state"] not in _SETTLED}
+        if not unserved or states.keys().isdisjoint(applications):
+            return {group: self._unserved[group]}
+        return {name: state for name, state in unserved.items() if name in applications}
 
     def are_back(self, groups: Sequence[str], nodes: Sequence[str]) -> bool:
         return not self.select_unserved(groups) and self._down_nodes.isdisjoint(nodes)
@@ -53,17 +69,32 @@ class GroupStates:
             )
         )
 
+    def mark_verifying(self, incident: Incident) -> Incident:
+        """Count as starting each group that has come online, and whose health checks still have time to pass."""
+        applications = name_applications(incident.applications)
+        verifying = {
+            name
+            for name in self.select_unserved([outcome.group for outcome in incident.groups], applications)
+            if all(part.get("label") == "verifying" for part in self._list_unserved_parts(name, applications).values())
+        }
+        return incident._replace(
+            groups=tuple(
+                outcome._replace(state=STARTING) if outcome.group in verifying and outcome.state == SERVES else outcome
+                for outcome in incident.groups
+            )
+        )
+
     def is_premature(self, message: Message) -> bool:
         """Return whether the message announces a recovery that the status does not confirm."""
         return bool(self.list_awaited(message))
 
     def list_awaited(self, message: Message) -> list[str]:
         """Return the groups that must serve before the message is true."""
-        return self.select_unserved(list_recovered_groups(message))
+        return self.select_unserved(list_recovered_groups(message), _list_applications(message))
 
     def keep_open(self, message: Message) -> Message:
         """Turn a premature message into one that reports the outage and the present state, and resolves nothing."""
-        groups = self.select_unserved(message.groups)
+        groups = self.select_unserved(message.groups, _list_applications(message))
         kinds = set(message.kinds) - {render.WELL}
         if any(self._unserved[name]["state"] in _DOWN for name in groups):
             return self._amend(message, groups, sorted({*kinds, render.AWAY}), "error")
@@ -85,14 +116,25 @@ class GroupStates:
         sentences = {name: sentence for name, one in states.items() if (sentence := describe_applications(one))}
         if message.problem or not sentences:
             return message
-        headline = "; ".join([message.headline, *sentences.values()]) if len(states) == 1 else message.headline
+        headline = message.headline
+        if len(states) == 1 and not is_contained(message.facts.get("applications", ())):  # else it names its own
+            headline = "; ".join([headline, *sentences.values()])
         lines = [f"Applications of {name}: {sentence}" for name, sentence in sentences.items()]
         facts = {**message.facts, "headline": headline}
-        return sanitized(message._replace(headline=headline, text="\n".join([*lines, "", message.text]), facts=facts))
+        return sanitized(
+            message._replace(headline=headline, text="\n".join([*lines[:_MAX_STATES], "", message.text]), facts=facts)
+        )
 
     def _amend(self, message: Message, groups: list[str], kinds: Sequence[str], severity: str) -> Message:
-        headline = f"not confirmed to serve: {join_names(groups)}; {message.headline}"
-        lines = ["State of {}: {state}; {reason}".format(name, **self._unserved[name]) for name in groups]
+        parts: dict[str, Service] = {}
+        for group in groups:
+            states = self._applications[group]
+            serves_in_part = any(state["state"] == "serving" for state in states.values())
+            parts.update(self._list_unserved_parts(group, {f"{group}.{name}" for name in states if serves_in_part}))
+        headline = f"not confirmed to serve: {join_names(list(parts))}; {message.headline}"
+        if not message.groups and all(part["state"] == "failed" for part in parts.values()):
+            headline = f"{message.headline}; still down: {join_names(list(parts))}"
+        lines = ["State of {}: {state}; {reason}".format(name, **part) for name, part in parts.items()][:_MAX_STATES]
         amended = message._replace(
             kinds=tuple(kinds),
             severity=severity,
@@ -107,3 +149,20 @@ def list_recovered_groups(message: Message) -> list[str]:
     """Return the groups that a reader of this message takes to be in order."""
     is_good_news = not {render.WELL, render.MOVED}.isdisjoint(message.kinds)
     return message.groups if is_good_news and {render.AWAY, alert.UNKNOWN}.isdisjoint(message.kinds) else []
+
+
+def name_applications(applications: Sequence[Mapping[str, Any]]) -> set[str]:
+    """Return the `applications` of an incident as GROUP.NAME."""
+    return {"{group}.{application}".format(**item) for item in applications}
+
+
+def is_contained(applications: Sequence[Mapping[str, Any]]) -> bool:
+    """Return whether an incident with these `applications` is about them alone, and not about their groups."""
+    return bool(applications) and not any(item["with_group"] for item in applications)
+
+
+def _list_applications(message: Message) -> set[str]:
+    """The subject of a problem may be an application too."""
+    if message.problem:
+        return {message.problem["subject"]["name"]}
+    return name_applications(message.facts.get("applications", ()))

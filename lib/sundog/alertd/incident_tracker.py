@@ -16,11 +16,12 @@ from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 from sundog._old_keywords import accepts_old_keywords
 from sundog.alertd._flapping_nodes import FLAP_QUIET_S, FLAPS, FLAPS_WITHIN_S, FlappingNodes
 from sundog.alertd.delivery_records import Deliveries
-from sundog.alertd.group_states import GroupStates, list_recovered_groups
+from sundog.alertd.group_states import GroupStates, is_contained, list_recovered_groups, name_applications
 from sundog.alertd.messages import (
     DueMessage,
     add_omitted_count,
     closing_message,
+    describe_fault,
     digest,
     incident_message,
     mark_flapping,
@@ -29,7 +30,7 @@ from sundog.alertd.state_files import parse_rows, read_object, write_object
 from sundog.incident import render
 from sundog.incident._present_causes import RootCauses
 from sundog.incident.failure_keys import identify_failures
-from sundog.incident.model import DOWN, OFF, SERVES, UNKNOWN, Incident
+from sundog.incident.model import DOWN, OFF, SERVES, STARTING, UNKNOWN, Incident
 from sundog.incident.timestamps import ClusterClockReading, parse_timestamp
 
 FILE = "incidents"
@@ -38,6 +39,9 @@ EARLIER_FILE = "notes"
 SETTLES_S = 3.0
 #: Bad news about a group is sent after this long, so that one message can describe a quick recovery.
 OUTAGE_DELAY_S = 10.0
+#: The delay while a failover or the restart of a single application is under way, whose result is the better message.
+#: It leaves time for another node to send within 30 s.
+_START_DELAY_S = 18.0
 #: Any other change of an open incident is sent after this long.
 MAX_DELAY_S = 60.0
 #: When a failure has caused FLAPS outages within FLAPS_WITHIN_S, the next opens an alert, however short it is. This
@@ -51,7 +55,7 @@ class IncidentRecord(NamedTuple):
     state: str  # the last state that was due or skipped; "" if none yet
     at: float  # when that was, or when the incident was first seen
     messages: int = 0  # the number of messages so far
-    opened: Optional[Mapping[str, Any]] = None  # `headline`, `groups`, `nodes` and `advised` of an unresolved one
+    opened: Optional[Mapping[str, Any]] = None  # `_summary`, `advised` and `fault` of an unresolved one
     only: Optional[list[str]] = None  # the alerts that the next message is for; None: all
     failures: Optional[int] = None  # how many different failures `state` has; None in an earlier version's record
     down: Sequence[str] = ()  # the groups that the last message reported as down
@@ -200,7 +204,8 @@ class IncidentTracker:
 
     def _record(self, incident: Incident, at: float, messages: int, is_open: bool) -> None:
         """Record that the incident's present state needs no further message."""
-        opened = {**_summary(incident), "advised": self._list_advised(incident)} if is_open else None
+        fault = describe_fault(incident, self._causes.select(incident))
+        opened = {**_summary(incident), "advised": self._list_advised(incident), "fault": fault} if is_open else None
         failures = len(self._failures[incident.id])
         state = self.states[incident.id]
         omitted = self._notes[incident.id].omitted if incident.id in self._notes else 0
@@ -221,8 +226,11 @@ class IncidentTracker:
     def _find_successor(self, incident: Incident) -> str:
         """Return the ID of a later incident whose message has reported all groups of this one, or ""."""
         groups = {one.group for one in incident.groups}
+        applications = name_applications(incident.applications)
         for later in takewhile(lambda one: one.id != incident.id, reversed(self._incidents)) if groups else ():
             note = self._notes.get(later.id)
+            if later.applications and not applications <= name_applications(later.applications):
+                continue
             if note and note.messages and groups <= {one.group for one in later.groups}:
                 return str(later.id)
         return ""
@@ -252,7 +260,8 @@ class IncidentTracker:
         name = incident.id
         note = self._notes[name]
         presumed = self._groups.presume_recoveries(incident)
-        message = incident_message(cluster, presumed, note.messages, self._causes.select(incident))
+        fault = note.opened.get("fault", "") if note.opened else ""
+        message = incident_message(cluster, presumed, note.messages, self._causes.select(incident), fault)
         if presumed != incident:
             message = self._groups.keep_open(message)
         if not note.messages:
@@ -265,7 +274,11 @@ class IncidentTracker:
             self._record(incident, now, note.messages + 1, is_open=True)
             self._notes[name] = self._notes[name]._replace(state=self.states[name] + _FLAPPING, down=message.groups)
         elif self._is_unconfirmed(incident):
-            message = self._groups.keep_open(message)
+            starting = self._groups.mark_verifying(incident)
+            if starting == incident:
+                message = self._groups.keep_open(message)
+            else:
+                message = incident_message(cluster, starting, note.messages, self._causes.select(incident))
             self._record(incident, now, note.messages + 1, is_open=True)
             self._notes[name] = self._notes[name]._replace(state=f"{self.states[name]} unconfirmed")
         else:
@@ -273,7 +286,8 @@ class IncidentTracker:
             del self._changed[name]
         if message.resolved:
             self._once_resolved.add(name)
-        self._forget_outages(list_recovered_groups(message))
+        if not is_contained(incident.applications):
+            self._forget_outages(list_recovered_groups(message))
         return DueMessage(message, self._notes[name].state, note.only, _signature(incident))
 
     def list_open(self, cluster: str) -> Iterator[DueMessage]:
@@ -294,7 +308,8 @@ class IncidentTracker:
 
     def _is_unconfirmed(self, incident: Incident) -> bool:
         """Return whether the incident is over by the history, while the status does not show its groups serving."""
-        return bool(incident.ended and self._groups.select_unserved([one.group for one in incident.groups]))
+        groups = [one.group for one in incident.groups]
+        return bool(incident.ended and self._groups.select_unserved(groups, name_applications(incident.applications)))
 
     def _schedule(self) -> dict[str, float]:
         """Return the time at which each changed incident is due."""
@@ -311,9 +326,7 @@ class IncidentTracker:
         has_outage = name in self._worse_since and any(one.state != UNKNOWN for one in incident.groups)
         if name in self._flapping.flaps and not (has_outage or self._is_open(incident)):
             return self._quiet_since[name][1] + self._flapping.find_longest_flap_s(incident)
-        # A loss of quorum is recorded only when it has lasted. The status may need longer to confirm a silent site.
-        is_diagnosed = incident.leaderless and (not incident.silent_sites or self._list_advised(incident))
-        latest = self._worse_since.get(name, math.inf) + (SETTLES_S if is_diagnosed else OUTAGE_DELAY_S)
+        latest = self._worse_since.get(name, math.inf) + self._choose_delay_s(incident)
         if self._is_unconfirmed(incident):
             return latest
         quiet_since = self._quiet_since[name][1]
@@ -324,6 +337,15 @@ class IncidentTracker:
         if is_over:
             return min(latest, quiet_since + SETTLES_S)
         return latest if name in self._worse_since else self._relapsed_at.get(name, self._notes[name].at) + MAX_DELAY_S
+
+    def _choose_delay_s(self, incident: Incident) -> float:
+        """Return how long bad news waits for a better message."""
+        # A loss of quorum is recorded only when it has lasted. The status may need longer to confirm a silent site.
+        if incident.leaderless and (not incident.silent_sites or self._list_advised(incident)):
+            return SETTLES_S
+        states = {outcome.state for outcome in self._groups.mark_verifying(incident).groups}
+        is_failing_over = incident.nodes and states - {SERVES, OFF} == {STARTING}
+        return _START_DELAY_S if is_failing_over or is_contained(incident.applications) else OUTAGE_DELAY_S
 
     def _find_repetitions(self) -> dict[str, list[Incident]]:
         """Return each incident whose alert stays open because it flaps, with the unsent incidents that repeat it."""
@@ -435,6 +457,7 @@ def _parse(row: Any, now: float) -> IncidentRecord:
             "groups": [str(group) for group in opened["groups"]],
             "nodes": [str(node) for node in opened.get("nodes", ())],
             "advised": [str(cause) for cause in opened.get("advised", ())],
+            "fault": str(opened.get("fault", "")),
         }
     return IncidentRecord(
         str(state),

@@ -6,6 +6,8 @@ from typing import Any, Mapping, NamedTuple, Optional, Sequence
 from sundog import alert
 from sundog.alert import Message
 from sundog.alert.parts.sanitize import sanitized
+from sundog.alertd._screen import fit_screen
+from sundog.alertd.group_states import is_contained
 from sundog.alertd.recorded_downtime import Downtime
 from sundog.config.model import Alert
 from sundog.incident import render
@@ -16,6 +18,7 @@ from sundog.incident.timestamps import format_timestamp
 from sundog.text import clean
 
 _LONGEST_HEADLINE = 400
+_MAX_STEPS = 4
 _PROBLEM_KINDS = {"critical": render.AWAY, "unknown": alert.UNKNOWN}
 
 
@@ -32,16 +35,32 @@ def digest(text: str) -> str:
     return hashlib.sha256(text.encode("utf-8", "replace")).hexdigest()[:12]
 
 
+def describe_fault(incident: Incident, causes: Sequence[Mapping[str, Any]]) -> str:
+    """Return the sentence of the status, if the incident is only about resources that have a problem of their own."""
+    is_about_resources = is_contained(incident.applications) and all("resource" in cause for cause in causes)
+    return "; ".join(cause["message"] for cause in causes) if is_about_resources else ""
+
+
 def incident_message(
-    cluster: str, incident: Incident, number: int, causes: Sequence[Mapping[str, Any]] = ()
+    cluster: str, incident: Incident, number: int, causes: Sequence[Mapping[str, Any]] = (), earlier_fault: str = ""
 ) -> Message:
-    """`causes` are its root causes in the status. They decide what there is to do."""
+    """`causes` are its root causes in the status. They decide what there is to do.
+
+    `earlier_fault` is the result of `describe_fault` for the last message.
+    """
     # The receivers of an alert need not have the right to read an application's log.
     incident = incident._replace(groups=tuple(outcome._replace(output=()) for outcome in incident.groups))
     facts = render.as_json(incident, causes)
-    facts["headline"] = _lead_with_sites(incident, causes)
-    lines = [render.render_report(facts, str), ""]
-    text = "\n".join([*lines, f"Cluster {cluster}, incident {incident.id}: sundog incident show {incident.id}", ""])
+    fault = describe_fault(incident, causes)
+    if earlier_fault and incident.ended and all(item["state"] == SERVES for item in incident.applications):
+        fault = f"resolved: {earlier_fault}"
+    facts["headline"] = fault or _lead_with_sites(incident, causes)
+    paragraphs = render.list_report_paragraphs(facts, str)
+    if fault:  # the history has only its symptoms
+        outcomes = [{**outcome, "why": ""} for outcome in facts["groups"]]
+        paragraphs = [[fault], *render.list_report_paragraphs({**facts, "groups": outcomes}, str)[:-1]]
+    reference = f"Cluster {cluster}, incident {incident.id}: sundog incident show {incident.id}"
+    text = fit_screen(paragraphs, _list_ending(facts["todo"], reference))
     # A message without a kind would be taken for a test.
     kinds = tuple(sorted(render.incident_kinds(incident, number > 0))) or (render.WELL,)
     return sanitized(
@@ -70,8 +89,12 @@ def _lead_with_sites(incident: Incident, causes: Sequence[Mapping[str, Any]]) ->
     return "; ".join(parts)
 
 
-def _describe_cause(problem: Mapping[str, Any]) -> list[str]:
-    return [problem["message"], *(f"  - {message}" for message in problem.get("consequences", ())), ""]
+def _list_ending(todo: Sequence[str], reference: str) -> list[str]:
+    """Return the first of the next steps, and the command that shows the rest."""
+    steps = [f"To do: {step}" for step in todo[:_MAX_STEPS]]
+    if todo[_MAX_STEPS:]:
+        steps.append(f"({len(todo) - _MAX_STEPS} more)")
+    return [*steps, "", reference] if steps else [reference]
 
 
 def mark_flapping(message: Message, outages: int, quiet_s: float) -> Message:
@@ -133,6 +156,23 @@ def failover_message(
     return sanitized(Message(cluster, name, 0, (render.MOVED,), "warning", headline, text, facts))
 
 
+def patch_message(cluster: str, run: Mapping[str, Any]) -> Message:
+    """Build the only message about a complete run, from the field `patch` of the status."""
+    name = f"patch-{run['since']}"
+    headline = clean(run["text"], _LONGEST_HEADLINE)
+    began, ended = (render.format_local_time(format_timestamp(run[key])) for key in ("since", "changed_at"))
+    nodes = [f"{node['node']}: previous boot environment {node['boot_environment']}" for node in run["nodes"]]
+    times = [f"Started: {began}, by {run['by']}", f"Ended: {ended}"]
+    text = fit_screen([[headline], nodes, times], [f"Cluster {cluster}: sundog incident list --planned"])
+    facts = {
+        **_plain_facts(name, headline, run["since"], run["changed_at"]),
+        "asked": True,
+        "kinds": [render.WELL],
+        "severity": "notice",
+    }
+    return sanitized(Message(cluster, name, 0, (render.WELL,), "notice", headline, text, facts))
+
+
 def problem_message(
     cluster: str,
     problem: Mapping[str, Any],
@@ -156,7 +196,9 @@ def problem_message(
     else:
         severity = "warning"
     todo = [problem["remedy"]] if is_open and problem["remedy"] else []
-    lines = [*_describe_cause(problem), f"Since: {render.format_local_time(format_timestamp(began))}"]
+    consequences = problem.get("consequences", ()) if is_open else ()
+    cause = [problem["message"], *(f"  - {message}" for message in consequences)]
+    lines = [f"Since: {render.format_local_time(format_timestamp(began))}"]
     if ended is not None:
         lines.append(f"Resolved: {render.format_local_time(format_timestamp(ended))}")
     if downtime is not None:
@@ -164,8 +206,9 @@ def problem_message(
     owners = problem.get("groups", {})
     if owners:
         lines.append("Groups: " + ", ".join(owners))
-    lines += [f"To do: {remedy}" for remedy in todo]
-    lines += ["", f"Cluster {cluster}, problem {problem['code']}: sundog health", ""]
+    text = fit_screen(
+        [cause, lines], _list_ending(todo, f"Cluster {cluster}, problem {problem['code']}: sundog health")
+    )
     finding = NodeFinding(problem.get("node") or "", problem.get("group") or "", problem["subject"]["name"], False)
     facts = {
         **_plain_facts(name, headline, began, ended),
@@ -179,7 +222,7 @@ def problem_message(
         "problem": problem,
     }
     number = follow_ups if is_open else follow_ups + 1
-    return sanitized(Message(cluster, name, number, (kind,), severity, headline, "\n".join(lines), facts))
+    return sanitized(Message(cluster, name, number, (kind,), severity, headline, text, facts))
 
 
 def _build_outcomes(owners: Mapping[str, str], state: str, since: float) -> list[dict[str, Any]]:

@@ -7,6 +7,7 @@ from typing import Any, Collection, Iterator, Mapping, NamedTuple, Optional, Seq
 from sundog._old_keywords import accepts_old_keywords
 from sundog.alert import DEGRADED, problem_key
 from sundog.alertd._flapping_nodes import FLAPS_WITHIN_S, FlappingNodes
+from sundog.alertd._problem_evidence import ProblemEvidence, add_reporters, is_found_by_owner
 from sundog.alertd.group_states import GroupStates
 from sundog.alertd.incident_tracker import OUTAGE_DELAY_S
 from sundog.alertd.messages import DueMessage, digest, problem_message
@@ -43,6 +44,10 @@ _NEVER_SENT = ("check-warning", "failure-recorded")
 _SILENCING = ("alertd-down", "history-failed")
 #: A problem has not ended if another of its subject, with one of these codes, has taken its place.
 _SUCCESSORS = {
+    "check-failed": ("check-unknown",),
+    "check-unknown": ("check-failed",),
+    "fence-device-failed": ("fence-device-untested",),
+    "fence-device-untested": ("fence-device-failed",),
     "link-loses-data": ("link-lost",),
     "network-impaired": ("network-lost",),
     "network-lost": ("network-impaired",),
@@ -73,6 +78,7 @@ class ProblemTracker:
         self._path = os.path.join(folder, FILE)
         self._opened = parse_rows(read_object(self._path), _parse)
         self._saved = dict(self._opened)
+        self._evidence = ProblemEvidence()
         self._present: set[str] = set()
         self._gone_since: dict[str, float] = {}
         self._suppressed_at: dict[str, float] = {}  # when it was last planned, or left to an incident
@@ -110,7 +116,8 @@ class ProblemTracker:
         view = _StatusView(status, unresolved, advised, list(self._flapping.list_problems(now)))
         if not status["leader"] and "manager" not in status:
             self._leaderless_at = now
-        present = {problem_key(problem): problem for problem in view.problems}
+        self._evidence.follow(status, now)
+        present = {problem_key(problem): problem for problem in self._keep_first_owners(view.problems)}
         self._suppressed_at = {
             key: now if view.is_suppressed(one) else self._suppressed_at.get(key, float("-inf"))
             for key, one in present.items()
@@ -137,12 +144,23 @@ class ProblemTracker:
         self._gone_since = {
             key: self._gone_since.get(key, now)
             for key, one in self._opened.items()
-            if key not in present and view.shows_end_of(one.problem)
+            if key not in present
+            and view.shows_end_of({**one.problem, "node": self._evidence.find_node(one.problem)})
+            and self._evidence.has_looked_for(one.problem, now)
         }
         due += self._resolve(cluster, now, wall, recorded)
         returned = (key for key, one in present.items() if key not in self._opened and not view.is_suppressed(one))
         self.is_over = {**dict.fromkeys(returned, False), **dict.fromkeys(self._gone_since, True)}
         return due
+
+    def _keep_first_owners(self, problems: Sequence[Problem]) -> Iterator[Problem]:
+        """Give a problem that has moved with its group the node of its open alert, which is a part of the key."""
+        alerted = (opened.problem for opened in self._opened.values())
+        nodes = {(old["code"], old["subject"]["name"]): old["node"] for old in alerted if is_found_by_owner(old)}
+        for problem in problems:
+            node = nodes.get((problem["code"], problem["subject"]["name"]))
+            is_moved = node is not None and is_found_by_owner(problem)
+            yield {**problem, "node": node} if is_moved else problem
 
     def _find_excused_at(self, key: str, problem: Problem) -> float:
         """Return the time from which the problem's delay counts.
@@ -254,12 +272,15 @@ class _StatusView:
             losses = [by_key.get(one.get("caused_by") or "", one) for one in problems if one["code"] == NO_QUORUM]
             self.problems = [_add_groups(one, self._me, owners) for one in losses]
         self._up = {name for name, node in status["nodes"].items() if node["state"] == "up"}
+        self.problems = [add_reporters(problem, sorted(self._up)) for problem in self.problems]
         self._silenced = {one["node"] for one in problems if one["code"] in _SILENCING}
         self._unheard = (status["nodes"].keys() - self._up) | {
             one["node"] for one in problems if one["code"] == "report-missing"
         }
         self._is_incomplete = not status["leader"] or any(one["code"] == "health-failed" for one in problems)
-        self._critical_groups = {one.get("group") for one in problems if one["severity"] == "critical"} - {None}
+        self._critical_groups = {
+            one.get("group") for one in problems if one["severity"] == "critical" and "resource" not in one
+        } - {None}
         self._lost = {one.node for incident in unresolved for one in incident.nodes if not one.back}
         outcomes = [one for incident in unresolved if not incident.asked for one in incident.groups]
         self._troubled = {one.group for one in outcomes if one.state not in (SERVES, OFF)}
@@ -299,7 +320,7 @@ class _StatusView:
 
         A problem is also absent when its node cannot report it, or when a worse problem has replaced it.
         """
-        if self._is_incomplete or self._groups.select_unserved(_list_groups(problem)):
+        if self._is_incomplete or self._groups.select_unserved(_list_groups(problem), [problem["subject"]["name"]]):
             return False
         if problem["code"] == NO_QUORUM and self._is_flapping:
             return False

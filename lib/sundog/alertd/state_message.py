@@ -20,7 +20,7 @@ def build_state_message(
         for one in status.get("problems", ())
         if not one.get("planned") and (not groups or one.get("group") in groups or one["code"] == "no-quorum")
     ]
-    is_critical = any(_is_critical(one) for one in problems)
+    is_critical = any(one["severity"] == "critical" for one in problems)
     if is_critical or (not status and _was_down(incidents, groups)):
         kind = render.AWAY
         severity = "error"
@@ -34,10 +34,6 @@ def build_state_message(
         kind = render.WELL
         severity = "notice"
     return Message(cluster, STATE, 0, (kind,), severity, kind, "", {"groups": [], "nodes": []})
-
-
-def _is_critical(problem: Mapping[str, Any]) -> bool:
-    return bool(problem["severity"] == "critical" or problem["code"] == "host-monitor-failed")
 
 
 def _was_down(incidents: Sequence[Incident], groups: Sequence[str]) -> bool:

@@ -56,7 +56,9 @@ def incident_kinds(incident: Incident, followed: bool = False) -> frozenset[str]
         if incident.finding.warning:
             return frozenset({WARNING})
         return frozenset({WELL if incident.ended else AWAY})
-    result = {MOVED if item.was and item.node != item.was else WELL for item in incident.groups if item.state == SERVES}
+    served = [item for item in incident.groups if item.state == SERVES]
+    outcomes = _name_applications(served, _list_applications(incident))  # the move of their group is another incident
+    result = {MOVED if item.was and item.node != item.was else WELL for item in outcomes}
     if incident.leaderless or any(item.state not in (SERVES, OFF) for item in incident.groups):
         result.add(AWAY)
     if any(item.state == NOWHERE for item in incident.groups):
@@ -237,11 +239,28 @@ def render_report(
     entry_text: Callable[[Mapping[str, Any]], str] = lambda entry: str(entry["text"]),
 ) -> str:
     """Return the full report from the result of `as_json`. `translate` is called with each message."""
+    *problems, states, risks, causes = list_report_paragraphs(incident_json, translate)
+    lines = [*(line for paragraph in problems for line in (*paragraph, "")), *states, *risks, "", *causes]
+    lines += [translate(msg("To do")) + ": " + translate(item) for item in incident_json["todo"]]
+    for group in incident_json["groups"]:
+        for log in group.get("output", ()):
+            lines += ["", format_excerpt({**log, "resource": f"{group['group']}.{log['resource']}"}, translate)]
+    entries = [
+        f"{format_local_time(str(item['time']))}  {item['code']:<16}  " + entry_text(item)
+        for item in incident_json["entries"][-_MAX_ENTRIES:]
+    ]
+    return join("\n", [*(lines if lines[0] else lines[1:]), "", *entries])
+
+
+def list_report_paragraphs(incident_json: Mapping[str, Any], translate: Callable[[str], str]) -> list[list[str]]:
+    """Return the lines of each present problem, of the groups and nodes, of the risks to data, and of the causes."""
     planned = incident_json["asked"]
+    problems = [
+        [translate(cause["message"]), *("  - " + translate(one) for one in cause["consequences"])]
+        for cause in incident_json.get("problems", ())
+        if "consequences" in cause and not cause["group"]
+    ]
     lines = []
-    for cause in incident_json.get("problems", ()):
-        if "consequences" in cause and not cause["group"]:
-            lines += [translate(cause["message"]), *("  - " + translate(one) for one in cause["consequences"]), ""]
     if incident_json["leaderless"]:
         has_old_states = (incident_json["groups"] or incident_json["nodes"]) and not incident_json.get("missing_votes")
         heading = (
@@ -264,25 +283,13 @@ def render_report(
         lines.append(join(", ", map(translate, phrases)) + reason)
     runners = {node for run in (incident_json.get("takeover") or {}).get("double_runs", ()) for node in run["nodes"]}
     lines += [translate(_describe_node_loss(LostNode(**item), planned, runners)) for item in incident_json["nodes"]]
-    lines += map(translate, incident_json.get("data_risks", ()))
-    lines += [
-        "",
-        translate(msg("Cause")) + ": " + _name_failed_resource(incident_json) + translate(incident_json["cause"]),
-    ]
-    lines += [
+    causes = [translate(msg("Cause")) + ": " + _name_failed_resource(incident_json) + translate(incident_json["cause"])]
+    causes += [
         translate(msg("Cause")) + f" ({group['group']}): " + translate(group["cause"])
         for group in incident_json["groups"]
         if group.get("cause", "") not in incident_json["cause"]
     ]
-    lines += [translate(msg("To do")) + ": " + translate(item) for item in incident_json["todo"]]
-    for group in incident_json["groups"]:
-        for log in group.get("output", ()):
-            lines += ["", format_excerpt({**log, "resource": f"{group['group']}.{log['resource']}"}, translate)]
-    entries = [
-        f"{format_local_time(str(item['time']))}  {item['code']:<16}  " + entry_text(item)
-        for item in incident_json["entries"][-_MAX_ENTRIES:]
-    ]
-    return join("\n", [*(lines if lines[0] else lines[1:]), "", *entries])
+    return [*problems, lines, list(map(translate, incident_json.get("data_risks", ()))), causes]
 
 
 def _iter_data_risks(incident: Incident) -> Iterator[str]:

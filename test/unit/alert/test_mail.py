@@ -42,7 +42,7 @@ def test_any_incident_id_gives_a_valid_message_id():
 
 @pytest.mark.parametrize(
     "headline",
-    ["データベースが停止しました。" * 8, "db is down; " * 12 + "n1 is down", "=?utf-8?q?=1B=5B2J?="],
+    ["データベースが停止しました。" * 5, "db is down; " * 6 + "n1 is down", "=?utf-8?q?=1B=5B2J?="],
     ids=["japanese", "long", "encoded word"],
 )
 def test_a_subject_is_folded_and_reads_as_it_was_written(headline):

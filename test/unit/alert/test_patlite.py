@@ -47,6 +47,16 @@ def test_the_light_follows_the_cluster_however_often_it_changes(tmp_path):
     assert tower.heard == [RED, AMBER, GREEN, AMBER]
 
 
+def test_the_light_takes_the_severity_of_a_failed_host_monitor_from_health(tmp_path):
+    tower = Tower()
+    with fake_server(tower) as port:
+        site = Site(tmp_path, alerts=LIGHT.format(port))
+        site.up.add("n1")
+        site.begin("host-monitor-failed", "swap", "n2")
+        site.until(6)
+    assert tower.heard == [AMBER]
+
+
 def test_light_is_refreshed_periodically_by_one_working_node(tmp_path):
     tower = Tower()
     with fake_server(tower) as port:

@@ -125,6 +125,38 @@ def test_missing_evidence_is_not_sent_as_the_end(site, blindness):
     assert about_check == [("n2", "unknown"), ("n2", "well")]
 
 
+@pytest.mark.parametrize(("code", "node"), [("link-lost", None), ("fence-device-failed", "n2")])
+def test_a_problem_has_not_ended_while_a_node_that_may_have_found_it_is_down_or_has_just_returned(site, code, node):
+    site.up.add("n1")
+    problem = site.begin(code, "x", node)
+    site.until(70)
+    del site.problems[problem]
+    site.up.remove("n1")
+    site.until(200)
+    site.up.add("n1")
+    site.until(240)
+    assert site.told() == [("n2", "degraded")]
+    site.until(270)
+    assert site.told() == [("n2", "degraded"), ("n2", "well")]
+
+
+@pytest.mark.parametrize(
+    ("code", "instead"),
+    [
+        ("fence-device-failed", "fence-device-untested"),
+        ("check-failed", "check-unknown"),
+        ("check-failed", "monitord-down"),
+    ],
+)
+def test_a_problem_has_not_ended_while_its_check_has_no_result(site, code, instead):
+    problem = site.begin(code, "x", "n2")
+    site.until(70)
+    del site.problems[problem]
+    site.begin(instead, "x", "n2")
+    site.until(200)
+    assert not any(message.resolved for _, message in site.sent)
+
+
 def test_a_flapping_problem_makes_few_messages_and_the_last_is_true(site):
     for at in range(0, 3000, 60):
         problem = site.begin("link-lost", "private")

@@ -76,12 +76,14 @@ def test_further_failures_are_alerted_while_one_application_stays_down(tmp_path)
         await sleep(15)
         break_application(cluster, "wiki")
         await sleep(400)
-        assert "down: wiki; still serving: shop, blog" in list_subjects(cluster, 0)[-1]
+        assert list_subjects(cluster, 0) == ["CRITICAL: [shop] resource web.wiki cannot start: no licence"]
+        assert "down: wiki; still serving: shop, blog" in cluster.mailbox[-1].message.text
 
         began = cluster.scheduler.now
         break_application(cluster, "blog")
         await sleep(60)
-        assert any("down: blog, wiki; still serving: shop" in one for one in list_subjects(cluster, began))
+        assert list_subjects(cluster, began) == ["CRITICAL: [shop] resource web.blog cannot start: no licence"]
+        assert "down: blog, wiki; still serving: shop" in cluster.mailbox[-1].message.text
 
         began = cluster.scheduler.now
         cluster["n1"].power_off()

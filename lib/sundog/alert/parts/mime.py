@@ -13,13 +13,16 @@ from sundog.text import shorten
 
 #: RFC 2047, 2: the limit of a line that has an encoded word.
 _SUBJECT_LINE = 76
-_SUBJECT_CHARACTERS = 250
+#: A list of mails shows no more.
+_SUBJECT_CHARACTERS = 100
 #: RFC 5322, 2.1.1 allows 998.
 _LONGEST_LINE = 900
 
 
 def compose(message: Message, sender: str, recipients: Sequence[str]) -> bytes:
     """Return the mail in ASCII, with CRLF at the end of each line."""
+    if len(message.subject) > _SUBJECT_CHARACTERS and message.headline not in message.text:
+        message = message._replace(text=f"{message.headline}\n\n{message.text}")
     mail = EmailMessage(policy=SMTP)
     # A server may refuse 8-bit text that was not announced (RFC 6152), and very long lines.
     is_plain = message.text.isascii() and all(len(line) <= _LONGEST_LINE for line in message.text.split("\n"))

@@ -1,0 +1,79 @@
+"""Decides whether the absence of a problem from the status proves its end, for problems that a periodic check finds.
+
+Such a problem is also absent while nothing looks for it: its node is down or has just started, or its group is offline
+or has just moved. Times are on the steady clock.
+"""
+
+import math
+from typing import Any, Mapping
+
+Problem = Mapping[str, Any]
+
+#: The owner of a group finds these, so they move with the group.
+_FOUND_BY_OWNER = frozenset(("next-start-at-risk", "check-failed", "check-unknown"))
+#: Other nodes than the problem's own may be the ones that have found these.
+_FOUND_BY_ANY_NODE = frozenset(("link-lost", "link-loses-data", "fence-device-failed", "no-standby"))
+_FOUND_BY_CHECKS = _FOUND_BY_OWNER.union(
+    _FOUND_BY_ANY_NODE,
+    ("host-unhealthy", "host-monitor-failed", "network-lost", "network-impaired", "ping-target-lost"),
+    ("standby-not-ready", "standby-pool-degraded", "pool-data-errors", "vote-unreachable"),
+    ("replica-failing", "replica-foreign-data", "replica-property-skipped", "zone-edited"),
+)
+#: With one of these, a node runs no health checks or reads no replica.
+_BLINDING = ("report-missing", "monitord-down", "monitord-hung", "replicad-down")
+#: A node that has started, or a group that has come online, has had its periodic checks after this long.
+FIRST_CHECKS_S = 45.0
+
+
+def is_found_by_owner(problem: Problem) -> bool:
+    return problem["code"] in _FOUND_BY_OWNER and bool(problem.get("group"))
+
+
+def add_reporters(problem: Problem, nodes: list[str]) -> Problem:
+    """Record the nodes that are up, if any of them may have found the problem."""
+    return {**problem, "reporters": nodes} if problem["code"] in _FOUND_BY_ANY_NODE else problem
+
+
+class ProblemEvidence:
+    def __init__(self) -> None:
+        self._status: Mapping[str, Any] = {}
+        self._followed_at = -math.inf
+        #: By "node" or "group" and name: the run of its coordinator or its owner, and since when that can check.
+        self._checked_since: dict[tuple[str, str], tuple[object, float]] = {}
+
+    def follow(self, status: Mapping[str, Any], now: float) -> None:
+        self._status = status
+        blind = {problem["node"] for problem in status["problems"] if problem["code"] in _BLINDING}
+        earlier = (
+            self._checked_since if now < self._followed_at + FIRST_CHECKS_S else {}
+        )  # else it may have missed much
+        self._followed_at = now
+        self._checked_since = {}
+
+        def note(key: tuple[str, str], row: Mapping[str, Any], field: str, can_check: bool) -> None:
+            identity, since = earlier.get(key, (row.get(field), now))
+            self._checked_since[key] = row.get(field), since if can_check and identity == row.get(field) else now
+
+        for name, node in status["nodes"].items():
+            note(("node", name), node, "run", node["state"] == "up" and name not in blind)
+        for name, group in status.get("groups", {}).items():
+            note(("group", name), group, "owner", group.get("state", "online") == "online")
+
+    def find_node(self, problem: Problem) -> Any:
+        """Return the node that would report the problem now, or None."""
+        if is_found_by_owner(problem):
+            return self._status.get("groups", {}).get(problem["group"], {}).get("owner") or problem.get("node")
+        return problem.get("node")
+
+    def has_looked_for(self, problem: Problem, now: float) -> bool:
+        """Return whether the checks that would find the problem have run. A removed node or group needs none."""
+        if problem["code"] not in _FOUND_BY_CHECKS:
+            return True
+        node = self.find_node(problem)
+        unchecked = self._status.get("reports", {}).get(node, {}).get("unchecked_groups", ())
+        if problem["code"] == "next-start-at-risk" and problem.get("group") in unchecked:
+            return False
+        keys = [("node", name) for name in (node, *problem.get("reporters", ()))]
+        if problem.get("group"):
+            keys.append(("group", problem["group"]))
+        return all(now >= self._checked_since[key][1] + FIRST_CHECKS_S for key in keys if key in self._checked_since)
