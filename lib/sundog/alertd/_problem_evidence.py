@@ -12,7 +12,7 @@ Problem = Mapping[str, Any]
 #: The owner of a group finds these, so they move with the group.
 _FOUND_BY_OWNER = frozenset(("next-start-at-risk", "check-failed", "check-unknown"))
 #: Other nodes than the problem's own may be the ones that have found these.
-_FOUND_BY_ANY_NODE = frozenset(("link-lost", "link-loses-data", "fence-device-failed", "no-standby"))
+_FOUND_BY_ANY_NODE = frozenset(("link-lost", "link-loses-data", "path-indirect", "fence-device-failed", "no-standby"))
 _FOUND_BY_CHECKS = _FOUND_BY_OWNER.union(
     _FOUND_BY_ANY_NODE,
     ("host-unhealthy", "host-monitor-failed", "network-lost", "network-impaired", "ping-target-lost"),
@@ -38,26 +38,26 @@ class ProblemEvidence:
     def __init__(self) -> None:
         self._status: Mapping[str, Any] = {}
         self._followed_at = -math.inf
-        #: By "node" or "group" and name: the run of its coordinator or its owner, and since when that can check.
+        #: By "node" or "group" and name: what a restart or a move changes, and since when it is unchanged and checked.
         self._checked_since: dict[tuple[str, str], tuple[object, float]] = {}
 
     def follow(self, status: Mapping[str, Any], now: float) -> None:
         self._status = status
         blind = {problem["node"] for problem in status["problems"] if problem["code"] in _BLINDING}
-        earlier = (
-            self._checked_since if now < self._followed_at + FIRST_CHECKS_S else {}
-        )  # else it may have missed much
+        has_paused = now >= self._followed_at + FIRST_CHECKS_S  # so it may have missed a reboot or a move
+        earlier = {} if has_paused else self._checked_since
         self._followed_at = now
         self._checked_since = {}
 
-        def note(key: tuple[str, str], row: Mapping[str, Any], field: str, can_check: bool) -> None:
-            identity, since = earlier.get(key, (row.get(field), now))
-            self._checked_since[key] = row.get(field), since if can_check and identity == row.get(field) else now
+        def note(key: tuple[str, str], identity: object, can_check: bool) -> None:
+            last_identity, since = earlier.get(key, (identity, now))
+            self._checked_since[key] = identity, since if can_check and identity == last_identity else now
 
         for name, node in status["nodes"].items():
-            note(("node", name), node, "run", node["state"] == "up" and name not in blind)
+            note(("node", name), node.get("run"), node["state"] == "up" and name not in blind)
         for name, group in status.get("groups", {}).items():
-            note(("group", name), group, "owner", group.get("state", "online") == "online")
+            identity = group.get("owner"), sorted(group.get("stopped_resources", ()))
+            note(("group", name), identity, group.get("state", "online") == "online")
 
     def find_node(self, problem: Problem) -> Any:
         """Return the node that would report the problem now, or None."""
@@ -72,6 +72,9 @@ class ProblemEvidence:
         node = self.find_node(problem)
         unchecked = self._status.get("reports", {}).get(node, {}).get("unchecked_groups", ())
         if problem["code"] == "next-start-at-risk" and problem.get("group") in unchecked:
+            return False
+        stopped = self._status.get("groups", {}).get(problem.get("group"), {}).get("stopped_resources", ())
+        if is_found_by_owner(problem) and problem["subject"]["name"].partition(".")[2] in stopped:
             return False
         keys = [("node", name) for name in (node, *problem.get("reporters", ()))]
         if problem.get("group"):

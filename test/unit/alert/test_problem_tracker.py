@@ -157,6 +157,19 @@ def test_a_problem_has_not_ended_while_its_check_has_no_result(site, code, inste
     assert not any(message.resolved for _, message in site.sent)
 
 
+@pytest.mark.parametrize("group", [{"state": "offline"}, {"stopped_resources": {"app": {}}}])
+def test_a_risk_has_not_ended_while_its_resource_is_off(site, monkeypatch, group):
+    problem = site.begin("next-start-at-risk", "db.app", "n2", "db")
+    site.until(70)
+    del site.problems[problem]
+    with monkeypatch.context() as patches:
+        patches.setattr(site, "status", lambda node: {**Site.status(site, node), "groups": {"db": group}})
+        site.until(200)
+    assert site.told() == [("n2", "degraded")]
+    site.until(230)
+    assert site.told() == [("n2", "degraded"), ("n2", "well")]
+
+
 def test_a_flapping_problem_makes_few_messages_and_the_last_is_true(site):
     for at in range(0, 3000, 60):
         problem = site.begin("link-lost", "private")
