@@ -84,6 +84,7 @@ from sundog.daemon.timestamps.group_state_times import GroupTimestamps
 from sundog.daemon.timestamps.node_state_times import NodeTimestamps
 from sundog.errors import SundogError
 from sundog.health.assessment import Assessment
+from sundog.health.evidence import StartError
 from sundog.incident import cluster_clock
 from sundog.journal.audit_journal import AuditedJournal
 from sundog.json_types import Answer
@@ -283,6 +284,9 @@ class Daemon(LocalNode):
 
     def find_verdict(self, group: str) -> Optional[Verdict]:
         return self.service_evidence.find_verdict(group)
+
+    def list_start_errors(self, group: str) -> Mapping[str, StartError]:
+        return self.service_evidence.list_start_errors(group)
 
     def describe_outage(self, group: str) -> str:
         return self.service_evidence.describe_failure(group)

@@ -7,7 +7,7 @@ import asyncio
 import contextlib
 from dataclasses import dataclass
 from functools import partial
-from typing import Callable, Collection, Iterator, Optional, Protocol
+from typing import Callable, Collection, Iterator, Mapping, Optional, Protocol
 
 from sundog.config.model import Group, Resource
 from sundog.core.group import readiness
@@ -19,10 +19,10 @@ from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups._phases import ACTIVE, RESTARTING, RETURNING
 from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.readiness_queries import ReadinessQueries
-from sundog.daemon.service_verdicts import ServiceVerdicts
 from sundog.daemon.tasks import SharedCheck, in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.health._next_start_problems import describe_findings
+from sundog.health.evidence import StartError
 from sundog.health.problem import Problem
 from sundog.messages import msg
 from sundog.resource import trait
@@ -41,7 +41,8 @@ _REFRESH_TIMEOUT_S = 8.0
 class OwnerContext(Coordinator, Protocol):
     execution: GroupRunner
     rollout: ConfigRollout
-    service_evidence: ServiceVerdicts
+
+    def list_start_errors(self, group: str) -> Mapping[str, StartError]: ...
 
 
 @dataclass
@@ -133,7 +134,7 @@ class OwnerReadiness:
         run updates the outdated zones itself.
         """
         daemon = self._daemon
-        unstarted = record.unstarted.union(daemon.service_evidence.list_start_errors(group))
+        unstarted = record.unstarted.union(daemon.list_start_errors(group))
         omitted = [
             readiness.NOT_CHECKED,
             *([readiness.ZONE_OUTDATED] if find_running(daemon.node.ledger.patch) else ()),
@@ -180,7 +181,7 @@ class OwnerReadiness:
         active = set(daemon.execution.active())
         self._records = {name: record for name, record in self._records.items() if name in active}
         records = {name: record for name in names if (record := self._find_record(name))}
-        unstarted = {name: frozenset(daemon.service_evidence.list_start_errors(name)) for name in records}
+        unstarted = {name: frozenset(daemon.list_start_errors(name)) for name in records}
         all_groups = tuple(cluster.groups.values())
         checks = [
             GroupCheck(one, ON_OWNER, daemon.node.resource_identities(one.name), self._list_checkable(one), all_groups)

@@ -31,7 +31,6 @@ from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.quorum.pinger import Pinger
 from sundog.daemon.reachability.network_watch import NetworkWatch
-from sundog.daemon.service_verdicts import ServiceVerdicts
 from sundog.daemon.tasks import in_thread
 from sundog.daemon.timestamps.group_state_times import GroupTimestamps
 from sundog.errors import SundogError
@@ -66,10 +65,11 @@ class LocalReportContext(HostFindingsContext, Protocol):
     pinger: Pinger
     readiness: Readiness
     rollout: ConfigRollout
-    service_evidence: ServiceVerdicts
     shutdown_wait_reason: str
 
     def find_verdict(self, group: str) -> Optional[Verdict]: ...
+
+    def list_start_errors(self, group: str) -> Mapping[str, StartError]: ...
 
     def replica_statuses(self) -> Mapping[str, ReplicaInfo]: ...
 
@@ -208,7 +208,7 @@ class LocalReportBuilder:
         daemon = self._daemon
         return {
             name: StartError(clean(error.text, _MAX_MESSAGE_CHARS), clean(error.remedy, _MAX_MESSAGE_CHARS))
-            for name, error in daemon.service_evidence.list_start_errors(group).items()
+            for name, error in daemon.list_start_errors(group).items()
         }
 
     def _describe_for_earlier_releases(self, verdicts: Mapping[str, Verdict]) -> Iterator[Problem]:
