@@ -26,6 +26,9 @@ PLUGINS = {
 }
 #: Gaps in code that no daemon of the latest release can run in that mixture.
 NEVER_REACHED = {
+    # Only alertd builds the message about an incident, and it has loaded the old alertd.messages at its start.
+    "new sundog.alertd.messages uses list_report_paragraphs, which the old classes lack",
+    "new sundog.alertd.messages uses sundog.incident.render:list_report_paragraphs, which the old module lacks",
     # Only `sundog check` reviews a host.
     "new sundog.config.host_review uses review_as, which the old classes lack",
     # Only types call `list_blockers`, and a type that is loaded has loaded the old mount_operations.
