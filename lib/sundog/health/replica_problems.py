@@ -12,6 +12,7 @@ from sundog.core.cause.utc_times import format_iso_time
 from sundog.core.lead import cluster_stop
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
+from sundog.core.replica.data_placement import describe_data_choices
 from sundog.durations import format_duration
 from sundog.health._kept_data import describe_kept, sort_newest_first
 from sundog.health.evidence import Evidence
@@ -191,6 +192,8 @@ def _standby_problems(replica: Replica, node: str, ledger: Ledger) -> Iterator[P
         remedy = msg(
             "if the source was changed on purpose after the stop, run 'sundog replica sync {group}'", group=group
         )
+    if record is not None and node in record.final and replica["copies"][replica["source"]]["state"] == "foreign":
+        remedy = describe_data_choices(group, record)
     is_excused = replica["paused"] and (copy["lag_s"] or 0.0) < PLANNED_LAG_S
     yield Problem(
         "replica-behind",

@@ -4,7 +4,9 @@ from copy import copy
 
 import pytest
 
+from simulation.groups.test_placement_agreement import check_dry_run, forecast
 from simulation.groups.test_replicas import DATASET, await_online, in_step, losses, record
+from sundog.core.messages.requests import OnlineGroup
 
 
 def image_of(world, node):
@@ -40,7 +42,7 @@ def test_a_rewound_source_needs_consent_although_no_standby_reports(end):
 
 @pytest.mark.parametrize("role", ["source", "standby"])
 @pytest.mark.parametrize("is_reported", [False, True])
-def test_the_standby_starts_if_the_source_went_back_to_before_its_takeover(role, is_reported):
+def test_operator_chooses_the_data_if_the_source_went_back_after_a_requested_stop(role, is_reported):
     world = in_step()
     images = {"source": image_of(world, "n1"), "standby": image_of(move(world, "n2"), "n1")}
     stop(move(world, "n1")).replication.put_copy("n1", DATASET, images[role])
@@ -48,9 +50,23 @@ def test_the_standby_starts_if_the_source_went_back_to_before_its_takeover(role,
         world.run(3)
     else:
         world.replication.hung.add("n1")
-    world.ask("online", "db")
+    outcome, _, _ = forecast(world, OnlineGroup("db"))
+    reply = world.await_reply(world.ask("online", "db"))
+    assert reply.ok == outcome.ok == (not is_reported)
     world.run(2).replication.hung.clear()
+    assert world.run(20).online("db") is None
+    reply = world.await_reply(world.ask("online", "db"))
+    assert not reply.ok and "--node n1 --accept-loss'" in reply.remedy and "--node n2'" in reply.remedy
+    check_dry_run(world, OnlineGroup("db", "n2"))
     assert not losses(await_online(world, "n2"))
+
+
+def test_standby_starts_by_itself_if_the_source_went_back_after_a_crash():
+    world = in_step(("n1", "n2", "n3"))
+    image = image_of(world, "n1")
+    move(move(world, "n2"), "n1").power_off("n1").power_off("n2").power_off("n3")
+    world.replication.put_copy("n1", DATASET, image)
+    await_online(world.boot("n1").boot("n2").boot("n3"), "n2")
 
 
 def test_a_rewound_standby_does_not_take_over():

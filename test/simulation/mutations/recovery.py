@@ -33,7 +33,7 @@ MUTATIONS: tuple[Mutation, ...] = (
         "lead/failover",
         ("if moved >= steps.moves:", "if False:"),
         ("if resource and also_failed:", "if False:"),
-        ("target = next((node for node, reason in objections_by_node if reason is None), None)", "target = others[0]"),
+        ("target = group_placement.choose_target(group, nodes, draft.ledger)", "target = min(others)"),
         ("reason = _check_host_reset(view, draft, group, entry, nodes)", ""),
         (
             '(report.epoch, report.state) != (entry.epoch, "online")',

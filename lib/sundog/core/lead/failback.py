@@ -5,15 +5,16 @@ The core has no wall clock. While a window is open, the leader's coordinator sen
 """
 
 from dataclasses import replace
-from typing import Optional
+from typing import Optional, Sequence
 
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger._patch_run import find_running
-from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger, Member
-from sundog.core.placement import constraints, group_placement, state_transitions
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger, Member
+from sundog.core.member.membership import NEVER
+from sundog.core.placement import constraints, group_placement, ranking, state_transitions
 from sundog.core.recovery import _host_losses
 
 _STABLE_TIMEOUTS = 10  # number of timeouts for which a preferred node must be up before a failback
@@ -47,31 +48,38 @@ def fail_back(view: LeaderView, draft: PlanDraft, group: Group, nodes: group_pla
     homes = preferred_nodes(group, entry.owner) if entry.state == ONLINE else ()
     if not homes or _host_losses.has_lost_host_by_stop(entry):
         return
-    if (_is_placed_by_operator(entry) or entry.reconfigured) and view.operator_placed.get(group.name, (0, 0.0))[
-        0
-    ] != entry.epoch:
+    is_placed = _is_placed_by_operator(group, draft.ledger)
+    if (is_placed or entry.reconfigured) and view.operator_placed.get(group.name, (0, 0.0))[0] != entry.epoch:
         view.operator_placed[group.name] = entry.epoch, view.now
     if group.failback != "automatic" and group.name not in draft.windows:
         return
     if find_running(draft.ledger.patch):  # the run may drain the preferred node, and would move the group again
         return
-    for node in homes:
-        member = draft.ledger.members.get(node)
-        if (
-            member is not None
-            and not _is_freshly_repaired(view, group, entry, node)
-            and _pinned_at(view, group, entry, node)
-            < _up_since(view, node, member)
-            <= view.now - _required_uptime_s(view, node)
-            and group_placement.objection(group, node, constraints.assume_switchover(nodes), draft.ledger) is None
-        ):
-            draft.put(group.name, state_transitions.begin_stop(entry, Cause(codes.FAILBACK, node), node, True))
-            return
+    stable = [
+        node
+        for node in homes
+        if node in draft.ledger.members
+        and not _is_freshly_repaired(view, group, entry, node)
+        and (_pinned_at(view, group, entry) if is_placed or node not in entry.failback_nodes else NEVER)
+        < _up_since(view, node, draft.ledger.members[node])
+        <= view.now - _required_uptime_s(view, node)
+    ]
+    target = choose_home(group, nodes, draft.ledger, stable)
+    if target is not None:
+        draft.put(group.name, state_transitions.begin_stop(entry, Cause(codes.FAILBACK, target), target, True))
 
 
-def _is_placed_by_operator(entry: GroupEntry) -> bool:
-    """Return whether the group is on the node where an operator put it."""
-    return entry.cause.code in codes.OPERATOR_PLACED
+def choose_home(group: Group, nodes: constraints.NodeConditions, ledger: Ledger, homes: Sequence[str]) -> Optional[str]:
+    """Return the best of these preferred nodes that can take the group now, or None."""
+    if not homes:
+        return None
+    return next(ranking.find_able_nodes(group, constraints.assume_switchover(nodes), ledger, homes), None)
+
+
+def _is_placed_by_operator(group: Group, ledger: Ledger) -> bool:
+    """Return whether the group is on the node where an operator has put it, or a running partner."""
+    entries = (ledger.groups.get(name, NEW_ENTRY) for name in (group.name, *group.rules.together))
+    return any(entry.state == ONLINE and entry.cause.code in codes.OPERATOR_PLACED for entry in entries)
 
 
 def _is_freshly_repaired(view: LeaderView, group: Group, entry: GroupEntry, node: str) -> bool:
@@ -86,14 +94,10 @@ def _is_freshly_repaired(view: LeaderView, group: Group, entry: GroupEntry, node
     )
 
 
-def _pinned_at(view: LeaderView, group: Group, entry: GroupEntry, node: str) -> float:
+def _pinned_at(view: LeaderView, group: Group, entry: GroupEntry) -> float:
     """Return when the group was deliberately left on its node. The preferred node must have come up after that time."""
     epoch, chosen_at = view.operator_placed.get(group.name, (0, 0.0))
-    return (
-        chosen_at
-        if epoch == entry.epoch and (_is_placed_by_operator(entry) or node not in entry.failback_nodes)
-        else float("-inf")
-    )
+    return chosen_at if epoch == entry.epoch else NEVER
 
 
 def _required_uptime_s(view: LeaderView, node: str) -> float:

@@ -216,12 +216,10 @@ def _choose_retry_target(
 ) -> Optional[str]:
     entry = draft.entry(group.name)
     ledger = draft.ledger.with_group(group.name, failure_records.drop_for_retry(entry, group.nodes))
-    others = group_placement.other_nodes(group, nodes, ledger)
-    able = [node for node in others if group_placement.objection(group, node, nodes, ledger) is None]
+    able = list(group_placement.find_targets(group, nodes, ledger))
     would_interrupt = _would_interrupt(view, draft, group, report)
     if not able and not would_interrupt:
-        lenient = constraints.assume_last_resort(group, nodes)
-        able = [node for node in others if group_placement.objection(group, node, lenient, ledger) is None]
+        able = list(group_placement.find_targets(group, constraints.assume_last_resort(group, nodes), ledger))
     if report.cause == failure_causes.HOST_FAULT and not report.has_served:
         # A fault that a node has had from the group's arrival may affect all hosts. Their preflights show when it
         # ends, but do not clear a failure with another cause.
@@ -277,7 +275,7 @@ def _choose_failover_target(
     host_fault: bool,
 ) -> tuple[Optional[str], str]:
     """Return the target node, or None and the reason why the group stays."""
-    others = group_placement.other_nodes(group, nodes, draft.ledger)
+    others = set(group.nodes) - {entry.owner}
     if not others:
         return None, msg("it has no other node")
     # A host fault that no preflight has confirmed may affect every node. Only a start there would show it.
@@ -297,12 +295,8 @@ def _choose_failover_target(
     moved = 0 if host_fault else sum(failure.failovers for failure in failure_records.counted_failures(entry))
     if moved >= steps.moves:
         return None, msg("it has reached its failover limit of {moves} (recovery.moves)", moves=steps.moves)
-    objections_by_node = [(node, group_placement.objection(group, node, nodes, draft.ledger)) for node in others]
-    target = next((node for node, reason in objections_by_node if reason is None), None)
-    return target, join(
-        "; ",
-        (group_placement.describe_verdict([node], reason) for node, reason in objections_by_node if reason is not None),
-    )
+    target = group_placement.choose_target(group, nodes, draft.ledger)
+    return target, "" if target else group_placement.describe_targets(group, nodes, draft.ledger)
 
 
 def _check_host_reset(

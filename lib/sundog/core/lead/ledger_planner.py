@@ -598,7 +598,7 @@ def _vacate_group(draft: PlanDraft, group: Group, nodes: group_placement.NodeCon
         staying = replace(
             nodes, down={**nodes.down, **dict.fromkeys(draft.vacated, msg("it is being removed from the cluster"))}
         )
-        target = group_placement.place_group(group, staying, draft.ledger).node
+        target = group_placement.choose_target(group, constraints.assume_switchover(staying), draft.ledger)
         if target is not None:
             draft.put(
                 group.name,

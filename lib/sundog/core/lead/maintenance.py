@@ -36,6 +36,7 @@ from sundog.core.ledger.maintenance import (
 )
 from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
 from sundog.core.placement import group_placement, pool_ties, state_transitions
+from sundog.core.placement.constraints import assume_switchover
 from sundog.messages import join, msg
 
 VERSION_REFUSAL = (
@@ -244,10 +245,11 @@ def _choose_target(
     cluster: Cluster, group: Group, nodes: group_placement.NodeConditions, ledger: Ledger
 ) -> Optional[str]:
     """Return the group's best node. If a patch run has yet to drain that node, prefer another one at the same site."""
-    target = group_placement.place_group(group, nodes, ledger).node
+    nodes = assume_switchover(nodes)
+    target = group_placement.choose_target(group, nodes, ledger)
     run = find_running(ledger.patch)
     if run is None or target is None or target not in run.unpatched:
         return target
     site = cluster.nodes[target].site
     avoided = {name: DRAIN_REASON for name, node in cluster.nodes.items() if name in run.unpatched or node.site != site}
-    return group_placement.place_group(group, replace(nodes, down={**avoided, **nodes.down}), ledger).node or target
+    return group_placement.choose_target(group, replace(nodes, down={**avoided, **nodes.down}), ledger) or target

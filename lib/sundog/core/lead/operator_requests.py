@@ -18,6 +18,7 @@ from sundog.core.ledger import formats, state_change_causes
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_drain, find_suspension
+from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.messages import request_codec
 from sundog.core.messages.query_replies import Findings, encode_findings
 from sundog.core.messages.requests import (
@@ -47,8 +48,9 @@ from sundog.core.placement import (
 )
 from sundog.core.placement.constraints import only_awaits_reports
 from sundog.core.recovery import _host_losses, failure_records
+from sundog.core.replica import data_placement
 from sundog.core.vote import voter_changes, voters
-from sundog.messages import join, msg
+from sundog.messages import msg
 from sundog.records import dataclass
 
 
@@ -361,12 +363,17 @@ def _bring_online(
         return RequestOutcome(ledger, True, describe_entry(request.group, entry))
     if request.node and entry.state in (STARTING, ONLINE) and request.node != entry.owner:
         return _switch_over(MoveGroup(request.group, request.node), ledger, group, entry, nodes)
+    is_plain = not (request.node or request.restarter)
+    if is_plain and entry.replica and data_placement.has_changed_source(entry, nodes.copies.get(group.name, {})):
+        return _refuse_changed_source(group.name, entry.replica, ledger)
+    chosen = data_placement.with_chosen_data(entry, request.node)
     if request.node and request.node != entry.owner or entry.state == OFFLINE and request.node:
-        reason = group_placement.objection(group, request.node, constraints.assume_last_resort(group, nodes), ledger)
+        lenient = constraints.assume_last_resort(group, nodes)
+        reason = group_placement.objection(group, request.node, lenient, _with_entry(ledger, group.name, entry, chosen))
         if reason is not None and (nodes.named or not only_awaits_reports(group, request.node, nodes, ledger)):
             return _refuse_placement(request, ledger, reason)
     new = replace(
-        entry,
+        chosen,
         wanted=ONLINE,
         target=request.node or entry.target,
         requested_node=nodes.named or entry.requested_node,
@@ -416,6 +423,18 @@ def _bring_online(
     )
 
 
+def _refuse_changed_source(name: str, record: ReplicaRecord, ledger: Ledger) -> RequestOutcome:
+    text = msg(
+        "{dataset} on {node} was rolled back or replaced after group {group} had stopped",
+        dataset=record.dataset,
+        node=record.source,
+        group=name,
+    )
+    return RequestOutcome(
+        ledger, False, text, data_placement.describe_data_choices(name, record), code=codes.CANNOT_PLACE
+    )
+
+
 def _start_despite_silent_site(
     request: StartDespiteSilentSite,
     ledger: Ledger,
@@ -455,13 +474,11 @@ def _switch_over(
         )
     if graceful and isinstance(request, MoveGroup):
         nodes = constraints.assume_switchover(nodes)
-    others = [request.node] if request.node else group_placement.other_nodes(group, nodes, ledger)
-    reasons = [(node, group_placement.objection(group, node, nodes, ledger)) for node in others]
-    target = next((node for node, reason in reasons if reason is None), None)
+    if request.node and (reason := group_placement.objection(group, request.node, nodes, ledger)):
+        return _refuse_placement(request, ledger, reason)
+    target = request.node or group_placement.choose_target(group, nodes, ledger)
     if target is None:
-        if request.node:
-            return _refuse_placement(request, ledger, reasons[0][1] or "")
-        verdicts = join("; ", (group_placement.describe_verdict([node], reason or "") for node, reason in reasons))
+        verdicts = group_placement.describe_targets(group, nodes, ledger)
         return _refuse_placement(request, ledger, verdicts or msg("its 'nodes' list has no other node"))
     is_shutdown = isinstance(request, HandOverGroup)
     cause = Cause(codes.SHUTDOWN, entry.owner or "") if is_shutdown else Cause(codes.MOVE_REQUESTED, target)

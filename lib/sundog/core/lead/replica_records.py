@@ -5,7 +5,7 @@ each final round. core/lead/replica_standbys.py keeps it up to date while the gr
 """
 
 from dataclasses import replace
-from typing import Container, Optional
+from typing import Callable, Container, Optional
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -38,6 +38,7 @@ def update_records(view: LeaderView, draft: PlanDraft) -> None:
             _drop_lost_copies(view, draft, name)
             _follow_restore(view, draft, name)
             _follow_rejected_copies(view, draft, name)
+            _record_requested_stop(draft, name)
             if entry.state == OFFLINE:
                 _choose_source(view, draft, name)
                 _record_final_round(view, draft, name)
@@ -45,14 +46,19 @@ def update_records(view: LeaderView, draft: PlanDraft) -> None:
 
 
 def repeat_final_rounds(view: LeaderView, draft: PlanDraft, before: Ledger) -> None:
-    """Ask for another final round of each offline group whose start has just been requested.
+    ledger = draft.ledger
+    draft.ledger = with_repeated_finals(before, ledger, lambda node, name: bool(member_beat(view, ledger, node, name)))
+
+
+def with_repeated_finals(before: Ledger, ledger: Ledger, has_reported: Callable[[str, str], bool]) -> Ledger:
+    """Ask for another final round of each offline group whose start has just been requested, if its source reports.
 
     An operator may have changed the dataset a moment ago, or in a way that the source cannot see. If the round fails,
     the earlier one still counts, unless the source reports it as outdated. A pause keeps the change on the source.
     """
-    if not supports(draft.ledger.format, Feature.REPEATED_FINAL_ROUNDS) or draft.ledger.groups is before.groups:
-        return
-    for name, entry in draft.ledger.groups.items():
+    if not supports(ledger.format, Feature.REPEATED_FINAL_ROUNDS) or ledger.groups is before.groups:
+        return ledger
+    for name, entry in ledger.groups.items():
         record = entry.replica
         if record is None or record.accepted or record.paused or (entry.state, entry.wanted) != (OFFLINE, ONLINE):
             continue
@@ -60,8 +66,9 @@ def repeat_final_rounds(view: LeaderView, draft: PlanDraft, before: Ledger) -> N
             continue
         old = before.groups.get(name, entry)
         is_requested = old.state == OFFLINE and (old.wanted != ONLINE or entry.target not in (None, old.target))
-        if is_requested and member_beat(view, draft.ledger, record.source, name) is not None:
-            put_record(draft, name, record.with_repeated_final())
+        if is_requested and has_reported(record.source, name):
+            ledger = ledger.with_group(name, replace(entry, replica=record.with_repeated_final()))
+    return ledger
 
 
 def member_beat(view: LeaderView, ledger: Ledger, node: str, group: str) -> Optional[ReplicaBeat]:
@@ -235,6 +242,15 @@ def _follow_rejected_copies(view: LeaderView, draft: PlanDraft, name: str) -> No
     if group is not None and view.cluster.digest == draft.ledger.config_digest:
         rejected = tuple(node for node in rejected if node in group.nodes)
     put_record(draft, name, replace(record, rejected=rejected))
+
+
+def _record_requested_stop(draft: PlanDraft, name: str) -> None:
+    entry = draft.entry(name)
+    record = entry.replica
+    if record is not None and supports(draft.ledger.format, Feature.REQUESTED_STOPS):
+        was_stopped = entry.state != ONLINE and (record.was_stopped or entry.wanted != ONLINE)
+        if was_stopped != record.was_stopped:
+            put_record(draft, name, replace(record, was_stopped=was_stopped))
 
 
 def _choose_source(view: LeaderView, draft: PlanDraft, name: str) -> None:

@@ -9,6 +9,7 @@ from typing import Any, Callable, Mapping, Optional, Union
 
 from sundog.core.group import exclusive_resources
 from sundog.core.lead import (
+    _dry_run,
     _resource_stops,
     abandoned_takeover,
     cluster_stop,
@@ -31,7 +32,6 @@ from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member import join
-from sundog.core.messages.query_replies import Findings
 from sundog.core.messages.requests import (
     AbandonTakeover,
     AcceptDataLoss,
@@ -80,7 +80,7 @@ from sundog.core.messages.requests import (
     UnknownRequest,
     VacateNodes,
 )
-from sundog.core.placement import group_placement, pool_ties
+from sundog.core.placement import group_placement
 from sundog.core.vote import site_votes, voter_changes
 from sundog.messages import msg
 from sundog.records import dataclass
@@ -332,17 +332,7 @@ def _report_links(request: QueryLinks, context: RequestContext) -> RequestOutcom
 
 
 def _report_fitness(request: QueryFitness, context: RequestContext) -> RequestOutcome:
-    nodes = context.nodes
-    not_ready = {node: readiness.entries for node, readiness in nodes.not_ready.items()}
-    groups = context.view.cluster.groups
-    group = groups.get(request.group)
-    if group is not None and group.rules.place != "ready" and not (group.rules.priority or group.rules.before):
-        # The reasons of hundreds of groups might not fit into a frame.
-        names = {group.name, *group.rules.after, *pool_ties.list_tied_groups(group, groups)}
-        not_ready = {node: readiness.entries_about(names) for node, readiness in nodes.not_ready.items()}
-    findings = Findings(
-        nodes.down, unfit=not_ready, blocked_groups=nodes.blocked_groups, lost_networks=nodes.lost_networks
-    )
+    findings = _dry_run.report_conditions(context.nodes, context.view.cluster, context.ledger, request.group)
     return operator_requests.answer_query(request, context.ledger, findings)
 
 

@@ -171,9 +171,8 @@ class _SitePlanner:
         return self._ledger.groups.get(name, NEW_ENTRY)
 
     def _candidates(self, group: Group) -> list[str]:
-        """Return the group's nodes at the site, best first. A partner's move may have chosen one already."""
-        ranked = [node for node in ranking.rank_nodes(group, self._nodes, self._ledger) if node in self._members]
-        return sorted(ranked, key=lambda node: node != self._entry(group.name).target)
+        """Return the group's nodes at the site, best first."""
+        return [node for node in ranking.rank_nodes(group, self._nodes, self._ledger) if node in self._members]
 
     def _without_node(self, group: Group) -> SiteStep:
         return SiteStep(group.name, STAYS, reason=msg("it has no node at site {site}", site=self._site))

@@ -19,8 +19,7 @@ def move_if_stalled(draft: PlanDraft, group: Group, nodes: group_placement.NodeC
     readiness = nodes.not_ready.get(owner, NO_OBJECTIONS)
     if entry.state not in (STARTING, ONLINE) or group.name not in readiness.stalled:
         return
-    for node in group_placement.other_nodes(group, nodes, draft.ledger):
-        if group_placement.objection(group, node, nodes, draft.ledger) is None:
-            cause = Cause(codes.CANNOT_START, owner, detail=readiness.objections.get(group.name, ""))
-            draft.put(group.name, state_transitions.begin_stop(entry, cause, node))
-            return
+    target = group_placement.choose_target(group, nodes, draft.ledger)
+    if target is not None:
+        cause = Cause(codes.CANNOT_START, owner, detail=readiness.objections.get(group.name, ""))
+        draft.put(group.name, state_transitions.begin_stop(entry, cause, target))

@@ -94,6 +94,8 @@ class Feature:
     FORWARDING = 7  # frames and requests travel through another node while the links between two nodes fail
     PATCH_BASELINES = 7  # a patch run records the services that did not serve before it, and goes on without them
     NOTE_SECTIONS = 7  # up to eight nodes exchange frames and votes through their quorum disk
+    SHARED_CONDITIONS = 7  # the leader gives a dry run its reports on the copies of replicas
+    REQUESTED_STOPS = 7  # the record of a replica says that an operator has stopped its group
     NAMED_STRAYS = 7  # reports and checks of strays name the resources, so that a group can follow them
     RESOURCE_STOPS = 7  # the ledger keeps single resources stopped
     ZONE_EDITS = 7  # every node reports its changes with zonecfg under a code of their own

@@ -78,6 +78,8 @@ class ReplicaRecord:
     restored: int = field(default=0, metadata=formats.IN_FIFTH)  # the timeline of the last finished restore
     # The nodes that may still have data that an operator has given up, by a restore or by abandoning a takeover.
     rejected: tuple[str, ...] = field(default=(), metadata=formats.IN_FIFTH)
+    # Until the group is online, or a request names a standby: an operator has stopped it.
+    was_stopped: bool = field(default=False, metadata=formats.IN_SEVENTH)
 
     @property
     def is_restore_due_on_source(self) -> bool:

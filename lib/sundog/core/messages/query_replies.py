@@ -5,6 +5,7 @@ from typing import Mapping, Optional
 
 from sundog.core.cause.message_splicing import one_line
 from sundog.core.ledger import formats
+from sundog.core.messages.replicas import LocalCopy
 from sundog.messages import join
 from sundog.records import dataclass
 
@@ -40,6 +41,9 @@ class Findings:
     # For `fitness`, as in NodeConditions.
     blocked_groups: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_FIFTH)
     lost_networks: Mapping[str, tuple[LostNetwork, ...]] = field(default_factory=dict, metadata=formats.IN_FIFTH)
+    copies: Mapping[str, Mapping[str, LocalCopy]] = field(default_factory=dict, metadata=formats.IN_SEVENTH)
+    drained: tuple[str, ...] = field(default=(), metadata=formats.IN_SEVENTH)
+    last_arrivals: tuple[str, ...] = field(default=(), metadata=formats.IN_SEVENTH)
 
 
 def encode_findings(query: str, findings: Findings) -> str:

@@ -64,10 +64,8 @@ class _Balancer:
         unit = self._with_partners(group)
         if reason and unit:
             owners = {self._load.entries[member.name].owner for member in unit}
-            others = sorted(
-                group_placement.other_nodes(group, self._nodes, self.ledger), key=lambda node: node not in owners
-            )
-            target = next((node for node in others if self._can_run(node, group)), None)
+            targets = group_placement.find_targets(group, self._nodes, self.ledger)
+            target = min(targets, key=lambda node: node not in owners, default=None)
             if target is not None:
                 self._move(unit, target, reason)
 

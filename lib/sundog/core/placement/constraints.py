@@ -1,5 +1,8 @@
 """Placement constraints. Each check returns the reason why a node cannot run a group, or None.
 
+`objection` alone says whether a node may take a group. A start, failover, failback, move or forecast differs only in
+the conditions that it passes, which the functions `assume_*` derive from the leader's.
+
 The checks run in this order: the node is among the group's nodes; the group waits for no silent site, has not cost
 too many hosts, and has not failed there; the node is up and ready, and has the group's replicated data; it is no manual
 standby, or a request names it; ordering, affinity and anti-affinity allow it; the node has enough capacity.
@@ -49,6 +52,7 @@ class NodeConditions:
     is_switchover: bool = False  # the group under consideration could as well stay where it is
     tries_unchecked: bool = True  # a forecast promises nothing of a node that could not be checked
     last_arrivals: tuple[str, ...] = ()  # the node that has joined last, and those that joined at about that time
+    last_resort: tuple[str, ...] = ()  # a group, and the node on which its failures and failed checks do not count
 
     def __post_init__(self) -> None:
         # A program for an earlier release passes the encoded entries.
@@ -135,31 +139,18 @@ def absence_objection(node: str, nodes: NodeConditions) -> Optional[str]:
     return nodes.down.get(node) or nodes.not_ready.get(node, NO_OBJECTIONS).shutdown_reason
 
 
-def last_resort_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
-    """Return the first objection other than the group's failures on the node and the results of the node's checks."""
-    entry = ledger.groups.get(group.name, NEW_ENTRY)
-    readiness = nodes.not_ready.get(node, NO_OBJECTIONS).without_reasons({group.name})
-    lenient = replace(nodes, not_ready={node: readiness}, lost_networks={}, is_switchover=False)
-    return (
-        _host_objection(group, node, lenient, replace(entry, failures=()))
-        or _host_losses.start_objection(group, node, ledger)
-        or storage_objection(group, node, nodes, ledger)
-        or manual_objection(group, node, nodes, entry)
-        or constraint_objection(group, node, nodes, ledger)
-    )
-
-
 def _host_objection(group: Group, node: str, nodes: NodeConditions, entry: GroupEntry) -> Optional[str]:
     if node not in group.nodes:
         return msg("not among the nodes of {group}: {nodes}", group=group.name, nodes=", ".join(group.nodes))
     readiness = nodes.not_ready.get(node, NO_OBJECTIONS)
+    is_strict = nodes.last_resort != (group.name, node)
     return (
         absence_objection(node, nodes)
         or silent_site_objection(group, entry)
-        or (failure_records.failure_objection(group.name, node, entry) if entry.failures else None)
+        or (failure_records.failure_objection(group.name, node, entry) if entry.failures and is_strict else None)
         or nodes.blocked_groups.get(group.name)
         or stray_objection(entry, node)
-        or readiness.objections.get(group.name)
+        or (readiness.objections.get(group.name) if is_strict else None)
         or (readiness.switchover_reasons.get(group.name) if nodes.is_switchover else None)
         or (cut_off_nodes.move_objection(group, node, entry, nodes.lost_networks) if nodes.lost_networks else None)
     )

@@ -22,9 +22,14 @@ def stable_ledger(
     return run_forecast(cluster, NodeConditions(down or {}), ledger or Ledger())[0]
 
 
-def run_forecast(cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> tuple[Ledger, dict[str, str]]:
-    """Return the settled ledger, and the reason for each group that was placed."""
-    ledger, stopped, placed = run_forecast_with_stops(cluster, nodes, ledger)
+def run_forecast(
+    cluster: Cluster, nodes: NodeConditions, ledger: Ledger, is_promise: bool = True
+) -> tuple[Ledger, dict[str, str]]:
+    """Return the settled ledger, and the reason for each group that was placed.
+
+    A promise does not rely on a node that could not be checked, which the leader tries as its last resort.
+    """
+    ledger, stopped, placed = run_forecast_with_stops(cluster, nodes, ledger, is_promise)
     both = {
         name: msg("{reason}; {placed}", reason=reason, placed=placed[name])
         for name, reason in stopped.items()
@@ -34,10 +39,10 @@ def run_forecast(cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> tup
 
 
 def run_forecast_with_stops(
-    cluster: Cluster, nodes: NodeConditions, ledger: Ledger
+    cluster: Cluster, nodes: NodeConditions, ledger: Ledger, is_promise: bool = True
 ) -> tuple[Ledger, dict[str, str], dict[str, str]]:
     """Return the settled ledger, the reasons for the stops on the way, and the reasons for the final placements."""
-    nodes = replace(nodes, tries_unchecked=False)
+    nodes = replace(nodes, tries_unchecked=not is_promise)
     members = {name: ledger.members.get(name, Member("", 0, "")) for name in cluster.nodes}
     entries = {
         name: data_placement.with_inherited_record(group, ledger.groups.get(name, NEW_ENTRY), ledger.groups.values())

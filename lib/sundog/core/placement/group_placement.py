@@ -3,7 +3,7 @@
 core/placement/constraints.py has the constraints, and core/placement/ranking.py ranks the nodes that satisfy them.
 """
 
-from typing import Iterable, Mapping, Optional
+from typing import Iterable, Iterator, Mapping, Optional
 
 from sundog.config.model import Cluster, Group
 from sundog.core.cause.message_splicing import one_line, parenthesise_first_clause
@@ -180,6 +180,21 @@ def _describe_failed_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) 
 def other_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) -> list[str]:
     """Return the nodes to which a running group might move, best first."""
     return [node for node in ranking.rank_nodes(group, nodes, ledger) if node != ledger.groups[group.name].owner]
+
+
+def find_targets(group: Group, nodes: NodeConditions, ledger: Ledger) -> Iterator[str]:
+    """Yield the nodes to which a running group can move, best first."""
+    return ranking.find_able_nodes(group, nodes, ledger, set(group.nodes) - {ledger.groups[group.name].owner})
+
+
+def choose_target(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+    return next(find_targets(group, nodes, ledger), None)
+
+
+def describe_targets(group: Group, nodes: NodeConditions, ledger: Ledger) -> str:
+    """Return the objection of each other node of a running group that has no target."""
+    others = other_nodes(group, nodes, ledger)
+    return join("; ", (describe_verdict([node], objection(group, node, nodes, ledger) or "") for node in others))
 
 
 def expected_standbys(group: Group, entry: GroupEntry) -> list[str]:

@@ -114,14 +114,7 @@ def failover_entries(
         lost = cut.get(entry.owner or "", {}).get(name)
         if lost is None or not lost.fails_over or entry.state not in (STARTING, ONLINE):
             continue
-        target = next(
-            (
-                node
-                for node in group_placement.other_nodes(group, nodes, ledger)
-                if group_placement.objection(group, node, nodes, ledger) is None
-            ),
-            None,
-        )
+        target = group_placement.choose_target(group, nodes, ledger)
         if target is not None:
             entries[name] = state_transitions.begin_stop(
                 entry,

@@ -1,6 +1,6 @@
 """Chooses the best node for a group, and the groups that must make room for it there.
 
-The group's nodes are ranked by its `place` policy, and the target of a pending move goes first. The group gets the
+`rank_nodes` alone orders a group's nodes, for starts, failovers, failbacks, moves and forecasts. The group gets the
 first node that passes all constraints (core/placement/constraints.py). An offline group with affinity goes to the node
 of its running partners, or else takes them along. If no node has room, the group may displace groups of lower priority,
 on the node where that costs least. If no node passes at all, the last resort is a node where the group was online
@@ -8,7 +8,7 @@ before it failed, and then a node whose check gave no result.
 """
 
 from dataclasses import replace
-from typing import Optional, Sequence
+from typing import Container, Iterator, Optional, Sequence
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -16,7 +16,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.placement import constraints, cut_off_nodes, manual_standbys, pool_ties
 from sundog.core.placement.constraints import NodeConditions
-from sundog.core.placement.node_load import LoadIndex
+from sundog.core.placement.node_load import LoadIndex, reserved_node
 from sundog.core.recovery import failure_records
 from sundog.core.replica import data_placement
 from sundog.messages import msg
@@ -40,15 +40,36 @@ class NodeChoice:
 
 
 def rank_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) -> Sequence[str]:
-    """Return the group's nodes, best first. Those that are cut off from its network come last."""
-    order = _rank_by_policy(group, nodes, ledger)
+    """Return the group's nodes, best first. Each step takes precedence over those before it."""
     entry = ledger.groups.get(group.name, NEW_ENTRY)
+    partners = [nodes.load.groups[name] for name in group.rules.together] if nodes.load is not None else []
+    order = _rank_by_policy(group, nodes, ledger)
+    for partner in partners:
+        if partner.failback != "manual":  # it would take the group there anyway
+            order = [node for node in (*partner.nodes, *order) if node in group.nodes]
     if entry.state == OFFLINE and entry.cause.code == codes.NODE_REBOOTED:
         # The group goes where a slower boot would have sent it, because the cause of the reboot may still be there.
         order = sorted(order, key=lambda node: node in nodes.last_arrivals)
-    if not nodes.lost_networks:
-        return order
-    return sorted(order, key=lambda node: cut_off_nodes.find_loss(group, node, nodes.lost_networks) is not None)
+    if nodes.lost_networks:
+        order = sorted(order, key=lambda node: cut_off_nodes.find_loss(group, node, nodes.lost_networks) is not None)
+    copies = nodes.copies.get(group.name, {})
+    order = data_placement.rank_for_start(group, entry, order, copies)
+    if entry.target is not None and entry.target in order:
+        order = [entry.target, *order]
+    order = data_placement.rank_by_history(entry, order, copies)
+    if group.pool_group:
+        order = pool_ties.rank_by_pool(group, order, ledger)
+    for partner in partners if group.replica is None and entry.state == OFFLINE else ():
+        other = ledger.groups.get(partner.name, NEW_ENTRY)
+        if other.wanted == ONLINE:
+            order = data_placement.rank_by_history(other, order, nodes.copies.get(partner.name, {}))
+    return list(dict.fromkeys(order))
+
+
+def find_able_nodes(group: Group, nodes: NodeConditions, ledger: Ledger, among: Container[str]) -> Iterator[str]:
+    """Yield those of the nodes in `among` that can take the group without displacing another, best first."""
+    ranked = (node for node in rank_nodes(group, nodes, ledger) if node in among)
+    return (node for node in ranked if constraints.objection(group, node, nodes, ledger) is None)
 
 
 def _rank_by_policy(group: Group, nodes: NodeConditions, ledger: Ledger) -> Sequence[str]:
@@ -71,33 +92,24 @@ def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional
     Return None if no node can.
     """
     entry = ledger.groups.get(group.name, NEW_ENTRY)
-    order = data_placement.rank_by_data(entry, rank_nodes(group, nodes, ledger))
     if entry.state == OFFLINE and entry.cause.code == codes.FINAL_ROUND_FAILED and entry.owner in nodes.drained:
         # The group could not leave a drained node, where it is better off than offline.
         nodes = replace(nodes, down={node: reason for node, reason in nodes.down.items() if node != entry.owner})
-    if entry.target is not None and entry.target in order:
-        order = [entry.target, *order]
-        if entry.state == OFFLINE and entry.cause.code in (codes.ONLINE_REQUESTED, codes.FAILOVER):
-            nodes = constraints.assume_last_resort(group, nodes)  # an operator or a retry has chosen the node
-    order = data_placement.rank_by_history(entry, order, nodes.copies.get(group.name, {}))
+    is_named = entry.target in group.nodes and entry.cause.code in (codes.ONLINE_REQUESTED, codes.FAILOVER)
+    if entry.state == OFFLINE and is_named:
+        nodes = constraints.assume_last_resort(group, nodes)  # an operator or a retry has chosen the node
     if group.pool_group:
-        order = pool_ties.rank_by_pool(group, order, ledger)
         pool = ledger.groups.get(group.pool_group, NEW_ENTRY)
         is_kept = pool.cause.code == codes.STOP_ABORTED and pool.owner == entry.owner and pool.owner in nodes.drained
         if is_kept and entry.state == OFFLINE and entry.cause.code == codes.DRAINED:
             # A drain must not force the stop of a pool that is in use, so the group returns to it.
             nodes = replace(nodes, down={node: reason for node, reason in nodes.down.items() if node != pool.owner})
     if entry.state == OFFLINE and nodes.load is not None and not group.rules.is_independent:
+        order = rank_nodes(group, nodes, ledger)
         chosen = _choose_with_constraints(group, order, nodes, nodes.load.update(ledger.groups), ledger)
     else:
-        chosen = next(
-            (
-                NodeChoice(node, _POLICY_REASONS[group.rules.place])
-                for node in order
-                if constraints.objection(group, node, nodes, ledger) is None
-            ),
-            None,
-        )
+        best = next(find_able_nodes(group, nodes, ledger, group.nodes), None)
+        chosen = None if best is None else NodeChoice(best, _POLICY_REASONS[group.rules.place])
     if chosen is None and entry.state == OFFLINE and group.name not in nodes.blocked_groups:
         # The node may have lacked the same prerequisite when the group last ran there. Only a start can show whether it
         # matters.
@@ -105,7 +117,7 @@ def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional
             (
                 NodeChoice(node, msg("the last node where it ran"))
                 for node in failure_records.last_resort_nodes(group, entry)
-                if constraints.last_resort_objection(group, node, nodes, ledger) is None
+                if constraints.objection(group, node, replace(nodes, last_resort=(group.name, node)), ledger) is None
             ),
             None,
         )
@@ -123,7 +135,8 @@ def should_wait_for_node(group: Group, chosen: Optional[NodeChoice], nodes: Node
     """Return whether the group's first start should wait, because a better node may still join a new cluster."""
     if not nodes.awaited or ledger.groups.get(group.name, NEW_ENTRY).epoch or group.replica is not None:
         return False
-    better = group.nodes[: group.nodes.index(chosen.node)] if chosen and group.rules.place == "order" else group.nodes
+    order = rank_nodes(group, nodes, ledger)
+    better = order[: order.index(chosen.node)] if chosen and group.rules.place == "order" else order
     automatic = manual_standbys.automatic_nodes(group, ledger.groups.get(group.name, NEW_ENTRY))
     return any(node in nodes.down and node in automatic for node in better)
 
@@ -179,10 +192,10 @@ def _choose_with_constraints(
             return with_partners
         return _find_room([group, *placed], [node for node in order if node not in owners], reason, nodes, load, ledger)
     partners = [load.groups[name] for name in group.rules.together if load.entries[name].wanted == ONLINE]
-    for partner in partners if group.replica is None else ():
-        order = data_placement.rank_by_history(load.entries[partner.name], order, nodes.copies.get(partner.name, {}))
     for_all = _find_room([group, *partners], order, reason, nodes, load, ledger) if partners else None
-    return for_all or _find_room([group], order, reason, nodes, load, ledger)
+    reserved = {reserved_node(load.entries[partner.name]) for partner in partners} - {None}
+    beside = [node for node in order if node in reserved or not reserved]
+    return for_all or _find_room([group], beside, reason, nodes, load, ledger)
 
 
 def _may_displace(group: Group, load: LoadIndex) -> bool:
@@ -209,10 +222,8 @@ def _find_room(
     partners = tuple(partner.name for partner in groups[1:])
     full = []
     for node in order:
-        if (
-            node in nodes.down
-            or constraints.node_objection(group, node, nodes, ledger)
-            or (partners and constraints.partner_objection(groups[1:], node, nodes, ledger))
+        if constraints.node_objection(group, node, nodes, ledger) or (
+            partners and constraints.partner_objection(groups[1:], node, nodes, ledger)
         ):
             continue
         if load.objection(groups, node) is None:

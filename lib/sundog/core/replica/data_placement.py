@@ -2,7 +2,8 @@
 
 A group starts without loss on its source, and on a standby that has the final round of its last stop. It starts on a
 standby that is in step only if the source cannot run it and can send no final round, or has never taken over and
-has older data. Any other node takes an operator's consent.
+has older data. Any other node takes an operator's consent. If the source was rolled back or replaced after a requested
+stop, the operator chooses between that data and the standbys'.
 """
 
 from dataclasses import replace
@@ -12,7 +13,7 @@ from sundog.config.model import Group
 from sundog.config.replica_fields import set_aside_command
 from sundog.core.cause import codes
 from sundog.core.cause.utc_times import format_utc
-from sundog.core.ledger.ledger import OFFLINE, GroupEntry
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.ledger.replicas import SOURCE_GONE, ReplicaRecord
 from sundog.core.messages.replicas import COMPLETE, FOREIGN, INCOMPLETE, MISSING, LocalCopy
 from sundog.core.replica import copy_comparison, copy_order
@@ -51,6 +52,43 @@ def has_lost_data(record: ReplicaRecord, copy: Optional[LocalCopy]) -> bool:
     if copy is None or copy.was_source:
         return False
     return copy.state in (MISSING, INCOMPLETE) or (copy.state == FOREIGN and not record.is_original)
+
+
+def has_changed_source(entry: GroupEntry, copies: Copies) -> bool:
+    """Return whether the source's dataset was rolled back or replaced after an operator had stopped the group."""
+    record = entry.replica
+    if record is None or entry.state != OFFLINE or record.accepted or record.source not in copies:
+        return False
+    source = copies[record.source]
+    return (record.was_stopped or entry.wanted != ONLINE) and source.state == FOREIGN and has_lost_data(record, source)
+
+
+def with_chosen_data(entry: GroupEntry, node: str) -> GroupEntry:
+    """Return the entry of a group for which a request names this node. Naming a standby chooses its data."""
+    record = entry.replica
+    if record is None or not record.was_stopped or record.keeper_of(node) in ("", record.source):
+        return entry
+    return replace(entry, replica=replace(record, was_stopped=False))
+
+
+def describe_data_choices(group: str, record: ReplicaRecord) -> str:
+    """Return the commands that start a group whose source has changed."""
+    choices = [
+        msg(
+            "to use the changed data, run 'sundog group online {group} --node {node} --accept-loss'",
+            group=group,
+            node=record.source,
+        )
+    ]
+    if standbys := sorted(record.final) or record.in_step:
+        choices.append(_describe_return(group, standbys[0]))
+    elif record.outdated:
+        choices.append(msg("to use the earlier data, give that command the node {node}", node=record.outdated[0]))
+    return join("; ", choices)
+
+
+def _describe_return(group: str, node: str) -> str:
+    return msg("to use the earlier data, run 'sundog group online {group} --node {node}'", group=group, node=node)
 
 
 def find_source(group: Group, entry: GroupEntry, copies: Copies) -> Optional[str]:
@@ -108,6 +146,8 @@ def data_objection(
         is_source_able = False
         if node == record.source != record.accepted:
             return _describe_lost_source(group.name, record, copies[node])
+        if record.was_stopped and node in (*record.final, *record.in_step) and has_changed_source(entry, copies):
+            return join("; ", [msg("it lacks the change on the source"), _describe_return(group.name, node)])
     if record.has_every_write(node) or node == record.accepted:
         return None
     if entry.state != OFFLINE:
@@ -206,6 +246,15 @@ def rank_by_data(entry: GroupEntry, order: Sequence[str]) -> Sequence[str]:
     if record is None or entry.state != OFFLINE:
         return order
     return sorted(order, key=lambda node: (record.keeper_of(node) != record.source, not record.has_every_write(node)))
+
+
+def rank_for_start(group: Group, entry: GroupEntry, order: Sequence[str], copies: Copies) -> Sequence[str]:
+    """Like `rank_by_data`, but spare a group its failback if the source sends another final round for this start."""
+    record = entry.replica
+    is_requested = entry.state == OFFLINE and entry.cause.code == codes.ONLINE_REQUESTED
+    if record and is_requested and group.failback == "automatic" and record.source in copies and not record.paused:
+        return sorted(order, key=lambda node: not record.has_every_write(node))
+    return rank_by_data(entry, order)
 
 
 def is_lossy_failover(entry: GroupEntry, node: str) -> bool:

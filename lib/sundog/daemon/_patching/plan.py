@@ -6,10 +6,9 @@ from typing import Collection, Mapping, NamedTuple, Optional
 from sundog.config.model import Cluster
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.core.lead.failback import preferred_nodes
+from sundog.core.lead.failback import choose_home, preferred_nodes
 from sundog.core.ledger._patch_run import PatchRun
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.ledger.maintenance import find_drain
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.forecast import run_forecast
 from sundog.core.placement.state_transitions import begin_stop
@@ -52,13 +51,10 @@ def forecast_switchovers(cluster: Cluster, nodes: NodeConditions, ledger: Ledger
         if is_drained_by_run(ledger, node):
             nodes = replace(nodes, down={name: reason for name, reason in nodes.down.items() if name != node})
     for name, source in {one.group: one.target for one in switchovers}.items():
-        homes = [
-            node
-            for node in preferred_nodes(cluster.groups[name], source)
-            if find_drain(ledger.maintenance, node) is None or is_drained_by_run(ledger, node)
-        ]
-        if homes and cluster.groups[name].failback == "automatic":
-            switchovers.append(Switchover(name, source, homes[0], is_failback=True))
+        group = cluster.groups[name]
+        home = choose_home(group, nodes, ledger, preferred_nodes(group, source))
+        if home is not None and group.failback == "automatic":
+            switchovers.append(Switchover(name, source, home, is_failback=True))
     return switchovers
 
 

@@ -9,9 +9,12 @@ from sundog.config.model import Cluster, Group
 from sundog.control.replies.groups import GroupExplanation
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.core.lead import maintenance, operator_requests
-from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, Ledger
+from sundog.core.lead import maintenance
+from sundog.core.lead._dry_run import forecast_request
+from sundog.core.ledger._features import Feature, supports
+from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.maintenance import find_suspension
+from sundog.core.messages.replicas import LocalCopy
 from sundog.core.messages.requests import GroupRequest, MoveGroup, OfflineGroup, OnlineGroup
 from sundog.core.placement.dependent_stops import propagate_stops
 from sundog.core.placement.forecast import run_forecast
@@ -64,16 +67,11 @@ async def preview_request(daemon: PreviewContext, group: Group, request: str, no
     if cluster.groups.get(group.name) is not group:
         raise SundogError(msg("the configuration has just changed"), msg("try again"))
     source = owner(ledger, group.name)
-    entry = ledger.groups.get(group.name, NEW_ENTRY)
-    if entry.state == OFFLINE and entry.replica is not None and entry.replica.in_step:
-        reports = {name: daemon.replication.knowledge(group.name, name).copy for name in entry.replica.in_step}
-        nodes = replace(nodes, copies={group.name: copies_for_core(reports)})
-    outcome = operator_requests.handle_group_request(_group_request(request, group.name, node), ledger, group, nodes)
-    requested = propagate_stops(cluster.groups, ledger, outcome.ledger)
+    if group.replica is not None and not supports(ledger.format, Feature.SHARED_CONDITIONS):
+        nodes = replace(nodes, copies={group.name: _read_legacy_copies(daemon, group)})
+    asked = _group_request(request, group.name, node)
     async with daemon.forecast_lock:
-        before, after = await in_thread(
-            daemon.loop, lambda: [run_forecast(cluster, nodes, item)[0] for item in (ledger, requested)]
-        )
+        outcome, before, after = await in_thread(daemon.loop, lambda: forecast_request(asked, cluster, nodes, ledger))
     target = owner(after, group.name) if outcome.ok else source
     refusal = None if outcome.ok else outcome.text
     if outcome.ok and target is None and request != "offline":
@@ -98,6 +96,12 @@ async def _read_legacy_conditions(daemon: PreviewContext, group: str) -> NodeCon
     candidates = (await daemon.explain(group))["candidates"]
     not_ready = {one["node"]: {group: one["verdict"]} for one in candidates if not is_ready_verdict(one["verdict"])}
     return conditions_from_ledger(daemon.rollout.cluster, daemon.node.ledger, not_ready)
+
+
+def _read_legacy_copies(daemon: PreviewContext, group: Group) -> dict[str, LocalCopy]:
+    """Return the copies that the members have reported to this node. The leader sends none before format 7."""
+    known = {node: daemon.replication.knowledge(group.name, node) for node in group.nodes if node in daemon.members()}
+    return copies_for_core({node: knowledge.copy for node, knowledge in known.items() if knowledge.report is not None})
 
 
 def _group_request(name: str, group: str, node: str) -> GroupRequest:
@@ -129,7 +133,8 @@ def simulate_drain(
     cluster: Cluster, nodes: NodeConditions, ledger: Ledger, node: str
 ) -> tuple[dict[str, Optional[str]], dict[str, str]]:
     """Return the target of each group that leaves the node, and the reason why each other group stays. Pure."""
-    nodes = replace(nodes, down={**nodes.down, node: msg("it is drained")}, load=LoadIndex(cluster))
+    drained = nodes.drained if node in nodes.down else (*nodes.drained, node)
+    nodes = replace(nodes, down={**nodes.down, node: msg("it is drained")}, drained=drained, load=LoadIndex(cluster))
     local_groups = [name for name in cluster.groups if owner(ledger, name) == node]
     targets: dict[str, Optional[str]] = {}
     for _ in range(len(local_groups) + 1):

@@ -9,9 +9,11 @@ from sundog.control.replies.replicas import KeptDatasetInfo, ReplicaCopyStatus, 
 from sundog.core.ledger.ledger import OFFLINE, GroupEntry
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.placement.manual_standbys import is_manual_standby
+from sundog.core.replica.data_placement import has_changed_source
 from sundog.daemon.replication.copy_histories import compare_copies, format_reported_time
 from sundog.daemon.replication.peer_reports import NodeReplicas
 from sundog.daemon.replication.service_bridge import SILENT_AFTER_S
+from sundog.daemon.replication.translation import copies_for_core
 from sundog.messages import Message, msg
 from sundog.replication.damage import rebuild_command
 from sundog.replication.duties import (
@@ -99,7 +101,10 @@ def build_replica_status(
         for node, history in compare_copies(reports).items():
             copies[node]["history"] = history
     standbys = {node: copy for node, copy in copies.items() if node != record.source}
+    has_changed = has_changed_source(entry, copies_for_core({record.source: source.copy}))
     for node, copy in standbys.items():
+        if has_changed and copy["condition"] == "in-step":
+            copy.update({"condition": "behind", "in_step": False, "lag_s": None, "lag_bytes": None})
         copy["manual"] = is_manual_standby(group, entry, node)
     automatic_bounds_s = [copy["max_loss_s"] for copy in standbys.values() if not copy["manual"]]
     status: ReplicaInfo = {

@@ -3,16 +3,12 @@
 from typing import Collection, Optional, Protocol
 
 from sundog.control.replies.availability import GroupStandbys
-from sundog.core.lead import ledger_planner, maintenance
+from sundog.core.lead import _dry_run, ledger_planner, maintenance
 from sundog.core.ledger._features import Feature, supports
-from sundog.core.ledger._node_readiness import (
-    decode_by_node,
-)
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.messages.requests import QueryFitness
 from sundog.core.placement import manual_standbys, survivor_forecast
 from sundog.core.placement.constraints import NodeConditions
-from sundog.core.placement.node_load import LoadIndex
 from sundog.core.placement.standby_forecast import StandbyForecast
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.errors import NotPermitted
@@ -44,14 +40,7 @@ async def query_conditions(daemon: Coordinator, group: str = "") -> NodeConditio
             maintenance.VERSION_REFUSAL[1],
         )
     reply = await daemon.request(QueryFitness(group))
-    held = maintenance.held_groups(daemon.node.ledger, daemon.cluster.groups)
-    return NodeConditions(
-        reply["verdicts"],
-        decode_by_node(reply["unfit"]),
-        blocked_groups={**held, **reply.get("blocked_groups", {})},
-        load=LoadIndex(daemon.cluster),
-        lost_networks=reply.get("lost_networks", {}),
-    )
+    return _dry_run.read_conditions(reply, daemon.cluster, daemon.node.ledger)
 
 
 def assess_as_leader(daemon: Coordinator, names: Collection[str]) -> Optional[dict[str, Plain]]:
