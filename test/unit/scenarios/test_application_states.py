@@ -178,11 +178,23 @@ def test_guard_of_a_job_ignores_a_monitor_that_only_reports_but_not_the_pool(tmp
     play(tmp_path, build_pool(more=PING).replace("critical: false, ", ""), scene, size=1, is_metered=True)
 
 
-@pytest.mark.full
-def test_many_zones_and_a_crash_loop_cost_few_records(tmp_path):
-    def count_records(machine):
-        return sum(record["code"] == APPLICATION_RECORD for record in read_history(machine.paths.var))
+def count_records(machine):
+    return sum(record["code"] == APPLICATION_RECORD for record in read_history(machine.paths.var))
 
+
+def test_crash_loop_of_a_zone_does_not_flood_the_history(tmp_path):
+    async def scene(estate):
+        n1 = estate.cluster["n1"]
+        estate.break_resource("hosting.media", CRASHES)
+        await sleep(300)
+        before = count_records(n1)
+        await sleep(240)
+        assert count_records(n1) - before <= 6
+
+    play(tmp_path, build_pool(["db", "media"]), scene, size=1, is_metered=True)
+
+
+def test_zones_that_return_one_by_one_share_their_records(tmp_path):
     async def scene(estate):
         n1, n2 = estate.cluster.machines
         for number in range(20):
@@ -193,11 +205,6 @@ def test_many_zones_and_a_crash_loop_cost_few_records(tmp_path):
         assert count_records(n1) - before <= 8
         assert not await find_violations([n1, n2], estate.interruptions)
         assert len(await list_incidents(n1)) == 1
-        estate.break_resource("hosting.z0", CRASHES)
-        await sleep(400)
-        before = count_records(n1)
-        await sleep(400)
-        assert count_records(n1) - before <= 8
 
     play(tmp_path, build_pool([f"z{number}" for number in range(20)]), scene, is_metered=True)
 
