@@ -130,7 +130,10 @@ class ContainmentSequence:
         violations += await self._end_fault()
         violations += self._judge_interruptions()
         running = [machine for machine in cluster.machines if machine.is_running]
-        violations += await downtime.find_violations(running, self.clients.interruptions, self._served_at)
+        interruptions = self.clients.interruptions
+        if self.fault == KEPT_STOPPED:  # the time during which an application is stopped on request is not downtime
+            interruptions = interruptions | {label: [] for label in self._affected}
+        violations += await downtime.find_violations(running, interruptions, self._served_at)
         violations += [f"crash: {text}" for one in cluster.machines for text in one.service_log if "Traceback" in text]
         assert not violations, "\n  ".join([self._describe(), *violations])
 
