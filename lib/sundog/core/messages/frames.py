@@ -371,5 +371,5 @@ class DiskNote:
     @property
     def frames(self) -> tuple[Body, ...]:
         """The frames for all readers, other than writes and votes."""
-        own = (*self.elections, *self.grants, *self.refusals, *self.heartbeats, *self.requests, *self.replies)
-        return (*own, *(body for section in self.sections.values() for body in section.frames))
+        others = (body for section in self.sections.values() for body in section.frames)
+        return (*self.elections, *self.grants, *self.refusals, *self.heartbeats, *self.requests, *self.replies, *others)
