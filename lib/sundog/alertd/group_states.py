@@ -117,7 +117,10 @@ class GroupStates:
         if message.problem or not sentences:
             return message
         headline = message.headline
-        if len(states) == 1 and not is_contained(message.facts.get("applications", ())):  # else it names its own
+        # The fault or the recovery of one application must not seem to be about a neighbour that is down.
+        has_sentence = any("resource" in cause for cause in message.facts.get("problems", ()))
+        is_specific = is_contained(message.facts.get("applications", ())) and (has_sentence or message.resolved)
+        if len(states) == 1 and not is_specific:
             headline = "; ".join([headline, *sentences.values()])
         lines = [f"Applications of {name}: {sentence}" for name, sentence in sentences.items()]
         facts = {**message.facts, "headline": headline}

@@ -65,7 +65,8 @@ def test_critical_application_moves_its_group_once_and_all_outputs_name_the_othe
     run = play(tmp_path, NO_START, shape="three nodes")
     assert count_interruptions(run) == {"shop.app2": 1, "shop.app3": 1, "mail.app1": 0, "mail.app2": 0}
     sentence = "down: app1; still serving: app2, app3"
-    assert any(sentence in mail.message.subject for mail in run.cluster.mailbox)
+    subjects = [mail.message.subject for mail in run.cluster.mailbox]
+    assert any(sentence in subject for subject in subjects), subjects
     assert all(sentence in groups["shop"]["service"]["reason"] for groups in run.statuses)
 
 
