@@ -122,7 +122,7 @@ class GroupUnits:
             limit_s = progress.stop_timeout_s(one) * self._effective_multiplier
             if (
                 self.states[unit] == UnitStatus(RUNNING, in_transition=True)
-                and now - self._transitions[unit][1] >= limit_s
+                and now - self._find_transition_start(unit, self.states[unit], now) >= limit_s
             ):
                 return msg(
                     "{name}: {stop}, and has not finished after {limit_s:g} s",
