@@ -35,6 +35,12 @@ MUTANTS = (
         _TESTS + "test_stops_of_a_shutdown_are_no_requests",
     ),
     Mutant(
+        "daemon/groups/_resource_commands",
+        "await self._examine_dependencies(track, units)",
+        "pass",
+        _TESTS + "test_dependent_that_svcadm_stops_first_has_not_failed",
+    ),
+    Mutant(
         "daemon/groups/_partial_group",
         "*self.outcomes.leftovers(), *self.stop_failures,",
         "",

@@ -93,6 +93,10 @@ class VirtualServiceManager(FakeManager):
             if unit in self.now
         }
 
+    def is_stop_pending(self, unit):
+        self._begin_command()
+        return unit in self._withdrawn
+
     def find_host_service_problems(self, groups):
         self._begin_command()
         units = {(group.name, one.name): one.unit(group.name) for group in groups for one in group.resources}
@@ -191,9 +195,9 @@ class VirtualServiceManager(FakeManager):
 
     def _advance(self):
         before = None
-        while before != self.now:
-            before = dict(self.now)
-            for unit in before:
+        while before != (self.now, self._restarting):
+            before = dict(self.now), set(self._restarting)
+            for unit in before[0]:
                 self._advance_unit(unit)
 
     def _advance_unit(self, unit):
@@ -202,15 +206,34 @@ class VirtualServiceManager(FakeManager):
                 self.now[unit] = UnitStatus(STOPPED)
             elif (problem := self._service_problems.get((unit.group, unit.resource))) and problem.is_pending:
                 return
-            elif all(self.now.get(need) == UnitStatus(RUNNING) for need in self._needs.get(unit, ())):
+            elif all(self._is_satisfying(need) for need in self._needs.get(unit, ())):
                 self._restarting.discard(unit)
                 self._begin_method(unit, "start")
         elif self.now[unit] == UnitStatus(RUNNING) and (unit in self._withdrawn or unit in self._restarting):
-            for other in (other for other, needs in self._needs.items() if unit in needs):
+            dependents = [other for other, needs in self._needs.items() if unit in needs]
+            for other in dependents:
                 if other not in self._withdrawn:
                     self._record_stop(other, "")
                 self._restarting.add(other)
-            self._begin_method(unit, "stop")
+            if not self._awaits_dependents(unit, dependents):
+                self._begin_method(unit, "stop")
+
+    def _awaits_dependents(self, unit, dependents):
+        """A disabled unit keeps its state and reason until its running dependents are down (graph_enable_by_vertex).
+
+        The group's unit is not awaited here, because its stop takes no time.
+        """
+        is_awaited = any(other.resource and self.now[other].state is RUNNING for other in dependents)
+        return is_awaited and self._is_disabled_with_dependency(unit)
+
+    def _is_satisfying(self, unit):
+        return self.now.get(unit) == UnitStatus(RUNNING) and not self._is_disabled_with_dependency(unit)
+
+    def _is_disabled_with_dependency(self, unit):
+        return unit in self._withdrawn or any(
+            self.now[need] == UnitStatus(RUNNING) and self._is_disabled_with_dependency(need)
+            for need in self._needs.get(unit, ())
+        )
 
     def _begin_method(self, unit, name, attempt=1):
         self.now[unit] = UnitStatus(self.now[unit].state, in_transition=True)

@@ -194,6 +194,10 @@ class ServiceManager:
         """Return the last result of `read_starts` if it is known to be still valid, or else None. Never blocks."""
         return None
 
+    def is_stop_pending(self, unit: Unit) -> bool:
+        """Return whether a RUNNING unit has been told to stop, and only waits for its dependents to stop first."""
+        return False
+
     def find_host_service_problems(self, groups: Sequence[Group]) -> Mapping[Unit, HostServiceProblem]:
         """Return a problem for each resource that uses a service of the host which is not running.
 

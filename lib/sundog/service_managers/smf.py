@@ -142,6 +142,10 @@ class SmfServiceManager(ServiceManager):
             for fmri, facts in smf.read_restarter_properties(self._run, names).items()
         }
 
+    def is_stop_pending(self, unit: Unit) -> bool:
+        # Its state and auxiliary state change only after its dependents are offline (graph_enable_by_vertex).
+        return not smf.is_enabled(self._run, self.name_of(unit))
+
     def find_host_service_problems(self, groups: Sequence[Group]) -> Mapping[Unit, HostServiceProblem]:
         used = {one.unit(group.name): _list_host_services(one) for group in groups for one in group.resources}
         graph = DependencyGraph(self._run, {fmri for services in used.values() for fmri in services})

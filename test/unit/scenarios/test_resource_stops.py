@@ -182,6 +182,35 @@ def test_svcadm_stops_and_starts_a_resource(tmp_path, stop_s):
     play(tmp_path, scene)
 
 
+@pytest.mark.parametrize("name", ["mail", "data"])
+def test_dependent_that_svcadm_stops_first_has_not_failed(tmp_path, name):
+    """SMF shows the disabled resource as online until its dependents have stopped."""
+
+    async def scene(cluster, n1, n2):
+        before = list_active(n1)
+        n1.resource("web", "relay").stop_s = 20
+        unit = n1.smf.find_unit("web", name)
+        n1.smf.stop([unit])
+        await cluster.until(lambda: n1.smf.now[unit] == UnitStatus(STOPPED), 30)
+        await sleep(8)
+        assert (list_active(n1), list_records(cluster)) == ((REST, ["mail"]) if name == "mail" else (before, []))
+        await assert_untroubled(cluster)
+
+    quick = "      spam: {type: exec, start: /opt/spam, needs: [mail], watch: {every: 1s}}\n"
+    play(tmp_path, scene, SOURCE.replace("    monitors:", quick + "    monitors:"))
+
+
+def test_stop_is_requested_while_a_stop_method_runs(tmp_path):
+    async def scene(cluster, n1, n2):
+        n1.resource("web", "relay").stop_s = 10
+        n1.smf.restart("web", "relay")
+        await sleep(3)
+        await stop_mail(n2)
+        assert list_active(n1) == REST
+
+    play(tmp_path, scene)
+
+
 def test_no_other_stop_counts_as_a_request(tmp_path):
     async def scene(cluster, n1, n2):
         n1.smf.end_processes("web", "relay")

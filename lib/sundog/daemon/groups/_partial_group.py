@@ -10,6 +10,7 @@ from typing import Collection, Mapping, NamedTuple
 from sundog.config.model import Group
 from sundog.core.ledger._resource_stops import find_stop_origins, without_resources
 from sundog.core.messages.events import OperatorDisabled
+from sundog.daemon.groups.external_stops import active_dependents
 from sundog.daemon.groups.layered_stop import STUCK_S
 from sundog.daemon.groups.method_outcomes import MethodOutcomes
 from sundog.daemon.groups.restart_tracking import StartHistory
@@ -115,11 +116,15 @@ class PartialGroup(GroupUnits):
             awaits_method = status.state == WAITING and self.off.isdisjoint(needs)
             if status == UnitStatus(STOPPED) and unit not in unproven:
                 self.left_disabled.add(unit)
-            elif not (status.in_transition or awaits_method):
+            elif not (status.in_transition or awaits_method or self._awaits_dependents(unit)):
                 self.left_disabled.discard(unit)
         if any(now < failure.retry_at for unit, failure in self.stop_failures.items() if unit in idle):
             idle -= self.stop_failures.keys()
         return idle - self.left_disabled
+
+    def _awaits_dependents(self, unit: Unit) -> bool:
+        """A disabled unit runs until its dependents have stopped."""
+        return self.states[unit].state == RUNNING and bool(active_dependents(self, unit, self.states))
 
     def poll_resuming(self, now: float) -> list[GroupAction]:
         """Start the units that are no longer off. One that does not start is left to the group's recovery."""

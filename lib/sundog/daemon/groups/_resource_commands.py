@@ -3,7 +3,8 @@
 The states do not tell such a stop from a crash, but the service manager records its reason. It is asked once for each
 stop that the coordinator has not ordered. The work is then planned, and nothing counts as a failure. A stop becomes a
 request to keep the resource stopped (daemon/_resource_stops.py). After a restart, or a stop that the cluster refuses,
-the resource and its dependents are not checked until they have started again.
+the resource and its dependents are not checked until they have started again. SMF stops the dependents of a disabled
+resource first, so their stop may be the only sign of that command.
 
 The service manager records the same reason for three stops that no operator has requested. Each is ruled out here:
 the coordinator's own, the one after a refused restart, and those of the host's shutdown.
@@ -12,6 +13,7 @@ the coordinator's own, the one after a refused restart, and those of the host's 
 import asyncio
 from collections import Counter
 from concurrent.futures import Executor
+from contextlib import suppress
 from typing import Callable, Container, Mapping, Optional
 
 from sundog import platforms
@@ -80,7 +82,24 @@ class ResourceCommands:
 
     async def _question(self, track: GroupStateMachine, units: list[Unit]) -> None:
         await self.examine(*units)
+        await self._examine_dependencies(track, units)
         track.questioned.difference_update(units)
+
+    async def _examine_dependencies(self, track: GroupStateMachine, units: list[Unit]) -> None:
+        """Record the disabling of each running resource that these units need, unless their stop is explained."""
+        names = {unit.resource for unit in units if self._is_expected_to_run(unit)}
+        needed = track.group.with_dependencies(names) - names
+        running = [unit for unit in track.list_units(needed) if track.states[unit] == UnitStatus(RUNNING)]
+        if not running:
+            return
+        with suppress(SundogError):  # the stops then count as failures
+            for unit in await self._loop.run_in_executor(self._pool, self._list_disabled, running):
+                if self._is_expected_to_run(unit):
+                    self._record(unit, STOP_COMMAND, has_returned=False)
+
+    def _list_disabled(self, units: list[Unit]) -> list[Unit]:
+        disabled = list(filter(self._manager.is_stop_pending, units))
+        return [] if disabled and self._manager.is_coordinator_disabled() else disabled
 
     def record_start(self, unit: Unit) -> None:
         """Record that a start method has begun. A stop that is being examined is then no longer the last command."""

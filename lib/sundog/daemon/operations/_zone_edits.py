@@ -107,7 +107,7 @@ async def _describe_other_nodes(call: ClientCall, group: Group, zone: Resource, 
 async def _check_adoption(call: ClientCall, active: Answer, files: dict[str, str], file: str) -> list[str]:
     """Return the nodes' warnings about the new file. Raises ConfigProblem unless everything could keep running."""
     remedy = msg("make the change in {file} of 'sundog export DIR', and run 'sundog apply'", file=file)
-    # zonecfg quotes only the values that have a space (zonecfg.c, quoteit).
+    # zonecfg quotes no global property, and outside OmniOS only values with a space (zonecfg.c, export_prop).
     for line in files[file].splitlines():
         if ";" in "".join(line.split('"')[::2]):
             text = msg("zonecfg exports a value without its quotes, so other nodes would misread it: {line}", line=line)
