@@ -105,23 +105,19 @@ def test_every_link_leads_somewhere(page):
     ] == []
 
 
-def test_the_readme_gives_the_measured_failover_time():
-    measured = re.findall(
-        r"\| ([\d.]+) \(([\d.]+) to ([\d.]+)\), (\d+) cuts \|",
-        prose(TOP / "docs/developer/measurements.md"),
-    )
-    headline = re.findall(
-        r"[Ff]ailover takes ([\d.]+) s\b.*? median of (\d+) power cuts\b.*? from ([\d.]+) to ([\d.]+) s\b",
-        prose(TOP / "README.md"),
-    )
-    assert len(measured) == 3
-    assert [(median, least, most, cuts) for median, cuts, least, most in headline] == measured
+def test_the_readme_gives_the_measured_failover_times():
+    measurements = prose(TOP / "docs/developer/measurements.md")
+    (database,) = re.findall(r"\| First write acknowledged \| ([\d.]+) .*?\| ([\d.]+) ", measurements)
+    (zone,) = re.findall(r"(?m)^\| 10 s \|.*\| ([\d.]+) \(.*\), 5 cuts \|", measurements)
+    headline = re.findall(r"(?:fail over in|against) ([\d.]+) s\b", prose(TOP / "README.md"))
+    assert headline == [*database, zone]
 
 
-def test_the_readme_and_the_manual_agree_on_the_tested_systems():
-    table = re.compile(r"## Tested systems\n\n((?:\|.*\n)+)")
-    readme, manual = (table.findall(prose(TOP / name)) for name in ("README.md", "docs/install.md"))
-    assert readme and readme == manual
+def test_the_first_screen_of_the_readme_has_the_limit_and_the_commands():
+    (limit,) = re.findall(r"\*\*Sundog has not yet run on .*?host", prose(TOP / "docs/tested.md"))
+    lines = (TOP / "README.md").read_text(encoding="utf-8").splitlines()[:25]
+    beginnings = (limit, "bin/demo ", "test/run ", "pkg/build ", "pkg install ", "pkg set-publisher ")
+    assert [text for text in beginnings if not any(line.startswith(text) for line in lines)] == []
 
 
 def test_pages_that_messages_and_comments_name_are_there():

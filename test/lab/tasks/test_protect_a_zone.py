@@ -8,6 +8,7 @@ from functools import partial
 import pytest
 import yaml
 
+from lab.manual import DOCS
 from lab.site import Site
 from lab.tasks.test_readme import (
     HOSTS,
@@ -28,7 +29,8 @@ from sunlab.lab import Lab
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 
 MAX_COMMANDS = 8
-STEPS, CONFIGURATION = blocks(README, "Protect a running zone")
+(STEPS,) = blocks(README, "Protect a running zone")
+(CONFIGURATION,) = blocks((DOCS / "protect-a-zone.md").read_text(encoding="utf-8"), "The resulting configuration")
 ADDRESS = "10.0.0.100"
 SHARED_IP = f"set ip-type=shared; add net; set physical=net0; set address={ADDRESS}/24; end"
 ANET = f"set ip-type=exclusive; add anet; set linkname=web0; set lower-link=net0; set allowed-address={ADDRESS}/24; end"
