@@ -61,6 +61,7 @@ nav:
       - disaster-recovery.md
       - troubleshooting.md
       - upgrade.md
+      - upgrade-older.md
       - leave.md
       - known-problems.md
       - tested.md
