@@ -164,6 +164,7 @@ nav:
   - For developers:
       - developer/architecture.md
       - developer/subsystems.md
+      - developer/compatibility.md
       - developer/formats.md
       - developer/host-interfaces.md
       - developer/translation.md
@@ -173,6 +174,7 @@ nav:
       - developer/add-a-type.md
       - developer/libraries.md
       - developer/releasing.md
+      - developer/testing.md
       - developer/lab.md
       - developer/lab-nodes.md
       - developer/simulation.md

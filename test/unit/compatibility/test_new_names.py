@@ -10,7 +10,7 @@ TOP = Path(__file__).parents[3]
 ADDITIONS = TOP / "test/data/releases/additions.txt"
 REMEDY = f"""\
 A release would have to keep these modules for ever. Begin the name of each with an underscore.
-If it is a deliberate addition, name it in {ADDITIONS.relative_to(TOP)}. See "New code is private" in CONTRIBUTING.md.
+If it is a deliberate addition, name it in {ADDITIONS.relative_to(TOP)}. See docs/developer/compatibility.md.
 """
 
 
