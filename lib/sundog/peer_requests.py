@@ -337,7 +337,7 @@ async def exchange(
             connection = await wait_for(_connect_first(peer_name, addresses, key), connect_timeout_s)
         stream, writer = connection
         try:
-            await _write_encoded(stream, await encode_with_ids(request))
+            await write_with_ids(stream, request)
             reply = await read(stream)
         except BaseException:
             writer.close()
@@ -440,6 +440,11 @@ async def await_next_request(stream: node_tls.TlsStream) -> bool:
 async def write(stream: node_tls.TlsStream, message: Mapping[str, Any]) -> None:
     """Send one length-prefixed JSON message. Raises one of `CONNECTION_ERRORS`."""
     await _write_encoded(stream, encode_document(message))
+
+
+async def write_with_ids(stream: node_tls.TlsStream, message: Mapping[str, Any]) -> None:
+    """Like `write`, but with the IDs of the texts. Other tasks run while they are encoded."""
+    await _write_encoded(stream, await encode_with_ids(message))
 
 
 async def _write_encoded(stream: node_tls.TlsStream, text: bytes) -> None:

@@ -40,15 +40,17 @@ class PeerRelay:
             ):  # The requesting node reports a broken connection.
                 await peer_requests.write(connection, {"ok": True})
                 request = await wait_for(peer_requests.read(connection), _TRANSFER_TIMEOUT_S)
+                write = peer_requests.write
                 if ECHO_KEY in request:
                     reply = request
                 elif refusal := self._refusal_reason(request):
                     reply = _make_refusal(request, refusal)
                 elif peer_requests.FORWARD_KEY in request and self._peers is not None:
-                    reply = message_codec.attach(await self._peers.forward(request))
+                    reply = await self._peers.forward(request)
+                    write = peer_requests.write_with_ids
                 else:
                     reply = await wait_for(self._forward(request), peer_requests.MAX_TIMEOUT_S)
-                await wait_for(peer_requests.write(connection, reply), _TRANSFER_TIMEOUT_S)
+                await wait_for(write(connection, reply), _TRANSFER_TIMEOUT_S)
                 return True
             return False
         finally:
