@@ -23,7 +23,7 @@ _VARIABLE = "SUNDOG_TEST_MUTANT"
 class Mutant:
     """Replaces `old` by `new` in lib/sundog/`module`.py, by the rules of `Mutation`.
 
-    `test` must then fail. It has the form FILE::NAME, with a path below test/unit.
+    `test` must then fail. It has the form FILE::NAME, with a path relative to test/unit.
     """
 
     module: str

@@ -125,6 +125,20 @@ def test_frame_is_taken_once_and_not_after_a_link_has_brought_it():
     assert take(reader, block) == []
 
 
+def test_blocks_that_answer_no_write_displace_no_vote():
+    vote = Blocks(5, True, ())
+    reader = create_relay("n1")
+    writer = create_relay("n2", run=("boot2", 1))
+    writer.read_notes(99.6, "disk1", [write(reader, 99.5, Block("n1"))])
+    assert take(reader, write(writer, 99.7, Block("n2"), Send("n1", vote), Send("n1", Blocks(0, True, ())))) == [vote]
+
+
+def test_older_note_on_a_slower_disk_is_skipped():
+    reader, block = send_from_n2(Blocks(5, True, ()))
+    take(reader, replace(block, note=replace(block.note, written_at=99.8, sections={})))
+    assert reader.read_notes(100.0, "disk2", [block]) == []
+
+
 def test_vote_for_an_earlier_run_is_not_passed_to_a_later_one():
     writer = create_relay("n2", run=("boot2", 1))
     writer.read_notes(99.1, "disk1", [write(create_relay("n1", run=EARLIER_RUN), 99.0, Block("n1"))])
@@ -148,6 +162,12 @@ def test_omitted_ledger_comes_only_from_a_block_with_its_ballot_and_version(chan
     promise = Blocks(5, True, (LEADER_BLOCK,))
     reader, block = send_from_n2(promise, on_disk=[LEADER_BLOCK])
     assert take(reader, block, replace(LEADER_BLOCK, **change)) == ([] if change else [promise])
+
+
+def test_write_whose_ledger_has_left_the_disk_is_dropped():
+    own = replace(LEADER_BLOCK, writer="n2")
+    reader, block = send_from_n2(Write(5, own), replace(own, version=8))
+    assert take(reader, block) == []
 
 
 def test_promise_carries_a_ledger_that_the_disk_lacks():

@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 from simulation.world import World
 from sundog.config._dispensable_votes import list_dispensable
 from sundog.config.model import Cluster
+from sundog.core.lead.operator_requests import removal_obstacle
 from sundog.core.ledger import formats, incarnation
 from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.member import join
@@ -128,6 +129,7 @@ def build_cluster(nodes: str, disks: str = "", **sites: tuple[str, ...]) -> Clus
         ("abcd", "xy", {}, "xy"),
         ("abcd", "", {"east": ("a", "b"), "west": ("c", "d")}, ""),
         ("abcd", "", {"east": ("a", "b"), "west": ("c",), "north": ("d",)}, "ab"),
+        ("abc", "x", {"east": ("a", "b"), "west": ("c", "x")}, ""),
     ],
 )
 def test_only_an_even_set_has_votes_to_spare_and_no_side_gains_a_majority(
@@ -142,6 +144,34 @@ def test_a_vote_is_set_aside_only_if_every_node_knows_that_record(ledger_format:
     present = VoterPresence(ABC, silent=frozenset("d"))
     after = voter_changes.next_step(ledger, (*"abcd",), present, build_cluster("abcd")).ledger
     assert (after.set_aside, after.next_voters) == (aside, ABC if aside else {})
+
+
+def test_no_vote_is_set_aside_beside_the_ping_tie_breaker() -> None:
+    assert list_dispensable(build_cluster("ab", "x"), [*"abx", voters.ARBITER]) == []
+
+
+D_ASIDE = replace(LEDGER, set_aside={"d": "1"}, format=formats.NEWEST)
+
+
+def step_among_four(ledger: Ledger, answering: str, silent: str = "") -> Ledger:
+    present = VoterPresence(dict.fromkeys(answering, "1"), silent=frozenset(silent))
+    return voter_changes.next_step(ledger, (*"abcd",), present, build_cluster("abcd")).ledger
+
+
+def test_a_voter_that_is_set_aside_keeps_its_store_id_while_another_falls_silent() -> None:
+    assert step_among_four(D_ASIDE, "ab", silent="c") == D_ASIDE
+    assert removal_obstacle("d", D_ASIDE)
+
+
+def test_a_voter_that_is_set_aside_delays_no_removal_of_another() -> None:
+    assert step(D_ASIDE, (*"abd",), answering=ABC).ledger.next_voters == dict.fromkeys("abd", "1")
+
+
+def test_a_returning_voter_takes_the_place_of_a_silent_one_by_a_joint_change() -> None:
+    joint = step_among_four(D_ASIDE, "abd", silent="c")
+    assert (joint.voters, sorted(joint.next_voters), sorted(joint.set_aside)) == (ABC, [*"abd"], [*"cd"])
+    final = step_among_four(joint, "abd", silent="c")
+    assert (sorted(final.voters), final.next_voters, final.set_aside) == ([*"abd"], {}, {"c": "1"})
 
 
 def test_the_ping_tie_breaker_waits_for_a_voter_that_is_set_aside() -> None:

@@ -9,7 +9,7 @@ from sundog.config.model import Cluster, LanLink, NodeSpec, Timing
 from sundog.config.sections.heartbeat_links import lan_endpoints
 from sundog.core.ledger import formats
 from sundog.core.messages.frames import Ask
-from sundog.net._forwarding import ENVELOPE_MARK, pack_envelope, unpack_envelope
+from sundog.net._forwarding import ENVELOPE_MARK, NOTE_MARK, pack_envelope, unpack_envelope
 from sundog.net.frame import decode_frame
 from sundog.net.heartbeat_links import HeartbeatLinks
 from sundog.net.key_files import ClusterKey
@@ -111,6 +111,15 @@ def test_repeated_datagrams_are_neither_forwarded_nor_delivered_again():
     assert wire.carried == repeated * 2 and wire.events[wire.second] == []
 
 
+def test_envelope_that_comes_on_two_links_is_forwarded_once():
+    wire = Wire()
+    wire.send(ASK, 3)
+    for sender, receiver, datagram in wire.carried:
+        if (sender, receiver) == (wire.first, wire.third):
+            wire.lans[receiver]._receive("other", ("198.51.100.1", 7400), datagram)
+    assert wire.list_envelopes(wire.first) and wire.queue == []
+
+
 def test_receiver_checks_the_signature_of_the_first_sender():
     wire = Wire()
     wire.send(ASK, 3)
@@ -133,6 +142,59 @@ def test_envelope_that_makes_no_sense_goes_no_further(kind):
     first._forward(receiver, [wire.third], datagram)
     wire.flush()
     assert len(wire.carried) == 1
+
+
+def test_damaged_envelopes_and_notes_deliver_nothing_and_the_path_recovers():
+    wire = Wire(4)
+    wire.send(ASK, 3)
+    generator = random.Random(1)
+    pieces = [name.encode() for name in wire.names] + [b" "] * 4 + [b"0", b"1", b"\xff", b"\0", b"SDOG", bytes(60_000)]
+    for _ in range(1500):
+        sender, receiver = generator.sample(wire.names, 2)
+        packed = generator.choice((ENVELOPE_MARK, NOTE_MARK)) + b"".join(
+            generator.choices(pieces, k=generator.randrange(7))
+        )
+        datagram = wire.lans[sender]._encode(receiver, wire.lans[receiver].replay_filter.session, packed)
+        wire.queue.append((sender, receiver, datagram))
+        wire.events[receiver].clear()
+        wire.flush()
+        assert all(event.body is None for event in wire.events[receiver])
+        assert {*wire.lans[receiver].list_forwarders(sender)} <= {*wire.names} - {sender, receiver}
+    assert [event.body for event in wire.send(ASK, 5)] == [ASK]
+
+
+def test_note_names_neither_its_sender_nor_a_stranger_as_a_forwarder():
+    wire = Wire()
+    lan = wire.lans[wire.first]
+    lan.indirect_paths.record_note(wire.second, NOTE_MARK + f"1 {wire.second} n99 {wire.third}".encode())
+    assert lan.list_forwarders(wire.second) == [wire.third]
+
+
+def test_serial_line_carries_no_envelope():
+    wire = Wire()
+    lan = wire.lans[wire.first]
+    on_line = []
+    lan._lines["line"] = SimpleNamespace(send=lambda kind, *datagrams: on_line.extend(datagrams) or True)
+    lan._peers[wire.third]["line"] = "/dev/cua/a"
+    assert len(wire.send(ASK, 3)) == 1 and on_line == []
+
+
+def test_two_hosts_of_one_name_stay_two_runs_behind_one_forwarder():
+    wire = Wire()
+    wire.send(ASK, 3)
+    receiver = wire.lans[wire.second]
+    twin = wire._create_links(wire.first, KEY)
+    twin.boot_id = "c" * 32
+    datagram = twin._encode(wire.second, receiver.replay_filter.session, b"")
+    wire.lans[wire.third]._forward(wire.second, [wire.second], datagram)
+    wire.flush()
+    assert len(receiver.replay_filter.live_runs(wire.first)) == 2
+
+
+def test_nothing_is_forwarded_in_the_format_of_version_0_5_0():
+    wire = Wire()
+    wire.lans[wire.first].ledger_format = formats.SIXTH
+    assert wire.send(ASK, 9) == [] and wire.carried == []
 
 
 def test_frames_are_forwarded_while_the_nodes_sign_with_different_keys_of_a_rotation():
