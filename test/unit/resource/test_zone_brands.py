@@ -426,8 +426,10 @@ def test_starting_coordinator_releases_zones_whose_pool_is_gone(path: Path) -> N
 def test_a_failed_boot_names_a_missing_path_of_the_zone(path: Path, is_missing: bool) -> None:
     (path.parent / "web1.cfg").write_text(
         f"create -b\nset zonepath={path}\nadd fs\nset dir=/films\nset special=/tank/films\nset type=lofs\nend\n"
+        "add device\nset match=/dev/tun\nend\n"
     )
-    here, script = host_with_zone("configured", path, "lx", sh=(0, "/tank/films\n" if is_missing else "", ""))
+    missing = "/tank/films\n/dev/tun\n" if is_missing else "/dev/tun\n"
+    here, script = host_with_zone("configured", path, "lx", sh=(0, missing, ""))
     script.answers["zoneadm -z web1 boot"] = (1, "", "zoneadm: zone web1 failed to verify\n")
     with pytest.raises(ZoneFailed) as failed:
         zone.start(here, ZONE, ORDERLY)

@@ -50,8 +50,11 @@ def find_problems(host: Host, zone: str, text: str, known: Mapping[str, str], ma
 
 def explain_failed_boot(run: Run, zone: str, text: str) -> Optional[zones.ZoneFailed]:
     """Return an error that names a missing path or dataset of the zone, or None if it is not known to lack one."""
+    # zoneadm boots a zone without a missing device (zoneadm.c, verify_handle), so that would hide the real error.
+    devices = [properties.get("match") for kind, properties in zone_file.zone_resources(text) if kind == "device"]
     with contextlib.suppress(CommandFailed, CommandNotRun):
-        for missing in itertools.chain(_list_missing_paths(run, text), _list_missing_datasets(run, text)):
+        paths = (path for path in _list_missing_paths(run, text) if path not in devices)
+        for missing in itertools.chain(paths, _list_missing_datasets(run, text)):
             what = msg("zone {zone} cannot boot: {path} does not exist", zone=zone, path=missing)
             return zones.ZoneFailed(what, _describe_remedy())
     return None
