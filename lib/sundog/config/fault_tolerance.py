@@ -166,6 +166,17 @@ def _describe_majority(cluster: Cluster, all_voters: tuple[Voter, ...]) -> Toler
                 nodes=join_with_conjunction(voteless),
             )
         )
+    disks = [str(Voter(name, "disk")) for name in cluster.linking_disks]
+    switch = _ONLY_SWITCH
+    if disks and count > 1:
+        protects.append(
+            msg("the loss of all networks, while the nodes reach {disks}", disks=join_with_conjunction(disks, "or"))
+        )
+        switch = msg(
+            "the reboot of a switch that carries every network and the path to {disks}, as with iSCSI: "
+            "each node that runs a group resets itself",
+            disks=join_with_conjunction(disks),
+        )
     votes = msg(
         "{voters}; {majority} of {count} are a majority",
         voters=join_with_conjunction(names),
@@ -182,18 +193,18 @@ def _describe_majority(cluster: Cluster, all_voters: tuple[Voter, ...]) -> Toler
         if count % 2 == 0 and not dispensable:
             leaves = msg("{loss} or in a row", loss=leaves)
         outside = [str(voter) for voter in all_voters if voter.kind != "node"]
-        if outside and count - majority == 1:
+        if outside and count - majority == 1 and count - len(outside) == 2:
             leaves = msg(
                 "{loss}, such as a node and the path of the other to {devices}",
                 loss=leaves,
                 devices=join_with_conjunction(outside, "or"),
             )
-        if count % 2 == 0:
+        if count % 2 == 0 and (not disks or len(cluster.sites) > 1):
             leaves = msg("{loss}, or a split into equal halves", loss=leaves)
     return (
         votes,
         tuple(protects) or (msg("no failure of a vote"),),
-        (join(": ", (leaves, STOPS)), *_list_disk_risks(cluster, all_voters), *((_ONLY_SWITCH,) if count > 1 else ())),
+        (join(": ", (leaves, STOPS)), *_list_disk_risks(cluster, all_voters), *((switch,) if count > 1 else ())),
     )
 
 

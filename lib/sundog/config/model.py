@@ -708,6 +708,17 @@ class Cluster:
         return not isinstance(disk, DiskHolder) or disk.is_attached_to(node)
 
     @cached_property
+    def linking_disks(self) -> tuple[str, ...]:
+        """The quorum disks and disk links that carry the frames between all nodes when the networks fail."""
+        if not 1 < len(self.nodes) <= MAX_NODES_ON_DISK_LINK:
+            return ()
+        return tuple(
+            name
+            for name, disk in {**self.holders, **self.heartbeat_disks}.items()
+            if isinstance(disk, DiskHolder) and all(map(disk.is_attached_to, self.nodes))
+        )
+
+    @cached_property
     def sites(self) -> Mapping[str, tuple[str, ...]]:
         """The nodes of each site, in the file's order. Empty in a cluster without sites."""
         names = dict.fromkeys(node.site for node in self.nodes.values() if node.site)

@@ -7,6 +7,7 @@ import ipaddress
 from itertools import combinations
 from typing import NamedTuple, Optional, Union
 
+from sundog.config.model import MAX_NODES_ON_DISK_LINK
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector
 from sundog.config.sections import heartbeat_links, ping_tie_breaker
 from sundog.config.sections.quorum_devices import check_quorum_devices, count_votes, uses_zookeeper
@@ -159,6 +160,17 @@ class Topology:
             heartbeat_links.check_redundancy(self.top, report, len(links))
 
 
+def _is_connected_by_disk(top: ParsedSection) -> bool:
+    """Return whether the only quorum device is a disk through which the halves of a split network go on talking.
+
+    A cut between sites usually separates their storage too.
+    """
+    nodes = top.record("nodes")
+    devices = [spec.value("type") for _, spec in top.record("quorum").record("holders").records()]
+    sites = {spec.value("site") for _, spec in nodes.records()}
+    return devices == ["disk"] and len(nodes) <= MAX_NODES_ON_DISK_LINK and len(sites) == 1
+
+
 def check_votes(top: ParsedSection, report: ProblemCollector) -> None:
     """Check that there are enough votes, and warn of an even number."""
     check_quorum_devices(top, report)
@@ -190,7 +202,7 @@ def check_votes(top: ParsedSection, report: ProblemCollector) -> None:
             else msg("add a quorum disk or witness under quorum.holders, or a third node"),
             WARNING,
         )
-    elif votes % 2 == 0:
+    elif votes % 2 == 0 and not _is_connected_by_disk(top):
         report.say(
             top["nodes"].key,
             msg(

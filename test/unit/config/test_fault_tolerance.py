@@ -18,12 +18,18 @@ DISK = TWO + "quorum: {holders: {d1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}\
 DISKS = THREE + (
     "quorum: {holders: {d1: {type: disk, device: /dev/rdsk/c0t5d0s6}, d2: {type: disk, device: /dev/rdsk/c0t6d0s6}}}\n"
 )
+THREE_AND_DISK = THREE + DISK[len(TWO) :]
 ONE = TWO.replace("10.1.0.2]", "10.1.0.2], votes: 0")
 STOPS = "every group stops"
 SWITCH = (
     "; the reboot of a switch that carries every path between the voters: each node that runs a group resets itself, "
     "unless one link is a direct cable or uses another switch"
 )
+STORAGE_SWITCH = (
+    "; the reboot of a switch that carries every network and the path to {}, as with iSCSI: "
+    "each node that runs a group resets itself"
+)
+NETWORKS = "the loss of all networks, while the nodes reach"
 
 
 @pytest.mark.parametrize(
@@ -58,17 +64,26 @@ SWITCH = (
             DISK,
             [
                 "votes: n1, n2 and disk d1; 2 of 3 are a majority",
-                "protects from: the loss of any one of them",
+                f"protects from: the loss of any one of them; {NETWORKS} disk d1",
                 "does not protect from: the loss of 2 of them at once, such as a node and the path of the other "
                 "to disk "
                 f"d1: {STOPS}",
             ],
         ),
         (
+            THREE_AND_DISK,
+            [
+                "votes: n1, n2, n3 and disk d1; 3 of 4 are a majority",
+                "protects from: the loss of any one of them; the loss of 2 of them, if one of them fails two timeouts "
+                f"earlier; {NETWORKS} disk d1",
+                f"does not protect from: the loss of 2 of them at once: {STOPS}",
+            ],
+        ),
+        (
             DISKS,
             [
                 "votes: n1, n2, n3, disk d1 and disk d2; 3 of 5 are a majority",
-                "protects from: the loss of any 2 of them",
+                f"protects from: the loss of any 2 of them; {NETWORKS} disk d1 or disk d2",
                 f"does not protect from: the loss of 3 of them at once: {STOPS}",
             ],
         ),
@@ -111,7 +126,13 @@ SWITCH = (
     ],
 )
 def test_each_quorum_configuration_has_its_own_description(text: str, lines: list[str]) -> None:
-    of_switch = "" if text in (ONE, ZOOKEEPER) else SWITCH
+    of_switch = {
+        ONE: "",
+        ZOOKEEPER: "",
+        DISK: STORAGE_SWITCH.format("disk d1"),
+        THREE_AND_DISK: STORAGE_SWITCH.format("disk d1"),
+        DISKS: STORAGE_SWITCH.format("disk d1 and disk d2"),
+    }.get(text, SWITCH)
     assert list(describe_fault_tolerance(cluster(text)).lines())[:3] == [*lines[:2], lines[2] + of_switch]
 
 
@@ -134,7 +155,8 @@ def test_quorum_disks_are_no_link_for_more_than_eight_nodes(nodes: int, disks: i
     text = DISKS.replace("links:", f"{added}links:")
     if disks == 1:
         text = text.replace(", d2: {type: disk, device: /dev/rdsk/c0t6d0s6}", "")
-    line = describe_fault_tolerance(cluster(text)).lines()[2]
+    _, protects, line, _ = describe_fault_tolerance(cluster(text)).lines()
+    assert (NETWORKS in protects) == (risks == 0)
     assert ("at most 8 nodes" in line, "isolates the leader" in line) == (risks >= 1, risks == 2)
 
 
@@ -153,6 +175,21 @@ def test_fault_tolerance_is_available_as_json(text: str, voters: Any, majority: 
     assert [(one["name"], one["kind"]) for one in told["voters"]] == voters
     assert (told["majority"], told["may_fail"]) == (majority, may_fail)
     assert told["protects_from"] and told["does_not_protect_from"] and told["assumes"]
+
+
+@pytest.mark.parametrize(
+    "text, is_risk",
+    [
+        (THREE_AND_DISK, False),
+        (FOUR, True),
+        (THREE + WITNESS[len(TWO) :], True),
+        (THREE_AND_DISK.replace("]}\n", "], site: east}\n").replace("3], site: east", "3], site: west"), True),
+    ],
+    ids=["disk", "no device", "witness", "disk and sites"],
+)
+def test_even_votes_are_no_risk_if_a_disk_connects_the_halves(text: str, is_risk: bool) -> None:
+    assert any("votes is even" in problem.text for problem in read(text).problems) == is_risk
+    assert ("equal halves" in describe_fault_tolerance(cluster(text)).lines()[2]) == is_risk
 
 
 def test_a_single_vote_is_a_warning() -> None:
