@@ -40,9 +40,9 @@ def list_links(session: Session, lost: bool) -> None:
     \b
     States:
       up       heartbeats arrive
-      lost     none arrive, but the node is reachable on another link
+      lost     none arrive, but the node is heard in another way
       never    none have arrived since the coordinator started
-      down     the node is not reachable on any link
+      down     the node is not heard at all
       unknown  the receiving node is itself unreachable
 
     \b

@@ -276,13 +276,17 @@ class DiskRelay:
 
     def _is_relayed(self, name: str) -> bool:
         other = self._others[name]
-        if other.overheard_at == -inf:
+        leader = self._state.leader
+        overheard_at = other.overheard_at
+        if leader != name and leader in self._others and self._is_relayed(leader):
+            overheard_at = other.read_at  # a follower that has a link to the leader puts no frames into its notes
+        if overheard_at == -inf:
             return False
         links = self._state.peers.last_heard_by_link(name)
         heard_at = max([other.since, *(at for link, at in links.items() if not link.startswith(DISK_LINK_PREFIX))])
         timeout_s = self._state.timing.timeout_s
         # Two followers only greet each other, which takes less than a timeout.
-        is_unheard = other.overheard_at > heard_at + timeout_s
+        is_unheard = overheard_at > heard_at + timeout_s
         return is_unheard or other.relayed_at > min(heard_at, other.asked_since) + _RELAYED_FRACTION * timeout_s
 
     # ---- writing

@@ -60,7 +60,7 @@ class _CauseRules:
             "vote-lost": self._explain_lost_vote,
             "vote-unreachable": self._explain_lost_vote,
             "link-lost": self._explain_lost_link,
-            "all-links-lost": lambda one: self._find("network-impaired"),
+            "all-links-lost": self._explain_relay,
             "network-lost": self._find_ipv4_loss,
             "network-impaired": self._explain_impaired_network,
             "report-missing": lambda one: self._find("all-links-lost", node=one.node),
@@ -156,6 +156,11 @@ class _CauseRules:
         )
         broken_path = None if problem.node else self._find("path-indirect")
         return next(filter(None, losses), None) or self._find("all-links-lost") or broken_path
+
+    def _explain_relay(self, problem: Problem) -> Optional[Problem]:
+        """A node that reaches several others only through a quorum device has one fault, such as its cables."""
+        first = self._find("all-links-lost")
+        return self._find("network-impaired") or (None if first is problem else first)
 
     def _explain_impaired_network(self, problem: Problem) -> Optional[Problem]:
         """A network that several nodes miss has one fault, such as a switch."""

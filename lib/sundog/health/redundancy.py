@@ -230,17 +230,20 @@ def _path_problems(evidence: Evidence, reports: Reports) -> Iterator[Problem]:
         by_node.setdefault(max(pair, key=lambda node: (counts[node], node)), []).append(pair)
     for node, pairs in by_node.items():
         through = join_names(sorted({carrier for pair in pairs for carrier in carriers[pair]}))
-        peers = join_names(sorted(frozenset.union(*pairs) - {node}))
+        ends = frozenset.union(*pairs)
+        peers = join_names(sorted(ends - {node}))
+        remedy = msg("see 'sundog link list', and check the cables, switches and packet filters")
+        if not any(
+            all(end in reports and disk in reports[end].reached for end in ends)
+            for disk in evidence.cluster.linking_disks
+        ):
+            remedy += "; " + msg("until a link works, losing {others} can reset a host", others=through)
         yield Problem(
             "path-indirect",
             node,
             node,
             msg("{node} reaches {nodes} only through {others}", node=node, nodes=peers, others=through),
-            msg(
-                "see 'sundog link list', and check the cables, switches and packet filters; "
-                "until a link works, losing {others} can reset a host",
-                others=through,
-            ),
+            remedy,
         )
 
 

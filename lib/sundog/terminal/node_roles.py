@@ -24,7 +24,11 @@ def vote_lines(status: ClusterStatus) -> list[str]:
         total=votes["total"],
         needed=votes["needed"],
     )
-    return [line + "; " + msg("missing: {voters}", voters=join_names(votes["missing"])) if votes["missing"] else line]
+    if votes["missing"]:
+        line += "; " + msg("missing: {voters}", voters=join_names(votes["missing"]))
+    if "set_aside" in votes:
+        line += "; " + msg("set aside: {voters}", voters=join_names(votes["set_aside"]))
+    return [line]
 
 
 def site_lines(status: ClusterStatus) -> list[str]:

@@ -6,7 +6,7 @@ import pytest
 
 from sundog.core.ledger import formats
 from sundog.core.ledger._features import Feature
-from virtual.availability.partitions import LASTING_S, run_room
+from virtual.availability.partitions import DISK_NAME, LASTING_S, run_room
 
 pytestmark = pytest.mark.slow
 
@@ -97,6 +97,24 @@ def test_forecast_and_apply_know_what_the_path_depends_on(tmp_path):
             assert refusal.status and "only private would stay between n1 and n3" in refusal.err
 
     run_room(tmp_path, 3, scene)
+
+
+@pytest.mark.parametrize("disk", ["none", "working", "failed"])
+def test_health_warns_of_a_reset_only_if_the_forwarder_is_the_last_path(tmp_path, disk):
+    async def scene(room):
+        cluster = room.cluster
+        cluster.partition(["n1"], ["n3"])
+        if disk == "failed":
+            cluster.device(DISK_NAME).error = "I/O error"
+        await asyncio.sleep(LASTING_S)
+        (problem,) = (found for found in (await cluster["n1"].status())["problems"] if found["code"] == "path-indirect")
+        has_quorum = (await cluster["n1"].ask(op="simulate", fail="n2"))["simulate"]["quorum"]["holds"]
+        cluster["n2"].power_off()
+        await asyncio.sleep(2 * LASTING_S)
+        is_reset = bool(cluster["n1"].punishments or cluster["n3"].punishments)
+        assert ("can reset a host" in problem["remedy"]) == (not has_quorum) == is_reset == (disk != "working")
+
+    run_room(tmp_path, 3, scene, has_disk=disk != "none")
 
 
 def test_nothing_is_forwarded_before_every_node_can(tmp_path, monkeypatch):

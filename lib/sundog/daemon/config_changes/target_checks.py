@@ -107,16 +107,23 @@ def _describe_edit(found: Findings) -> str:
     return next((finding.advice for finding in findings if finding.code == readiness.ZONE_EDITED), "")
 
 
-def note_unchecked(previews: Sequence[dict[str, Any]], unchecked: Collection[str]) -> None:
-    """Add an obstacle to the preview of each move whose target gave no result."""
+def note_unchecked(
+    previews: Sequence[dict[str, Any]], unchecked: Collection[str], relayed: Collection[str] = ()
+) -> None:
+    """Add an obstacle to the preview of each move whose target gave no result. No request reaches a `relayed` node."""
     for preview in previews:
-        if preview["stops"] and preview["to"] in unchecked:
+        target = preview["to"]
+        if not preview["stops"] or target not in unchecked:
+            continue
+        if target in relayed:
+            text = msg("the target {node} could not be checked: it is heard only through a quorum device", node=target)
+        else:
             text = msg(
                 "{node} could not be checked within {seconds:g} s; a switchover would wait for the result",
-                node=preview["to"],
+                node=target,
                 seconds=_TIMEOUT_S,
             )
-            preview["obstacles"] = [*preview["obstacles"], text]
+        preview["obstacles"] = [*preview["obstacles"], text]
 
 
 class TargetChecker:

@@ -188,7 +188,8 @@ async def _refuse_in_split(daemon: Daemon, new: Cluster) -> Optional[ConfigProbl
     if not unreached:
         return None  # only the heartbeats are blocked
     return ConfigProblem(
-        describe_relay(daemon.name, unreached), msg("repair a heartbeat link, or shut one of the nodes down first")
+        describe_relay(daemon.name, unreached),
+        msg("repair a heartbeat link, or shut nodes down until the rest reach each other; see 'sundog link list'"),
     )
 
 

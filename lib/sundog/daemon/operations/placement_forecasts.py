@@ -53,7 +53,7 @@ async def preview_drain(call: ClientCall, node: str) -> Answer:
     if call.daemon.node.leader is not None:  # otherwise the preview is refused below
         unchecked = await target_checks.check_before_drain(call.daemon, node)
     previews = await group_request_preview.preview_drain(call.daemon, node, await _query_node_readiness(call))
-    target_checks.note_unchecked(previews, unchecked)
+    target_checks.note_unchecked(previews, unchecked, call.daemon.list_relayed_nodes())
     await add_preview_warnings(call.daemon, previews, unchecked)
     return {"ok": True, "previews": previews}
 

@@ -33,7 +33,7 @@ REHEARSAL_TIMEOUT_S = 50.0
 async def preview_request(call: ClientCall, group: str, request: str, node: str) -> Answer:
     unchecked = await target_checks.check_before_request(call.daemon, request, group, node)
     result = await group_request_preview.preview_request(call.daemon, _require_group(call, group), request, node)
-    target_checks.note_unchecked([result], unchecked)
+    target_checks.note_unchecked([result], unchecked, call.daemon.list_relayed_nodes())
     await add_preview_warnings(call.daemon, [result], unchecked)
     rights = call.caller.rights
     others = [other for other in result["others"] if rights.read or other["group"] in rights.groups]

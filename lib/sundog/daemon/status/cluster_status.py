@@ -1,6 +1,6 @@
 """Builds the replies for `sundog status` and `sundog explain`."""
 
-from typing import Callable, Mapping, Optional, Protocol, cast
+from typing import Callable, Iterable, Mapping, Optional, Protocol, cast
 
 from sundog import platforms, runtime
 from sundog.config import start_stop_timeouts
@@ -17,7 +17,7 @@ from sundog.control.replies.groups import (
     StrayStatus,
 )
 from sundog.control.replies.replicas import ReplicaInfo
-from sundog.control.replies.status import ClusterState, NodeLiveness, NodeStatus
+from sundog.control.replies.status import ClusterState, NodeLiveness, NodeStatus, VoteTotals
 from sundog.core.cause.codes import Cause
 from sundog.core.group.service_verdict import FAILED
 from sundog.core.lead import link_health
@@ -51,7 +51,7 @@ from sundog.health.assessment import Assessment
 from sundog.health.evidence import Evidence, NodeReport
 from sundog.health.problem_codes import OUTAGE_CODES
 from sundog.health.redundancy import read_faults
-from sundog.health.votes import count_votes
+from sundog.health.votes import VoteCount, count_votes
 from sundog.messages import join, msg
 from sundog.net.heartbeat_links import HeartbeatLinks
 
@@ -85,6 +85,18 @@ class UnknownGroup(SundogError):
     code = "unknown-group"
 
 
+def _summarise_votes(votes: VoteCount, silent: Iterable[str]) -> VoteTotals:
+    totals: VoteTotals = {
+        "present": votes.present,
+        "total": len(votes.names),
+        "needed": votes.needed,
+        "missing": list(votes.missing),
+    }
+    if set_aside := sorted(set(silent) - set(votes.names)):
+        totals["set_aside"] = set_aside
+    return totals
+
+
 def build_status(
     daemon: StatusContext,
     assessment: Assessment,
@@ -108,12 +120,7 @@ def build_status(
         "config_version": ledger.config_version,
         "waits": explain_no_leader(daemon),
         "missing_votes": list_missing_votes(daemon),
-        "votes": {
-            "present": votes.present,
-            "total": len(votes.names),
-            "needed": votes.needed,
-            "missing": list(votes.missing),
-        },
+        "votes": _summarise_votes(votes, ledger.set_aside),
         "maintenance": maintenance.maintenance_rows(ledger) + maintenance.multiplier_rows(ledger),
         "timeouts": maintenance.active_timeouts(ledger, daemon.cluster.timing),
         "lease_s": None

@@ -6,8 +6,16 @@ import contextlib
 import pytest
 
 from virtual.availability.matrix import with_tiers
-from virtual.availability.partitions import DISK_NAME, LASTING_S, check_no_healthy_host_is_reset, row, run_room
+from virtual.availability.partitions import (
+    DISK_NAME,
+    LASTING_S,
+    build_source,
+    check_no_healthy_host_is_reset,
+    row,
+    run_room,
+)
 from virtual.cabling import BOTH
+from virtual.cluster import run_cluster
 
 REBOOT_S = 30.0
 MOVE_S = 45.0
@@ -106,20 +114,53 @@ def test_no_healthy_host_is_reset(tmp_path, case):
 
 
 @pytest.mark.slow
+def test_disk_without_a_vote_carries_the_frames_and_may_fail_with_a_node(tmp_path):
+    async def scene(cluster):
+        await cluster.until(lambda: all(map(cluster.is_online, cluster.config.groups)), 60)
+        await asyncio.sleep(15)
+        for machine in cluster.machines:
+            cluster.isolate(machine.name)
+        await asyncio.sleep(LASTING_S)
+        cluster.heal()
+        await asyncio.sleep(15)
+        cluster.device(DISK_NAME).error = "I/O error"
+        cluster["n3"].power_off()
+        await cluster.until(lambda: cluster.is_online("g3", "n1"), LASTING_S)
+        assert not any(machine.punishments for machine in cluster.machines)
+
+    link = f"links:\n  {DISK_NAME}: {{type: disk, device: /dev/rdsk/c0t5d0s6}}\n"
+    run_cluster(tmp_path, build_source(3).replace("links:\n", link), scene)
+
+
+@pytest.mark.slow
 def test_every_node_names_the_member_that_has_only_the_disk_and_refuses_a_change(tmp_path):
     async def scene(room):
         other, isolated = room.members
         room.cluster.isolate(isolated)
-        await asyncio.sleep(15)
-        for name, subjects in (room.leader, [isolated]), (other, [isolated]), (isolated, [room.leader]):
-            status = await room.cluster[name].status()
-            assert [
-                problem["node"] for problem in status["problems"] if problem["code"] == "all-links-lost"
-            ] == subjects
-            assert status["votes"]["missing"] == []
+        for wait_s in 15, 35:  # the last reports have expired in the end
+            await asyncio.sleep(wait_s)
+            for name, subjects in (room.leader, [isolated]), (other, [isolated]), (isolated, [room.leader, other]):
+                status = await room.cluster[name].status()
+                problems = status["problems"]
+                assert [problem["node"] for problem in problems if problem["code"] == "all-links-lost"] == subjects
+                assert [problem["code"] for problem in problems if not problem["caused_by"]] == ["all-links-lost"]
+                assert status["votes"]["missing"] == []
+        rows = (await room.cluster[other].sundog("link", "list", "--lost", "--json")).json()["links"]
+        assert {row["state"] for row in rows} == {"lost"}
         changed = tmp_path / "changed.yaml"
         changed.write_text(room.cluster.source + "# changed\n")
         ran = await room.cluster[other].sundog("apply", str(changed))
         assert ran.status and f"reaches {isolated} only through a quorum device" in ran.err
+
+        for words in ("group", "move", "g2", "--node", isolated), ("node", "drain", other, "--reason", "test"):
+            ran = await room.cluster[other].sundog(*words, "--dry-run")
+            assert ran.status and "only through a quorum device" in ran.out and "would wait" not in ran.out
+
+        assert (await room.cluster[other].sundog("group", "move", "g2", "--node", isolated)).status
+        assert have_kept_their_groups(room)
+
+        began_at = room.cluster.scheduler.now
+        assert (await room.cluster[isolated].sundog("group", "move", "g1", "--node", other)).status == 0
+        assert room.cluster.scheduler.now < began_at + 5, "the command has waited for a node that it cannot reach"
 
     run_room(tmp_path, 3, scene, has_disk=True)

@@ -113,6 +113,8 @@ def test_the_commands_show_a_vote_that_is_set_aside(tmp_path):
         assert (quorum["majority"], quorum["waits"]) == ([2], "")
         assert (disk["set_aside"], disk["votes"], disk["answers"], disk["wanted"]) == (True, False, False, True)
         assert "set aside until it answers" in (await node.sundog("quorum", "status")).out
+        assert (await node.status())["votes"]["set_aside"] == [DISK_NAME]
+        assert "votes: 3 of 3 present, 2 needed; set aside: disk1\n" in (await node.sundog("status")).out
         problems = {problem["code"]: problem for problem in (await node.status())["problems"]}
         assert problems["vote-lost"]["subject"]["name"] == DISK_NAME
         assert "may stop every group" not in problems["vote-lost"]["remedy"]
@@ -120,5 +122,6 @@ def test_the_commands_show_a_vote_that_is_set_aside(tmp_path):
         await asyncio.sleep(_APART_S)
         status = await node.status()
         assert (status["votes"]["present"], status["problems"]) == (4, [])
+        assert "set_aside" not in status["votes"]
 
     run_room(tmp_path, 3, scene, has_disk=True)
