@@ -1,6 +1,7 @@
 """Observes the processes, the load and the network of a Linux host, without starting a command."""
 
 import os
+from contextlib import suppress
 from typing import Callable, Collection, Optional
 
 from sundog import platforms
@@ -35,6 +36,12 @@ class LinuxHostActivity(HostActivity):
     def read_memory(self, run: Run) -> Optional[tuple[int, int]]:
         memory = host_statistics.read_memory()
         return memory["MemTotal"], memory["MemAvailable"] + host_statistics.read_releasable_zfs_cache()
+
+    def read_os_release(self, run: Run) -> str:
+        names = []
+        with suppress(OSError), open("/etc/os-release", encoding="utf-8", errors="replace") as file:
+            names = [line.partition("=")[2].strip("\"'\n") for line in file if line.startswith("PRETTY_NAME=")]
+        return ", ".join([*names, f"Linux {os.uname().release}"])
 
     def read_obtainable_memory(self) -> Optional[int]:
         return host_statistics.read_obtainable_memory()

@@ -47,6 +47,10 @@ class HostActivity:
         """Return the bytes of physical memory, and those that are free or that caches can release. None if unknown."""
         return None
 
+    def read_os_release(self, run: Run) -> str:
+        """Return the release of the running operating system, for people, or "" if it is unknown."""
+        return ""
+
     def read_obtainable_memory(self) -> Optional[int]:
         """Return the bytes that processes can still use, or None if the kernel grants only memory that it has."""
         return None

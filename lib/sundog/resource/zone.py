@@ -42,6 +42,7 @@ from sundog.resource.parts._zone.zone_attach import (
     release_zone,
 )
 from sundog.resource.parts._zone.zone_file import ZoneFile
+from sundog.resource.parts._zone.zone_summary import summarise_file as summarise_file
 from sundog.solaris.host import Host
 from sundog.solaris.os_release import is_solaris
 from sundog.solaris.zone import halt_detection, root_datasets, zones

@@ -112,6 +112,9 @@ class SolarisHostActivity(HostActivity):
     def is_idle(self, run: Run) -> bool:
         return is_host_idle(run)
 
+    def read_os_release(self, run: Run) -> str:
+        return run(("/usr/bin/uname", "-v"), timeout_s=QUERY_TIMEOUT_S).out.strip()
+
     def read_memory(self, run: Run) -> Optional[tuple[int, int]]:
         """`freemem` omits the cache of ZFS, which shrinks to `c_min` when programs need the memory."""
         lines = run(("/usr/bin/kstat", "-p", *_MEMORY), timeout_s=QUERY_TIMEOUT_S).out.splitlines()

@@ -157,6 +157,15 @@ class StoppedResource(TypedDict):
     halted: Annotated[bool, "True for a zone that was halted during its suspension. It starts when that ends."]
 
 
+class ZoneFacts(TypedDict):
+    """A zone, as the configuration describes it."""
+
+    zone: Annotated[str, "The zone's name."]
+    brand: Annotated[str, "Its brand; empty if its file leaves that to the host."]
+    addresses: Annotated[list[str], "The numeric addresses in its file, and its floating addresses."]
+    memory_bytes: Annotated[Optional[int], "A virtual machine's RAM, or the cap on physical memory; null if unset."]
+
+
 class GroupExtras(TypedDict):
     """Fields that only some groups have."""
 
@@ -166,6 +175,7 @@ class GroupExtras(TypedDict):
     applications: NotRequired[
         Annotated[dict[str, ApplicationStatus], "The independent applications by name; absent unless it has several."]
     ]
+    zones: NotRequired[Annotated[dict[str, ZoneFacts], "The zones by resource; absent if there are none."]]
     critical_service: NotRequired[
         Annotated[
             ServiceStatus,

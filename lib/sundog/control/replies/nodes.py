@@ -3,6 +3,7 @@
 from typing import Annotated, Optional, TypedDict
 
 from sundog.control.replies.common import Reply
+from sundog.control.replies.optional import NotRequired
 
 
 class DrainedGroup(TypedDict):
@@ -65,7 +66,7 @@ class NodeAddressesReply(Reply):
 
 
 class NodeUsage(TypedDict):
-    """The load, memory and disk space of a host."""
+    """The load, memory and disk space of a host, and its operating system."""
 
     cpus: Annotated[int, "The processors that are online."]
     load: Annotated[list[float], "The load averages over 1, 5 and 15 minutes."]
@@ -73,6 +74,7 @@ class NodeUsage(TypedDict):
     memory_available_bytes: Annotated[Optional[int], "The memory that is free, or that the ZFS cache can release."]
     disk_bytes: Annotated[int, "The size of the root file system, as `df` shows it."]
     disk_available_bytes: Annotated[int, "Its free space; on ZFS, that of the root pool."]
+    os_release: NotRequired[Annotated[str, "`uname -v`; on Linux the distribution and the kernel. Empty if unknown."]]
 
 
 class NodeUsageReply(Reply):

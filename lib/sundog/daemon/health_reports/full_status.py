@@ -9,6 +9,7 @@ from sundog.daemon.health_reports.aggregator import HealthAggregator
 from sundog.daemon.health_reports.exception_guard import HEALTH, InternalErrors
 from sundog.daemon.status._patch_progress import describe_run
 from sundog.daemon.status.cluster_status import StatusContext, build_status
+from sundog.daemon.status.resource_settings import describe_zones, group_at_owner
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.health.service_state import CRITICAL
 from sundog.incident._application_records import name_subject
@@ -30,6 +31,10 @@ def build_full_status(daemon: FullStatusContext) -> ClusterStatus:
         }
         _add_applications(daemon, status)
         ledger = daemon.node.ledger
+        cluster = daemon.rollout.cluster
+        for name in cluster.groups:
+            if zones := describe_zones(cluster, group_at_owner(cluster, ledger, name)):
+                status["groups"][name]["zones"] = zones
         if ledger.patch is not None:
             status["patch"] = describe_run(ledger, ledger.patch, assessment.evidence.is_up(ledger.patch.node))
         return status

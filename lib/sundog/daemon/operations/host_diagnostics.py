@@ -55,7 +55,8 @@ async def _get_usage(call: ClientCall, here: bool) -> Answer:
 
 
 def _read_usage() -> NodeUsage:
-    total, available = platforms.current().host_activity.read_memory(run) or (None, None)
+    host = platforms.current().host_activity
+    total, available = host.read_memory(run) or (None, None)
     disk = os.statvfs("/")
     return {
         "cpus": os.cpu_count() or 1,
@@ -64,6 +65,7 @@ def _read_usage() -> NodeUsage:
         "memory_available_bytes": available,
         "disk_bytes": disk.f_blocks * disk.f_frsize,
         "disk_available_bytes": disk.f_bavail * disk.f_frsize,
+        "os_release": host.read_os_release(run),
     }
 
 

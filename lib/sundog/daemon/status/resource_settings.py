@@ -2,7 +2,9 @@
 
 from sundog.config.fields import AbsPath, Command
 from sundog.config.model import Cluster, Group, Resource
+from sundog.control.replies.groups import ZoneFacts
 from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
+from sundog.resource import module
 from sundog.text import clean
 
 #: The keys that say what a resource is. Any other key, such as `options` or `params`, may hold a password.
@@ -19,6 +21,24 @@ def group_at_owner(cluster: Cluster, ledger: Ledger, name: str) -> Group:
     A coordinator's own configuration has the settings of its own site, wherever the group runs.
     """
     return cluster.group_at_node(name, ledger.groups.get(name, NEW_ENTRY).owner or cluster.groups[name].nodes[0])
+
+
+def describe_zones(cluster: Cluster, group: Group) -> dict[str, ZoneFacts]:
+    """Return the group's zones by resource. Nothing is asked of a host."""
+    floating: dict[str, list[str]] = {}
+    for resource in group.resources:
+        if resource.type == "floating-ip":
+            floating.setdefault(resource.zone_name, []).append(resource.params.address.partition("/")[0])
+    zones: dict[str, ZoneFacts] = {}
+    for resource in (resource for resource in group.resources if resource.type == "zone"):
+        summary = module("zone").summarise_file(cluster.files.get(resource.params.config, ""))
+        zones[resource.name] = {
+            "zone": resource.zone_name,
+            "brand": clean(summary.brand, _MAX_LENGTH),
+            "addresses": list(dict.fromkeys((*summary.addresses, *floating.get(resource.zone_name, ())))),
+            "memory_bytes": summary.memory_bytes,
+        }
+    return zones
 
 
 def public_settings(resource: Resource) -> dict[str, str]:
