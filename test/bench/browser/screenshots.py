@@ -7,6 +7,7 @@ With --axe, so does a finding of axe-core, or a page that is wider than its wind
 import argparse
 import copy
 import itertools
+import re
 import sys
 import tempfile
 import time
@@ -15,9 +16,10 @@ from pathlib import Path
 
 from playwright.sync_api import expect
 
-from lab.console import shop_site, troubles
+from lab.console import shop_site, troubles, zone_site
 from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
 from lab.console.window import DESKTOP, PHONE, Window, chromium, open_window
+from lab.zone_host import SiteZone
 from sundog.health.problem import Problem
 from unit.console.console_server import serve
 
@@ -56,6 +58,13 @@ WIZARDS = {
 }
 #: The troubles that the manual shows, and the names of their images.
 TROUBLE_IMAGES = {"dead-owner": "overview", "lost-site": "lost-site"}
+ZONES = [
+    zone_site.MAIL,
+    zone_site.WWW,
+    SiteZone("db", "lipkg", "tank", 103),
+    SiteZone("media", "sparse", "tank", 104),
+    SiteZone("windows", "bhyve", "tank", 105),
+]
 #: Plots and previews are drawn a moment after their replies.
 DRAWING_MS = 300
 
@@ -187,6 +196,31 @@ def take_troubles(browser, scratch, options):
                     save(window, IMAGES / f"{TROUBLE_IMAGES[name]}.png")
 
 
+def take_zones(browser, scratch, options):
+    """Take the pages of a lab with a pool of zones, of which one cannot boot and one is off on request."""
+    with ExitStack() as stack:
+        site = stack.enter_context(zone_site.running_zones(ZONES))
+        console = stack.enter_context(serve({"hosting": zone_site.control_sockets(site)}, scratch))
+        fields = {"request": "stop", "group": zone_site.GROUP, "resource": "mail", "reason": "restoring from backup"}
+        assert console.browser("ann").ask("resource-switch", "hosting", **fields, wait_s=120).json["ok"]
+        site.run("n1", "zoneadm -z media halt && mv /tank/films /tank/movies")
+        window = stack.enter_context(open_window(browser, console))
+        window.go("cluster/hosting/zones")
+        expect(window.row("media")).to_contain_text("/tank/films", timeout=180_000)
+        expect(window.row("media")).to_contain_text(re.compile(r"(?<!10)\d\.\d+ %"), timeout=180_000)
+        for variant in options.variant or VARIANTS:
+            select_variant(window, variant)
+            for place in ("overview", f"groups/{zone_site.GROUP}", "hosts", "zones"):
+                window.go(f"cluster/hosting/{place}")
+                save(window, options.folder / f"pool-{place.partition('/')[0]}.{variant}.png", True)
+            if options.manual and variant == VARIANTS[0]:
+                window.page.set_viewport_size({**DESKTOP, "height": 600})
+                save(window, IMAGES / "zones.png")
+            window.row("www").get_by_role("button").first.click()
+            save(window, options.folder / f"pool-stop.{variant}.png")
+            window.page.keyboard.press("Escape")
+
+
 def main():
     parser = argparse.ArgumentParser(
         description=__doc__, epilog="Example: PYTHONPATH=lib:test python %(prog)s /tmp/pages --manual"
@@ -196,14 +230,18 @@ def main():
     parser.add_argument("--manual", action="store_true", help="also replace the screenshots in docs/images")
     parser.add_argument("--axe", action="store_true", help="also check each page with axe-core")
     parser.add_argument("--troubles", action="store_true", help="take only the troubles of two sites, without a lab")
+    parser.add_argument("--zones", action="store_true", help="take only the pages of a pool of zones")
     options = parser.parse_args()
     status = 0
     options.folder.mkdir(parents=True, exist_ok=True)
     with ExitStack() as stack:
         scratch = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         browser = stack.enter_context(chromium())
-        take_troubles(browser, scratch, options)
-        if options.troubles:
+        if not options.troubles:
+            take_zones(browser, scratch, options)
+        if not options.zones:
+            take_troubles(browser, scratch, options)
+        if options.troubles or options.zones:
             return status
         lab = stack.enter_context(shop_site.running_shop(scratch))
         console = stack.enter_context(serve({"shop": shop_site.control_sockets(lab)}, scratch))

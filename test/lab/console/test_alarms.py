@@ -59,7 +59,7 @@ def test_every_alarm_has_a_headline_and_no_step_but_the_coordinators(window, sho
     for sentence in set(headlines.all_inner_texts()) - {MESSAGE}:
         assert re.fullmatch(r"[^.;:(){}\n]+\.", sentence), sentence
     buttons = set(window.field("Problems").get_by_role("button").all_inner_texts())
-    assert buttons == {"Show log", "Clear", "Restore", "Discard"}
+    assert buttons == {"Show log", "Clear: db", "Restore", "Discard"}
 
 
 def test_a_banner_names_its_buttons_and_views_in_place_of_commands(window, shop):

@@ -42,7 +42,7 @@ NAMES = "root shop legacy gone web db data zone ip server orders app pg private 
 #: The types and keys of the shop, its HTTP status, and the brands of zones.
 SHOP_WORDS = "http syslog zpool exec floating-ip pool address start config program OK solaris lipkg ipkg sparse pkgsrc"
 SHOP_WORDS += " monitor-test preflight rehearse"  # the names of API operations, in audit entries
-VIEWS = ("overview", "groups", "groups/web", "groups/db", "hosts", "hosts/n1", "monitors", "availability")
+VIEWS = ("overview", "zones", "groups", "groups/web", "groups/db", "hosts", "hosts/n1", "monitors", "availability")
 VIEWS += ("incidents", "events", "what-if?fail=n1", "what-if?fail=n1,n2", "groups/db/history", "operations")
 OUTPUT = "/data: write error"
 
@@ -82,7 +82,7 @@ class Proofreader:
 
     def press(self, label):
         """Press a button of the view, even if it is in a closed menu."""
-        name = re.compile(f"^{re.escape(accented(label))}$")
+        name = re.compile(f"^{re.escape(accented(label))}(: .+)?$")
         self.window.main.locator("button", has_text=name).first.dispatch_event("click")
 
     def preview(self, *labels):

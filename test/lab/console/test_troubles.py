@@ -53,7 +53,7 @@ def test_a_hung_database_offers_a_restart_and_clear_announces_the_failover(brows
         window.go("cluster/shop/groups/db")
         assert_one_banner(window, "bad", "Group db is unhealthy.", "Restart")
         expect(window.main.locator(".diagnosis")).to_contain_text(DIAGNOSIS)
-        expect(window.main.locator(".actions > button")).to_have_text("Restart")
+        expect(window.main.locator(".actions > button")).to_have_text("Restart: db")
         expect(window.row("server")).to_have_count(1)
         assert window.main.bounding_box()["height"] < 1.5 * DESKTOP["height"]
         window.button("Clear", window.row("n1")).click()

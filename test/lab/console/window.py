@@ -1,6 +1,7 @@
 """Drives the console in Debian's Chromium as a user would: by roles and labels."""
 
 import os
+import re
 import sys
 from contextlib import contextmanager, suppress
 
@@ -110,7 +111,8 @@ class Window:
         expect(self.page.locator("[aria-busy]")).to_have_count(0)
 
     def button(self, name, within=None):
-        return (within or self.main).get_by_role("button", name=name, exact=True)
+        """Find a button by its label. `name` may leave out what it acts on: "Move" finds "Move: db"."""
+        return (within or self.main).get_by_role("button", name=re.compile(f"^{re.escape(name)}(: .+)?$"))
 
     def choose(self, name, within=None):
         """Choose an action from a menu of further actions."""

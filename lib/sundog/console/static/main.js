@@ -9,6 +9,7 @@ import { FRESH_MS } from "./base/query.js";
 import { link, path } from "./base/route.js";
 import { stateName } from "./base/states.js";
 import { banner, button, empty, errorBanner, loading, state, unsupportedNote } from "./base/widgets.js";
+import { hasZones } from "./base/zones.js";
 import { builder } from "./builder/builder.js";
 import { availability } from "./views/availability.js";
 import { connections } from "./views/connections.js";
@@ -27,15 +28,18 @@ import { taskBanners } from "./views/tasks.js";
 import { tokens } from "./views/tokens.js";
 import { preferencesMenu, setTheme, userMenu } from "./views/user-menu.js";
 import { whatIf } from "./views/what-if.js";
+import { zones } from "./views/zones.js";
 import { addGroup } from "./wizards/add-group.js";
 import { wizardOfRoute } from "./wizards/wizards.js";
 
 /**
  * A view with `right` is offered only to users with that right. The others also serve a single group's administrator.
  * A view with `tab` has no tab of its own. A view is greyed out if the cluster lacks the operation that it `needs`.
+ * A view with `isUseful(status)` has a tab only while that holds.
  */
 const views = () => [
   { name: "overview", label: t("Overview"), draw: overview },
+  { name: "zones", label: t("Zones"), draw: zones, isUseful: hasZones },
   { name: "groups", label: t("Groups"), draw: groups },
   { name: "hosts", label: t("Nodes"), draw: hosts, right: "read" },
   { name: "monitors", label: t("Monitors"), draw: monitors, needs: "monitors" },
@@ -94,7 +98,8 @@ function clusterPage(name, viewName, item) {
     return [h("h1", name), live.loaded ? empty(t("This cluster is not configured in this console.")) : loading()];
   }
   const view = views().find((entry) => entry.name === viewName) ?? views()[0];
-  const offered = views().filter((entry) => !entry.tab && (!entry.right || session.rights[name]?.[entry.right]));
+  const offered = views().filter((entry) => !entry.tab && (!entry.right || session.rights[name]?.[entry.right]))
+    .filter((entry) => entry.isUseful?.(cluster.status) ?? true);
   const { status } = cluster;
   const { stateLabel, tone } = health(cluster);
   title(`${name}: ${stateName(stateLabel)}`, view.label);

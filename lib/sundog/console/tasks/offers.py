@@ -1,6 +1,5 @@
 """The procedures that the console offers: their fields, and the presentation of their plans."""
 
-from functools import partial
 from typing import Callable, Collection, Iterable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog import runtime
@@ -9,7 +8,6 @@ from sundog.control.operation_table import CONFIGURE, MANAGE, OPTIONAL_TEXT, TEX
 from sundog.control.replies.sites import SitePlan
 from sundog.messages import msg
 from sundog.procedures import (
-    _resource_switch,
     forced_quorum,
     group_wait,
     kept_restore,
@@ -84,14 +82,6 @@ def _propose_restart(session: ProcedureSession, group: str, resource: str) -> Pr
     return Proposal(_present(_list_monitor_warnings(session, [group])), lambda run: _restart_group(run, group))
 
 
-def _propose_switch(request: str, session: ProcedureSession, group: str, resource: str, reason: str = "") -> Proposal:
-    plan = _resource_switch.prepare(session, request, group, resource)
-    shown = _present(notes=_resource_switch.describe_plan(plan, request, group, resource))
-    return Proposal(
-        shown, lambda run: _resource_switch.carry_out(run, request, group, resource, _STEP_TIMEOUT_S, reason=reason)
-    )
-
-
 def _restart_group(session: ProcedureSession, group: str) -> str:
     """The leader carries out the whole restart on one request."""
     goal = GroupGoal("restart", group, "", group_wait.require_group(session.control.status(), group))
@@ -133,9 +123,5 @@ OFFERS = {
     "site-takeover": ProcedureOffer(_propose_takeover, {"site": TEXT}, MANAGE),
     "force-quorum": ProcedureOffer(_propose_forced_quorum, {}, CONFIGURE),
     "restart": ProcedureOffer(_propose_restart, {"group": TEXT, "resource": OPTIONAL_TEXT}, MANAGE),
-    "resource-stop": ProcedureOffer(
-        partial(_propose_switch, "stop"), {"group": TEXT, "resource": TEXT, "reason": OPTIONAL_TEXT}, MANAGE
-    ),
-    "resource-start": ProcedureOffer(partial(_propose_switch, "start"), {"group": TEXT, "resource": TEXT}, MANAGE),
     "replica-restore": ProcedureOffer(_propose_restore, {"group": TEXT, "name": TEXT, "node": TEXT}, CONFIGURE),
 }

@@ -22,6 +22,7 @@ let running = 0;
 /**
  * Opens the dialog. An action has `title`, `text`, `confirm` (the button's label), `danger` and `fields`. It also has
  * functions of the field values: `command` (the arguments), `run` (a promise of the reply), `preview` and `ready`.
+ * `lead(cluster)` is a preview that comes before the fields.
  * With `result(answer)` the dialog stays open and shows the result. `follow(cluster)` shows the progress afterwards.
  * With `next(answer, values)` the action only prepares another action. With `once`, it cannot be repeated from its
  * result. `consent` is a `flagField` below the preview that must be ticked.
@@ -108,6 +109,7 @@ function dialogBody({ name, action, values, busy, answer, steps }, cluster) {
     awaitsQuorum(action, cluster) && banner("bad", t("This needs quorum, and the cluster has none.")),
     !(action.once && answer?.ok) && !showsSteps && [
       action.text && h("p", { id: "action-text" }, action.text),
+      action.lead && h("div.stack", { "aria-live": "polite" }, action.lead(cluster)),
       (action.fields ?? []).map((field) => control(values, field)),
     ],
     h("div.stack", { "aria-live": "polite" }, showsSteps

@@ -161,9 +161,9 @@ export async function waitForGroups(clusterName, names, holds) {
 }
 
 /** Restarts a group, or only one of its resources. */
-export function restart(cluster, group, resource) {
+export function restart(cluster, group, resource, title) {
   planTask(cluster, "restart", { group, resource }, resource
-    ? { text: t("Restarts the resource and its dependents on their node. The rest of the group keeps running.") }
+    ? { title, text: t("Restarts the resource and its dependents on their node. The rest of the group keeps running.") }
     : { preview: (now) => forecasts(now, [group], "offline") });
 }
 
@@ -198,7 +198,9 @@ export function clearButton(cluster, group, label) {
 /** Returns the name of the action that an operator most likely wants next. The coordinator's next step comes first. */
 function mainAction(status, name) {
   const group = status.groups[name];
-  const outage = status.problems?.find((problem) => problem.group === name && problem.severity === "critical");
+  // A restart of the whole group is no remedy for the failure of one of its zones.
+  const outage = status.problems
+    ?.find((problem) => problem.group === name && problem.severity === "critical" && !problem.resource);
   if (["restart", "clear"].includes(outage?.next_step?.action)) return outage.next_step.action;
   const isPlaced = nodesOf(group).length > 0;
   if (!isPlaced) return "online";

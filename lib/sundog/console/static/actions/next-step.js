@@ -1,8 +1,9 @@
 // The dialog for each action that the cluster's health can name as a problem's `next_step`.
-import { hasRight, hasZoneRight } from "../base/api.js";
+import { hasRight } from "../base/api.js";
 import { isSupported } from "../base/capabilities.js";
-import { t } from "../base/language.js";
+import { t, translate } from "../base/language.js";
 import { button, risky } from "../base/widgets.js";
+import { zoneOf } from "../base/zones.js";
 import { drillButton } from "../views/drills.js";
 import { start, testAlert } from "./cluster.js";
 import { openDialog } from "./dialog.js";
@@ -10,6 +11,7 @@ import { bringOnline, clearButton, moveGroup, restart } from "./groups.js";
 import { confirmOff, testFence } from "./hosts.js";
 import { resumeButton } from "./maintenance.js";
 import { resumeReplicationButton } from "./replicas.js";
+import { mayOperate, resourceName, restartResource } from "./resources.js";
 import {
   forceQuorumButton, moveVotesButton, startDespiteSilentSite, switchoverButton, takeoverButton,
 } from "./sites.js";
@@ -28,6 +30,21 @@ function endMaintenance(cluster, step) {
   return held && resumeButton(cluster, held, t("End maintenance"));
 }
 
+function restartButton(cluster, { group, resource }) {
+  if (!resource) {
+    return may(cluster, "manage", "request:restart", group) && button(t("Restart"), () => restart(cluster, group));
+  }
+  const zone = zoneOf(cluster.status.groups[group], resource)?.zone;
+  return mayOperate(cluster, group, zone) && isSupported(cluster, "resource-restart", group)
+    && button(t("Restart"), () => restartResource(cluster, group, resource));
+}
+
+/** Returns what a step acts on, or nothing if that is the cluster or a site, which its label names. */
+export function stepSubject(cluster, { action, group, resource, node, alert, what }) {
+  if (action === "restart" && resource) return resourceName(cluster, group, resource);
+  return group ?? alert ?? (action.startsWith("fence-") ? node : translate(what));
+}
+
 const BUTTONS = {
   "site-takeover": takeoverButton,
   "site-switchover": switchoverButton,
@@ -37,10 +54,7 @@ const BUTTONS = {
   "end-maintenance": endMaintenance,
   "start-despite-silent-site": (cluster, { group }) => may(cluster, "configure", "start-despite-silent-site", group)
     && risky(button(t("Start without waiting"), () => startDespiteSilentSite(cluster, group))),
-  "restart": (cluster, { group, resource, zone }) =>
-    (may(cluster, "manage", resource ? "resource-restart" : "request:restart", group)
-      || hasZoneRight(cluster, group, zone))
-    && button(t("Restart"), () => restart(cluster, group, resource)),
+  "restart": restartButton,
   "clear": (cluster, { group }) =>
     may(cluster, "manage", "request:clear", group) && clearButton(cluster, group, t("Clear")),
   "online": (cluster, { group }) =>

@@ -19,9 +19,6 @@ const PROCEDURES = {
   "force-quorum": () => [tIn("action", "Force quorum"), ["quorum", "force"]],
   "restart": ({ group, resource }) =>
     [t("Restart"), resource ? ["resource", "restart", `${group}.${resource}`] : ["group", "restart", group]],
-  "resource-stop": ({ group, resource, reason }) =>
-    [tIn("action", "Stop"), ["resource", "stop", `${group}.${resource}`, ...(reason ? ["--reason", reason] : [])]],
-  "resource-start": ({ group, resource }) => [tIn("action", "Start"), ["resource", "start", `${group}.${resource}`]],
   "replica-restore": ({ group, name, node }) => [t("Restore"), ["replica", "restore", group, name, "--node", node]],
 };
 
@@ -106,9 +103,10 @@ export function showTask(cluster, task, title = taskTitle(task)) {
 /**
  * Opens the plan of a procedure. `options` are `flagField`s for its further fields; a change makes a new plan.
  * `text` and `preview(cluster)` add to the plan. `consent` is a statement that the user must tick.
- * `label` replaces the name of the procedure.
+ * `label` replaces the name of the procedure, and `title` only that of the dialog.
  */
-export function planTask(cluster, procedure, fields, { options = [], text, preview, consent, label } = {}) {
+export function planTask(cluster, procedure, fields, more = {}) {
+  const { options = [], text, preview, consent, label, title = label } = more;
   const fieldsOf = (values) => ({ ...fields, ...Object.fromEntries(options.map(({ name }) => [name, values[name]])) });
   let [view, plannedFor] = [{}, null];
   const currentView = (values) => {
@@ -120,7 +118,7 @@ export function planTask(cluster, procedure, fields, { options = [], text, previ
     return view;
   };
   const action = {
-    title: label ?? taskTitle({ procedure, fields }), confirm: label ?? taskLabel(procedure, fields),
+    title: title ?? taskTitle({ procedure, fields }), confirm: label ?? taskLabel(procedure, fields),
     text, fields: options,
     danger: procedure !== "site-switchover",
     get consent() {
@@ -146,7 +144,7 @@ export function planTask(cluster, procedure, fields, { options = [], text, previ
       localStorage.awaitedTask = view.task.id;
       return call("POST", `${tasksPath(cluster)}/${view.task.id}/confirm`).finally(invalidateQueries);
     },
-    next: ({ task }) => showTask(cluster, task, label),
+    next: ({ task }) => showTask(cluster, task, title),
   };
   openDialog(cluster, action);
 }

@@ -2,7 +2,9 @@
 import { translate, t } from "./language.js";
 
 const NEEDS_SECOND_NODE = ["request:move", "maintain:node", "balance", "preflight", "simulate"];
-const NEEDS_QUORUM = ["request", "maintain", "freeze", "stretch", "balance", "replica-restore"];
+const NEEDS_QUORUM = [
+  "request", "maintain", "freeze", "stretch", "balance", "replica-restore", "resource-switch", "resource-restart",
+];
 const MANAGER_NAMES = { pacemaker: "Pacemaker" };
 
 /** Returns the name of the cluster manager that takes the decisions, or "" if that is Sundog. */

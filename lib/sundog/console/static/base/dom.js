@@ -93,6 +93,9 @@ export function redraw() {
 function draw() {
   due = null;
   const created = [];
+  const focused = document.activeElement;
   updateChildren(root, h("div", view()).children, created);
+  // An element loses the focus when it is moved, as in a row that is now sorted elsewhere.
+  if (document.activeElement === document.body && focused?.isConnected) focused.focus({ preventScroll: true });
   created.forEach((hook) => hook());
 }

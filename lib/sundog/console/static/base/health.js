@@ -141,15 +141,6 @@ export function lastKnownState(cluster, name, { isBrief = false } = {}) {
     : t("Last known state: {state} ({time})", fields);
 }
 
-/** Returns a resource's label. `health` is the result of its own check, which knows of no monitor. */
-export function resourceState(service, name, reported, health) {
-  if (service?.state === "unknown") return "unknown";
-  if (health === "bad") return "unhealthy";
-  if (reported !== "online") return reported;
-  if (service?.resource === name) return service.label;
-  return { down: "down", unverified: "unverified" }[service?.applications?.[name]] ?? reported;
-}
-
 /** Returns the last incident of each group that ran twice, while kept data shows that nobody has chosen a copy yet. */
 export function openDoubleRuns(cluster) {
   const kept = (cluster.status?.problems ?? []).filter(({ code }) => code === "replica-kept-data");

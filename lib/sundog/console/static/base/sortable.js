@@ -2,7 +2,7 @@
 import { h } from "./dom.js";
 import { t } from "./language.js";
 import { filter, setFilter } from "./route.js";
-import { button, paged, scrollingTable } from "./widgets.js";
+import { acting, button, paged, scrollingTable } from "./widgets.js";
 
 const collator = new Intl.Collator(undefined, { numeric: true });
 /** The keys of the selected rows, by the table's id. */
@@ -72,12 +72,12 @@ function selectionBar(id, chosen, actions) {
  * Returns a table of `items`, in their given order until the user sorts it.
  *
  * `id` is a word that is unique on the page, `label` names the table, and `keyOf(item)` identifies a row.
- * `nameOf(item)` names a row for screen readers, if its key does not.
+ * `nameOf(item)` names a row for screen readers, if its key does not. `classOf(item)` may give it a class.
  * A column is {name, label, cell(item), sort(item)}: `sort` returns a text or number, and may be left out. The first
  * column heads the rows, and a column that is `false` is skipped. With `actions(items)`, which returns buttons, the
  * rows have check boxes. With `pageSize`, the rows come in pages.
  */
-export function sortableTable({ id, label, columns, items, keyOf, nameOf = keyOf, actions, pageSize }) {
+export function sortableTable({ id, label, columns, items, keyOf, nameOf = keyOf, classOf, actions, pageSize }) {
   const [first, ...others] = columns.filter(Boolean);
   const ordered = sorted(items, [first, ...others], orderOf(id));
   const keys = ordered.map(keyOf);
@@ -88,10 +88,10 @@ export function sortableTable({ id, label, columns, items, keyOf, nameOf = keyOf
   ];
   const line = (item) => {
     const key = keyOf(item);
-    return h("tr", { key, class: selection.has(key) ? "selected" : null },
+    return h("tr", { key, class: selection.has(key) ? "selected" : classOf?.(item) },
       actions && h("td.select", selector(id, t("Select {name}", { name: nameOf(item) }), [key])),
       h("th", { scope: "row" }, first.cell(item)),
-      others.map((column) => h("td", { "data-label": column.label }, column.cell(item))));
+      others.map((column) => h("td", { "data-label": column.label }, acting(nameOf(item), column.cell(item)))));
   };
   const show = (page) => scrollingTable(label, heads, page.map(line));
   return [

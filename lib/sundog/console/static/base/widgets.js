@@ -6,7 +6,7 @@ import { stateName } from "./states.js";
 
 const TONES = {
   good: ["up", "online", "good", "answers", "chosen", "serves", "healthy", "ready", "active", "done"],
-  bad: ["down", "out", "lost", "bad", "stop-failed", "maintenance", "error", "silent", "ill", "unhealthy",
+  bad: ["down", "out", "lost", "bad", "stop-failed", "error", "silent", "ill", "unhealthy",
     "critical", "nowhere", "blocked", "open", "unfit", "failed", "unclean", "active twice", "no contact"],
   warn: ["warning", "risk", "degraded", "unheard", "waits", "pending", "shutdown"],
   busy: ["starting", "stopping", "restarting", "verifying", "draining", "starting again", "online*", "offline*"],
@@ -30,6 +30,23 @@ export function risky(control) {
   if (control && !control.props.class) {
     Object.assign(control.props, { class: "risky", title: t("May stop services or lose data") });
   }
+  return control;
+}
+
+const firstText = (part) => typeof part === "string" ? part : part?.children?.map(firstText).find(Boolean);
+
+/** Tells screen readers what the buttons in `content` act on, and returns `content`. A menu has a name of its own. */
+export function acting(subject, content) {
+  for (const part of [content].flat(Infinity)) {
+    if (part?.tag === "button" && subject) part.props["aria-label"] ??= `${firstText(part)}: ${subject}`;
+    else if (part?.children && !part.props.popover) acting(subject, part.children);
+  }
+  return content;
+}
+
+/** Adds the subject to the label of a button that does not stand in that subject's row. */
+export function naming(subject, control) {
+  if (control && subject) control.children.push(`: ${subject}`);
   return control;
 }
 
@@ -85,7 +102,8 @@ export function table(label, heads, rows) {
 }
 
 export function row(key, head, ...cells) {
-  return h("tr", { key }, h("th", { scope: "row" }, head), cells.map((cell) => h("td", cell)));
+  const heading = h("th", { scope: "row" }, head);
+  return h("tr", { key }, heading, cells.map((cell) => acting(firstText(heading), h("td", cell))));
 }
 
 /** `show` gets one page of the items. */

@@ -15,7 +15,7 @@ const LISTED_NODES = 4;
 /** Rounds down, so that a group that had an outage never shows 100 %. */
 const roundDown = (percent) => `${(Math.floor(percent * 1000) / 1000).toFixed(3)} %`;
 
-function formatPercent({ percent, percent_at_most: bound }) {
+export function formatPercent({ percent, percent_at_most: bound }) {
   if (percent != null) return roundDown(percent);
   return bound == null ? stateName("unknown") : t("at most {percent}", { percent: roundDown(bound) });
 }

@@ -1,5 +1,5 @@
 // The page of one group: its present state, or its history.
-import { groupActions, moveGroup } from "../actions/groups.js";
+import { groupButtons, moveGroup } from "../actions/groups.js";
 import { nextStepButton } from "../actions/next-step.js";
 import { hasRight } from "../base/api.js";
 import { isSupported } from "../base/capabilities.js";
@@ -9,10 +9,11 @@ import {
   isReasonPast, isStale, lastKnownState, liveGroupState, nodeState, nodesOf, presentCause,
 } from "../base/health.js";
 import { formatTime, t, translate } from "../base/language.js";
+import { actionMenu } from "../base/menu.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { stateName } from "../base/states.js";
-import { renderReply, button, card, commandLine, empty, marked, row, state, table } from "../base/widgets.js";
+import { renderReply, button, card, commandLine, empty, marked, naming, row, state, table } from "../base/widgets.js";
 import { availabilityCard } from "./availability.js";
 import { failureCard, historyCards, methodLogs } from "./group-failures.js";
 import { resourceCard } from "./group-resources.js";
@@ -84,12 +85,13 @@ export function groupPage(cluster, name, part) {
   const lastKnown = lastKnownState(cluster, name);
   const hasBanner = causesOf(cluster.status).some((cause) => concernsGroup(cause, name)
     && cause.root.severity === "critical");
+  const [mainButton, ...otherButtons] = groupButtons(cluster, name);
   const isHistory = part === "history";
   const tab = (label, isShown, ...place) =>
     h("a", { href: link(cluster, "groups", name, ...place), "aria-current": isShown ? "page" : null }, label);
   const isInScope = ({ scope }) => scope.group === name || !(scope.group || scope.node || scope.name);
   return [
-    card(name, groupActions(cluster, name),
+    card(name, actionMenu(name, [naming(name, mainButton), otherButtons]),
       h("dl.facts",
         fact(t("State"), state(liveGroupState(cluster, name))),
         fact(t("Node"), nodesOf(group).map((node) => nodeWithRole(group, node)).join(", ") || "–"),

@@ -1,14 +1,16 @@
 // The resources and monitors of a group, each with its state and settings.
 import { freezeButton } from "../actions/maintenance.js";
-import { nextStepButton } from "../actions/next-step.js";
+import { resourceButtons } from "../actions/resources.js";
 import { serviceManagerOf } from "../base/capabilities.js";
 import { h } from "../base/dom.js";
-import { isStale, ownerOf, resourceState } from "../base/health.js";
+import { isStale, ownerOf } from "../base/health.js";
 import { t, translate } from "../base/language.js";
 import { query } from "../base/query.js";
 import { card, commandLine, renderReply, row, state, table, toneOf } from "../base/widgets.js";
+import { instanceState, resourceState, stopOf, zoneOf } from "../base/zones.js";
 import { monitorTable } from "./monitors.js";
 import { startOrder } from "./start-order.js";
+import { stopNote } from "./zones.js";
 
 function settings(item) {
   const pairs = Object.entries(item.settings ?? {});
@@ -18,31 +20,33 @@ function settings(item) {
 
 /** The status has only the states. It serves until the list arrives, and for a cluster that has no such list. */
 function listResources(cluster, name, failed) {
-  const { resources, watch, service } = cluster.status.groups[name];
+  const group = cluster.status.groups[name];
+  const { resources, watch } = group;
   const listed = query(cluster, "resources", { group: name })?.resources
     ?? Object.entries(resources).map(([resource, reported]) =>
       ({ resource, needs: [], state: reported, health: watch?.[resource]?.state, said: watch?.[resource]?.said }));
   const labelOf = (item) => {
-    if (isStale(cluster)) return "unknown";
-    if (failed.includes(item.resource) && !["online", "unknown"].includes(item.state)) return "failed";
-    return resourceState(service, item.resource, item.state, item.health);
+    const hasFailedMethod = failed.includes(item.resource) && !["online", "unknown"].includes(item.state);
+    const isInStatus = isStale(cluster) || zoneOf(group, item.resource) || stopOf(group, item.resource);
+    return hasFailedMethod && !isInStatus ? "failed" : resourceState(cluster, group, item.resource, item);
   };
-  return listed.map((item) => ({ ...item, label: labelOf(item) }));
+  return listed.map((item) => ({ ...item, label: labelOf(item), stop: stopOf(group, item.resource) }));
 }
 
 /** Shows the state on the owner, and on any other node where the resource is not simply disabled. */
-function stateCell({ resource, label, health, said }, owner, instances) {
+function stateCell({ resource, label, health, said, stop }, owner, instances) {
   const others = Object.entries(instances)
     .filter(([node, { resources }]) => node !== owner && (resources[resource] ?? "disabled") !== "disabled");
   const finding = health === "bad" ? said : instances[owner]?.ill[resource];
-  return [state(label), finding && h("p.muted", translate(finding)),
-    others.map(([node, { resources }]) => h("p", `${node}: `, state(resources[resource])))];
+  return [state(label), finding && h("p.muted", translate(finding)), stop && stopNote(stop),
+    others.map(([node, { resources }]) => h("p", `${node}: `, state(instanceState(resources[resource]))))];
 }
 
 function managerOutput({ status }, instances) {
   const manager = serviceManagerOf(status);
+  const isBad = (reported) => toneOf(instanceState(reported)) === "bad";
   return Object.entries(instances).map(([node, { explanation, resources }]) => explanation
-    && h("details", { key: node, open: Object.values(resources).some((label) => toneOf(label) === "bad") },
+    && h("details", { key: node, open: Object.values(resources).some(isBad) },
       h("summary", t("{manager} status on {node}", { manager, node })), h("pre", { lang: "en" }, explanation)));
 }
 
@@ -52,11 +56,11 @@ export function resourceCard(cluster, name, failed) {
   const resources = listResources(cluster, name, failed);
   const instances = query(cluster, "instances", { group: name })?.instances ?? {};
   const heads = [t("Resource"), t("State"), t("Type"), t("Settings"), t("Starts after"), t("Actions")];
-  const restartButton = (item) => group.state === "online"
-    && nextStepButton(cluster, { action: "restart", group: name, resource: item.resource, zone: item.settings?.zone });
+  const buttons = ({ resource, settings: { zone } = {} }) =>
+    [resourceButtons(cluster, name, resource, zone), freezeButton(cluster, "resource", name, resource, zone)];
   const line = (item) => row(item.resource, item.resource, stateCell(item, ownerOf(group), instances),
     item.type ? h("code", item.type) : "–", settings(item), item.needs.join(", ") || "–",
-    h("div.tools", restartButton(item), freezeButton(cluster, "resource", name, item.resource, item.settings?.zone)));
+    h("div.tools", buttons(item)));
   return card(t("Resources"), commandLine("resource", "list", name),
     table(t("Resources"), heads, resources.map(line)),
     Object.keys(group.monitors ?? {}).length > 0

@@ -2,14 +2,13 @@
 import { groupActions, manyGroupButtons } from "../actions/groups.js";
 import { hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
-import {
-  isReasonPast, isStale, lastKnownState, liveGroupState, nodesOf, presentCause, resourceState, toneRank,
-} from "../base/health.js";
+import { isReasonPast, lastKnownState, liveGroupState, nodesOf, presentCause, toneRank } from "../base/health.js";
 import { t, translate } from "../base/language.js";
 import { filter, link } from "../base/route.js";
 import { sortableTable } from "../base/sortable.js";
 import { stateName } from "../base/states.js";
 import { card, filterBy, search, filterBySearch, state, toneOf } from "../base/widgets.js";
+import { resourceState } from "../base/zones.js";
 import { wizardButtons } from "../wizards/wizards.js";
 import { groupPage } from "./group-page.js";
 import { replicaSummary } from "./replicas.js";
@@ -19,9 +18,8 @@ const PAGE = 50;
 const note = (text) => text && h("p.muted", text);
 
 function resources(cluster, group) {
-  return h("div.words", Object.entries(group.resources).map(([name, reported]) => {
-    const health = group.watch?.[name]?.state;
-    const stateLabel = isStale(cluster) ? "unknown" : resourceState(group.service, name, reported, health);
+  return h("div.words", Object.keys(group.resources).map((name) => {
+    const stateLabel = resourceState(cluster, group, name);
     return h("span.state", { class: toneOf(stateLabel), title: stateName(stateLabel) }, name,
       !["online", "disabled"].includes(stateLabel) && ` (${stateName(stateLabel)})`);
   }));

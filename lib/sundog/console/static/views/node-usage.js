@@ -1,4 +1,4 @@
-// The load, memory and disk space of the nodes, as columns of a table.
+// The load, memory, disk space and operating system of the nodes, as columns of a table.
 import { h } from "../base/dom.js";
 import { isStale } from "../base/health.js";
 import { formatBytes, t } from "../base/language.js";
@@ -30,5 +30,6 @@ export function usageColumns(cluster) {
     [t("Load"), cell(loadGauge)],
     [t("Memory"), cell((usage) => spaceGauge(usage.memory_available_bytes, usage.memory_bytes))],
     [t("Root disk"), cell((usage) => spaceGauge(usage.disk_available_bytes, usage.disk_bytes))],
+    [t("OS release"), cell((usage) => usage.os_release && h("code.release", usage.os_release))],
   ];
 }

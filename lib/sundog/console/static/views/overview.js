@@ -1,4 +1,4 @@
-// A cluster's first page: its maintenance, diagram and latest incidents.
+// A cluster's first page: its maintenance, zones, diagram and latest incidents.
 import { resumeButton } from "../actions/maintenance.js";
 import { hasRight } from "../base/api.js";
 import { isSupported } from "../base/capabilities.js";
@@ -9,13 +9,14 @@ import { formatTime, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { stateName } from "../base/states.js";
-import { renderReply, banner, card, commandLine } from "../base/widgets.js";
+import { renderReply, banner, card, commandLine, naming } from "../base/widgets.js";
 import { firstGroupCard } from "../wizards/wizards.js";
 import { incidentTable } from "./incidents.js";
 import { patchCard } from "./patching.js";
 import { picture } from "./picture.js";
 import { consequenceList, noticeCard } from "./problems.js";
 import { remoteCopyCard } from "./replicas.js";
+import { zoneSummary } from "./zones.js";
 
 const isDrain = (status, { scope }) => Boolean(scope.node && drainOf(status, scope.node));
 
@@ -36,7 +37,7 @@ export function maintenanceBanners(cluster, wanted = () => true) {
         item.until ? t("until {text}", { text: formatTime(item.until) }) : t("until it is resumed")),
       causesOf(cluster.status).filter(({ root }) => root.code === "maintenance" && root.subject.name === item.what)
         .map(consequenceList)),
-    h("div.tools", drainLink(cluster, item), resumeButton(cluster, item))));
+    h("div.tools", drainLink(cluster, item), naming(translate(item.what), resumeButton(cluster, item)))));
 }
 
 export function overview(cluster) {
@@ -45,6 +46,7 @@ export function overview(cluster) {
     h("div.stack", maintenanceBanners(cluster)),
     patchCard(cluster),
     firstGroupCard(cluster),
+    zoneSummary(cluster),
     card(t("Nodes and groups"), [commandLine("health"), commandLine("status")], picture(cluster)),
     noticeCard(cluster),
     remoteCopyCard(cluster),

@@ -9,13 +9,15 @@ import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { hasSites, nodesBySite, siteOf } from "../base/sites.js";
 import { stateName } from "../base/states.js";
-import { state, toneOf } from "../base/widgets.js";
+import { marked, state, toneOf } from "../base/widgets.js";
+import { resourceState, stopOf } from "../base/zones.js";
 import { standbyChips } from "./standbys.js";
 import { queryVotes, voteTally, voterList } from "./votes.js";
 
 const NODE_ICON = "M3 4h18v7H3zM3 13h18v7H3zM6.5 7.5h1M6.5 16.5h1";
 const RAIL_GAP = 26;
 const DENSE_FROM = 25;
+const MAX_NAMED = 12;
 const GLIDE_MS = 600;
 let dragged = null;
 let shown = { cluster: null };
@@ -51,6 +53,16 @@ function glide(element, from) {
   queueMicrotask(() => element.animate(frames, { duration: GLIDE_MS, easing: "ease-in-out" }));
 }
 
+/** Lists a group's resources. Those that have failed or are kept off come first, with their state. */
+function resourceNames(cluster, group) {
+  const all = Object.keys(group.resources).map((name) => ({ name, label: resourceState(cluster, group, name) }));
+  const rank = ({ name, label }) => toneOf(label) === "bad" ? 2 : Number(Boolean(stopOf(group, name)));
+  const draw = (item) => rank(item) ? marked(`${item.name} (${stateName(item.label)})`, toneOf(item.label)) : item.name;
+  const named = all.sort((a, b) => rank(b) - rank(a)).slice(0, MAX_NAMED).map(draw);
+  if (all.length > MAX_NAMED) named.push(t("and {n} more", { n: all.length - MAX_NAMED }));
+  return named.map((part, index) => [index > 0 && " · ", part]);
+}
+
 function chip(cluster, name, node, dense, from) {
   const group = cluster.status.groups[name];
   const stateLabel = liveGroupState(cluster, name);
@@ -68,7 +80,7 @@ function chip(cluster, name, node, dense, from) {
     h("strong.state", { class: toneOf(stateLabel) }, name),
     (!dense || stateLabel !== "online") && h("span", stateName(stateLabel)),
     !dense && h("small", role && role !== "started" && [h("strong", stateName(role)), " · "],
-      lastKnown ?? Object.keys(group.resources).join(" · ")));
+      lastKnown ?? resourceNames(cluster, group)));
 }
 
 /** Returns, by node and link, the link's states in both directions towards the other nodes that are up. */

@@ -1,6 +1,7 @@
 // A banner for each cause of a cluster's problems, and a short list of them for the page of all clusters.
 import { groupButtons } from "../actions/groups.js";
-import { nextStepButton } from "../actions/next-step.js";
+import { nextStepButton, stepSubject } from "../actions/next-step.js";
+import { editButton } from "../actions/resources.js";
 import { isCurrent } from "../base/api.js";
 import { causesOf, concernsGroup, isClusterWide } from "../base/causes.js";
 import { h } from "../base/dom.js";
@@ -9,7 +10,7 @@ import { formatTime, t, translate } from "../base/language.js";
 import { menu } from "../base/menu.js";
 import { link } from "../base/route.js";
 import { stateName } from "../base/states.js";
-import { banner, button, card, paged } from "../base/widgets.js";
+import { acting, banner, button, card, naming, paged } from "../base/widgets.js";
 import { alarmDiagnosis, alarmSentence } from "./alarms.js";
 import { failoverBanners, outlookLines } from "./failover.js";
 import { doubleRunBanners } from "./incidents.js";
@@ -21,9 +22,14 @@ const PAGE = 5;
 const VIEWS = { monitor: "monitors", check: "monitors", alert: "operations", maintenance: "operations" };
 
 const keyOf = (problem) => `${problem.code} ${problem.subject.name} ${problem.node}`;
-const stepButton = (cluster, { next_step: step }, props) => step && nextStepButton(cluster, step, props);
 const includesNode = ({ problems }, name) =>
   problems.some(({ code, subject }) => code === "node-down" && subject.name === name);
+
+function stepButton(cluster, problem, props) {
+  const step = problem.next_step;
+  if (problem.code === "zone-edited") return naming(problem.subject.name, editButton(cluster, problem));
+  return step && naming(stepSubject(cluster, step), nextStepButton(cluster, step, props));
+}
 
 /** Returns the problem's sentence as a link to the view that has the details. `worst` gives the severity. */
 function headline(cluster, problem, worst) {
@@ -42,7 +48,7 @@ export function consequenceList({ consequences }) {
 
 /** A failed group's banner has all its actions, because the coordinator may know no step that is certain to help. */
 const groupMenu = (cluster, name) => menu(t("More actions for {name}", { name }), groupButtons(cluster, name),
-  [t("Actions"), h("span.more", { "aria-hidden": true })]);
+  [t("Group {name}", { name }), h("span.more", { "aria-hidden": true })]);
 
 /** `alike` are further causes of the same kind, which open inside the banner. */
 function causeBanner(cluster, [cause, ...alike], shownGroup) {
@@ -69,8 +75,8 @@ function causeBanner(cluster, [cause, ...alike], shownGroup) {
         alike.length > 0 && h("details.alike",
           h("summary", t("{n} more of this kind: {names}", { n: alike.length, names: names.join(", ") })),
           alike.map((other) => causeBanner(cluster, [other], shownGroup))))),
-    h("div.tools", step, kept, isOutage && groupMenu(cluster, root.group),
-      button(t("Show log"), () => showLog(cluster, root))));
+    h("div.tools", step, acting(root.group, kept), isOutage && groupMenu(cluster, root.group),
+      acting(alarmSentence(root), button(t("Show log"), () => showLog(cluster, root)))));
 }
 
 /** Puts causes of one kind together. An outage or a lost node always has a banner of its own. */

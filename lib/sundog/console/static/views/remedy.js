@@ -24,7 +24,7 @@ function findView(cluster, command) {
 export function remedyLine(cluster, { remedy, commands = [] }, step) {
   const draw = (command) => {
     const isStep = commands.some((one) => one.command === command && one.action !== "inspect");
-    if (step && isStep) return h("strong", step.children);
+    if (step && isStep) return h("strong", step.children[0]);
     const [label, ...place] = findView(cluster, command) || [];
     return label ? h("a", { href: link(cluster, ...place) }, label) : [h("code", command), copyButton(command)];
   };

@@ -3,7 +3,7 @@ import { isAwaited, showTask, taskTitle, tasksPath } from "../actions/task.js";
 import { h } from "../base/dom.js";
 import { formatTime, t } from "../base/language.js";
 import { consoleQuery } from "../base/query.js";
-import { banner, button, card, row, state, table } from "../base/widgets.js";
+import { acting, banner, button, card, row, state, table } from "../base/widgets.js";
 
 const TONES = { running: "busy", done: "good", failed: "bad" };
 
@@ -14,7 +14,8 @@ const stepsButton = (cluster, task) => button(t("Show steps"), () => showTask(cl
 export function taskBanners(cluster) {
   return listTasks(cluster).filter((task) => task.state === "running" || isAwaited(task)).map((task) =>
     banner(TONES[task.state],
-      h("div", h("strong", taskTitle(task)), " · ", task.user, " · ", taskState(task)), stepsButton(cluster, task)));
+      h("div", h("strong", taskTitle(task)), " · ", task.user, " · ", taskState(task)),
+      acting(taskTitle(task), stepsButton(cluster, task))));
 }
 
 export function tasksCard(cluster) {
