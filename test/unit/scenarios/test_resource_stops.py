@@ -97,6 +97,7 @@ def test_resource_stays_off_until_it_is_started(tmp_path):
         )
         applications = (await n2.status())["groups"]["web"]["applications"]
         assert (applications["mail"]["state"], applications["shop"]["state"]) == ("stopped", "serving")
+        assert "stopped on request" in (await run(n2, "monitor list")).out
         for line in "status", "resource list", "explain web":
             assert f"stopped by {stopped['mail']['by']} at " in (await run(n2, line)).out
         for line in "resource start relay", "resource restart mail":

@@ -126,13 +126,15 @@ async def list_monitors(call: ClientCall, group: str, here: bool) -> Answer:
         for node, reply in replies.items()
         for row in reply["monitors"]
     }
+    stopped = {name: call.daemon.node.ledger.groups[name].find_stopped(cluster.groups[name]) for name in owners}
     for row in (row for row in rows.values() if row["node"] is None):
         owner = owners.get(row["group"])
-        row.update(
-            {"state": UNKNOWN, "said": msg("{owner} does not respond", owner=owner)}
-            if owner in unreached
-            else {"said": msg("{group} is not online", group=row["group"])}
-        )
+        if owner in unreached:
+            row.update(state=UNKNOWN, said=msg("{owner} does not respond", owner=owner))
+        elif row["resource"] in stopped.get(row["group"], ()):
+            row["said"] = msg("it is stopped on request")
+        else:
+            row["said"] = msg("{group} is not online", group=row["group"])
     return {"ok": True, "monitors": list(rows.values()), "unreached": unreached}
 
 
