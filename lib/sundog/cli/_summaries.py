@@ -32,7 +32,7 @@ SUMMARIES = {
     "quorum": "Show the quorum, change quorum devices, or force quorum.",
     "rehearse": "Find single points of failure by simulating many faults.",
     "replica": "Show and control the replication of datasets.",
-    "resource": "List resources; stop, start or restart one; or suspend its recovery.",
+    "resource": "List, stop, start, restart or suspend resources.",
     "restore": "Restore this node from the backup in FILE.",
     "resume": "Take the cluster out of maintenance mode.",
     "rollback": "Return to the previous configuration, or to VERSION.",

@@ -21,7 +21,7 @@ from sundog.procedures import _resource_switch, resource_restart
 
 @click.group(epilog=EXITS)
 def command() -> None:
-    """List resources; stop, start or restart one; or suspend its recovery.
+    """List, stop, start, restart or suspend resources.
 
     A resource moves with its group. For that, and to clear failures (cleanup), see 'sundog group --help'.
 

@@ -86,8 +86,8 @@ def _without_messages(entry: GroupEntry) -> GroupEntry:
         entry = entry.with_causes(*map(_without_detail, entry.stored_causes))
     if any(cause.detail for cause in entry.open_failures):
         entry = replace(entry, open_failures=tuple(map(_without_detail, entry.open_failures)))
-    if any(record.reason not in ("", "…") for record in entry.stop_records.values()):
-        records = {name: replace(record, reason="…") for name, record in entry.stop_records.items()}
+    records = {name: record.without_reason() for name, record in entry.stop_records.items()}
+    if records != entry.stop_records:
         entry = replace(entry, stop_records=records)
     failures = tuple(map(failure_records.without_detail, entry.failures))
     strays = tuple(replace(stray, text="", resources=()) for stray in entry.strays)

@@ -28,6 +28,10 @@ class StopRecord:
     def __str__(self) -> str:
         return msg("{comment} ({user})", comment=self.reason, user=self.by) if self.reason else self.by
 
+    def without_reason(self) -> "StopRecord":
+        """Return the record as a full ledger keeps it."""
+        return replace(self, reason="…") if self.reason else self
+
 
 def find_stop_origins(group: Group, stopped: Collection[str]) -> dict[str, str]:
     """Map each resource that stays off to the stopped resource that keeps it off: itself, or one that it needs."""

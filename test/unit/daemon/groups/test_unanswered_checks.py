@@ -51,7 +51,7 @@ def test_pool_that_was_never_checked_is_reported_once(tmp_path):
 def test_unconfirmed_stop_succeeds_with_a_warning(tmp_path, probed, missed):
     async def scene():
         host = SilentHost(tmp_path)
-        assert await host.confirmer._confirm("web", probed, missed, False) == ""
+        assert await host.confirmer._confirm("web", probed, missed, False, set()) == ""
         assert host.codes == ["STRAY-UNCHECKED"]
 
     asyncio.run(scene())
