@@ -5,6 +5,8 @@ import ipaddress
 
 import pytest
 
+from sundog.core.ledger import formats
+from sundog.core.ledger._features import Feature
 from sundog.monitord.health_state import BAD, ProbeResult
 from sundog.platforms.addresses import NextHop
 from virtual.cluster import VirtualCluster, run_cluster
@@ -341,7 +343,21 @@ def test_replicated_group_moves_only_within_max_loss(play, owner):
 
 
 @pytest.mark.full
-def test_leader_that_is_cut_off_steps_aside_so_that_the_remote_node_rejoins(play):
+def test_remote_node_stays_a_member_through_a_forwarder_while_the_leader_is_cut_off(play):
+    async def scene(cluster, public):
+        public.cut("n1")
+        cluster.partition(["n1"], ["w1"])
+        await public.until_on("n2")
+        await public.check_untouched("n2")
+        assert cluster["n2"].run.node.ledger.members["n3"].joined and "LEASE-LOST" not in cluster["n3"].codes()
+
+    play(scene, SITES)
+
+
+@pytest.mark.full
+def test_leader_that_is_cut_off_steps_aside_so_that_the_remote_node_rejoins(play, monkeypatch):
+    monkeypatch.setattr(Feature, "FORWARDING", formats.NEWEST + 1)  # as beside a node of version 0.5.0
+
     async def scene(cluster, public):
         node = cluster["n2"].run.node
         assert node.leader == "n1"
