@@ -62,10 +62,11 @@ class HeartbeatSender:
             and self._following.is_config_long_outdated(now, leadership.elected_at)
             and any(node in self._voting.electorate()[0] for node in join.members_with_config(ledger, self._peers))
         )
-        if should_resign or (self._state.cluster.sites and self._should_hand_over(now)):
+        is_stranded = self._is_stranded()
+        if should_resign or self._should_hand_over(now, is_stranded):
             self._voting.step_aside(now)
-        elif self._following.is_config_long_outdated(now):
-            self._voting.defer_candidacy()  # otherwise two nodes with an outdated configuration would lead in turn
+        elif is_stranded or self._following.is_config_long_outdated(now):
+            self._voting.defer_candidacy()  # otherwise two such nodes could lead in turn
         self._voting.sends_disk_heartbeat = has_lease or (
             self._agent.active and self._following.lease_until is not None
         )
@@ -83,21 +84,33 @@ class HeartbeatSender:
         if peer is not None:
             self._out.append(SendEmptyFrame(peer))
 
-    def _should_hand_over(self, now: float) -> bool:
-        """Return whether it is time for a leader that is better placed (core/vote/leader_sites.py)."""
+    def _is_stranded(self) -> bool:
+        relayed = self._peers.relayed_nodes
+        return bool(relayed) and leader_sites.is_stranded(
+            self._state.ledger, self.lost_networks, self._voting.roll.remote, relayed
+        )
+
+    def _should_hand_over(self, now: float, is_stranded: bool) -> bool:
+        """Return whether it is time for a leader that is better placed (core/vote/leader_sites.py).
+
+        A stranded leader does not wait for the cluster to be at rest, because it may be what holds a failover up.
+        """
         state = self._state
-        roll = self._voting.roll
         is_wanted = (
             state.leadership is not None
-            and (
-                self.name in roll.remote
-                or leader_sites.is_excluding_nodes(state.ledger, self.lost_networks, roll.remote)
-            )
             and not state.leadership.leaving
+            and (is_stranded or (bool(state.cluster.sites) and self._may_yield_for_sites(now)))
+        )
+        return self._handover.is_due(now, is_wanted, state.leader not in (None, self.name), state.timing.timeout_s)
+
+    def _may_yield_for_sites(self, now: float) -> bool:
+        state = self._state
+        roll = self._voting.roll
+        return (
+            (self.name in roll.remote or leader_sites.is_excluding_nodes(state.ledger, self.lost_networks, roll.remote))
             and not roll.remote.issuperset(join.members_with_config(state.ledger, self._peers))
             and leader_sites.is_at_rest(state.cluster, state.ledger, roll.responding_voters(now))
         )
-        return self._handover.is_due(now, is_wanted, state.leader not in (None, self.name), state.timing.timeout_s)
 
     def send_heartbeat(self, now: float) -> None:
         """Send a heartbeat to the leader. Without a leader, send it to a few of the possible candidates."""

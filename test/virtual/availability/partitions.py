@@ -38,10 +38,10 @@ def row(trouble, sizes=(3, 4, 5, 8), disks=(False, True), **settings):
     return [Case(trouble, size, has_disk, **settings) for size in sizes for has_disk in disks]
 
 
-def build_source(size, has_disk=False):
+def build_source(size, has_disk=False, has_fencing=False):
     """Return a cluster with the timeout of a new one. The group gN prefers the node nN."""
     names = [f"n{number + 1}" for number in range(size)]
-    lines = [build_nodes(size, DISK if has_disk else "", timeout_s=NEW_CLUSTER_TIMEOUT_S), "groups:"]
+    lines = [build_nodes(size, DISK if has_disk else "", has_fencing, timeout_s=NEW_CLUSTER_TIMEOUT_S), "groups:"]
     for index in range(size):
         lines += [
             f"  g{index + 1}:",
@@ -140,7 +140,7 @@ class Room:
         return self.cluster[name].runs(group) and methods == ["start"]
 
 
-def run_room(tmp_path, size, scene, has_disk=False):
+def run_room(tmp_path, size, scene, has_disk=False, has_fencing=False):
     """Return the result of `await scene(room)`, which begins when every node runs its group."""
 
     async def play(cluster):
@@ -155,7 +155,7 @@ def run_room(tmp_path, size, scene, has_disk=False):
         cluster.note("test", f"the trouble begins; {room.leader} leads")
         return await scene(room)
 
-    return run_cluster(tmp_path, build_source(size, has_disk), play, boots=False)
+    return run_cluster(tmp_path, build_source(size, has_disk, has_fencing), play, boots=False)
 
 
 def check_no_healthy_host_is_reset(tmp_path, case):

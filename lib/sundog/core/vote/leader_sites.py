@@ -6,10 +6,12 @@ A site that cannot see a quorum disk comes last, because a leader there could ne
 
 The nodes of that site become candidates first, and a leader elsewhere steps aside when the cluster is at rest. These
 rules only choose who tries to lead, so safety does not depend on them.
+
+With or without sites, a node that has only the quorum disk left makes way in the same manner.
 """
 
 from collections import Counter
-from typing import Collection
+from typing import Collection, Iterable
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, Ledger
@@ -47,9 +49,22 @@ def remote_nodes(cluster: Cluster, ledger: Ledger) -> frozenset[str]:
 
 def is_excluding_nodes(ledger: Ledger, lost: Collection[LostNetwork], remote: Collection[str]) -> bool:
     """Return whether a node may be evicted only because the leader has lost a network that another voter reaches."""
-    admitted = ledger.admitted_voters
-    has_successor = any(node in admitted and node not in remote for loss in lost for node in loss.better_nodes)
-    return has_successor and not all(member.joined for member in ledger.members.values())
+    return bool(_find_successors(ledger, lost, remote)) and not all(member.joined for member in ledger.members.values())
+
+
+def is_stranded(ledger: Ledger, lost: Collection[LostNetwork], remote: Collection[str], relayed: Iterable[str]) -> bool:
+    """Return whether this node has lost a network that a voter reaches, and hears that voter only through a device.
+
+    As the leader it could reach no fence device, and every lease would rest on the quorum device. A pair gains nothing
+    by a change of leader.
+    """
+    return len(ledger.members) > 2 and not _find_successors(ledger, lost, remote).isdisjoint(relayed)
+
+
+def _find_successors(ledger: Ledger, lost: Collection[LostNetwork], remote: Collection[str]) -> set[str]:
+    return {
+        node for loss in lost for node in loss.better_nodes if node in ledger.admitted_voters and node not in remote
+    }
 
 
 def is_at_rest(cluster: Cluster, ledger: Ledger, responding: Collection[str]) -> bool:

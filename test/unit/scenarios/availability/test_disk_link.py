@@ -14,8 +14,10 @@ from virtual.availability.partitions import (
     row,
     run_room,
 )
-from virtual.cabling import BOTH
+from virtual.cabling import BOTH, Cabling
 from virtual.cluster import run_cluster
+from virtual.shapes import DISK, build_nodes
+from virtual.two_sites import SiteCluster
 
 REBOOT_S = 30.0
 MOVE_S = 45.0
@@ -164,3 +166,66 @@ def test_every_node_names_the_member_that_has_only_the_disk_and_refuses_a_change
         assert room.cluster.scheduler.now < began_at + 5, "the command has waited for a node that it cannot reach"
 
     run_room(tmp_path, 3, scene, has_disk=True)
+
+
+@contextlib.contextmanager
+def leader_without_any_network(room):
+    room.cluster[room.leader].reaches_fence_devices = False
+    with room.cabling.pull_cables(room.leader, BOTH):
+        yield
+
+
+@pytest.mark.slow
+def test_unplugged_leader_makes_way_and_does_not_delay_a_failover(tmp_path):
+    async def scene(room):
+        cluster = room.cluster
+        with leader_without_any_network(room):
+            await asyncio.sleep(2 * LASTING_S)
+            successor = cluster[room.leader].run.node.leader
+            assert successor in room.members
+            cluster[successor].power_off()
+            await cluster.until(lambda: cluster.owner(f"g{successor[1:]}"), 15)
+            assert cluster[room.leader].run.node.leader in room.members
+        assert not any(machine.resets for machine in cluster.machines)
+
+    run_room(tmp_path, 4, scene, has_disk=True, has_fencing=True)
+
+
+@pytest.mark.slow
+def test_unplugged_leader_makes_way_for_one_that_can_fence_a_dead_node(tmp_path):
+    async def scene(room):
+        dead = room.members[0]
+        with leader_without_any_network(room):
+            await asyncio.sleep(REBOOT_S)
+            room.cluster[dead].power_off()
+            await room.cluster.until(lambda: room.cluster.owner(f"g{dead[1:]}"), 2 * LASTING_S)
+        assert not any(machine.resets for machine in room.cluster.machines)
+
+    run_room(tmp_path, 4, scene, has_disk=True, has_fencing=True)
+
+
+class MonitoredReplicas(SiteCluster):
+    has_monitord = True
+
+
+@pytest.mark.slow
+def test_replicated_group_leaves_an_unplugged_owner_if_a_minute_may_be_lost(tmp_path):
+    groups = """groups:
+  db:
+    nodes: [n1, n2, n3]
+    resources:
+      app: {type: zfs-replica, dataset: tank/db, max_loss: 60s}
+      ip: {type: floating-ip, address: 192.0.2.100/24}
+"""
+
+    async def scene(cluster):
+        cabling = Cabling(cluster)
+        cluster.boot()
+        await cluster.until(lambda: cluster.is_online("db", "n1") and cluster.is_in_step(), 120)
+        await asyncio.sleep(20)
+        cluster.isolate("n1")  # the model of the rounds ignores the cables
+        with cabling.drop_traffic("n1", BOTH):
+            await cluster.until(lambda: cluster.owner("db") not in ("", "n1"), MOVE_S)
+        assert not cluster["n1"].resets
+
+    run_cluster(tmp_path, build_nodes(3, DISK, timeout_s=10) + groups, scene, boots=False, kind=MonitoredReplicas)
