@@ -157,6 +157,11 @@ def _first_words(text: str, room: int) -> str:
     return text[:room] if space <= 0 or is_long_word else text[:space].rstrip()
 
 
+def read_user(author: str) -> str:
+    """Return the user of a request's author. language/authors.py has the stored format; no user's name has a space."""
+    return author.partition(" from ")[0]
+
+
 def format_bytes(count: float) -> str:
     """Format a size in a single unit: 512 B, 1.5 KiB, 240 MiB."""
     for unit in ("B", "KiB", "MiB", "GiB", "TiB"):

@@ -22,7 +22,7 @@ from sundog.control.operation_table import (
 from sundog.errors import SundogError
 from sundog.json_types import Answer
 from sundog.messages import msg
-from sundog.text import clean
+from sundog.text import clean, read_user
 
 if TYPE_CHECKING:
     from sundog.control.replies.status import MaintenanceEntry
@@ -256,7 +256,7 @@ def check_group_suspension(user: str, fields: Mapping[str, Any], author: Optiona
     hosts, and a suspension without an end could block a drain for ever.
     """
     action = f"{fields['request']} {_name_subject(fields)}"
-    if author is not None and author.partition(" from ")[0] != user:
+    if author is not None and read_user(author) != user:
         raise Denied(
             msg(
                 "{user} may not ask for '{action}', because of a suspension by another user: {other_user}",

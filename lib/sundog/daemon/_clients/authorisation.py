@@ -23,7 +23,7 @@ from sundog.control.rights import (
 )
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.messages import msg
-from sundog.text import clean
+from sundog.text import clean, read_user
 
 #: The longest period of a suspension, a drain or a timeout multiplier.
 MAX_PERIOD_S = 366 * 86400
@@ -73,7 +73,7 @@ def check_request(
     for subject in effect.suspensions:
         check_group_suspension(user, request, facts.find_author(subject))
     stopper = facts.find_stopper(fields["group"], effect.part) if name == "resource-switch" else None
-    if stopper is not None and stopper.partition(" from ")[0] != user:
+    if stopper is not None and read_user(stopper) != user:
         raise Denied(
             msg(
                 "{user} may not ask for '{action}', because another user has stopped it: {other_user}",

@@ -84,7 +84,7 @@ class CallerDirectory:
             user = caller.user
         else:
             caller = await self._look_up(user)
-        # control/rights.py reads this stored form of an author, and language/authors.py translates it.
+        # text.py reads this stored form of an author, and language/authors.py translates it.
         return caller._replace(by=f"{user} from {clean(origin, 200)}" if origin else user)
 
     def clear_cache(self) -> None:
