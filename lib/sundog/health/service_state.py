@@ -10,6 +10,7 @@ from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.cause.sentences import render_cause
+from sundog.core.group.dependencies import has_stopped_all_applications
 from sundog.core.group.permits import stop_refusal
 from sundog.core.group.service_verdict import FAILED, INTERRUPTED, SERVING, UNVERIFIED, Verdict
 from sundog.core.lead import config_change_probation
@@ -80,6 +81,10 @@ def read_with_quorum(group: str, evidence: Evidence) -> ServiceState:
     if entry.state not in (STARTING, ONLINE):
         return _read_transition(group, entry, evidence)
     service = (_read_online_group if entry.state == ONLINE else _read_transition)(group, entry, evidence)
+    if service.state == SERVING and entry.stop_records and group in evidence.cluster.groups:
+        configured = evidence.cluster.groups[group]
+        if has_stopped_all_applications(configured, entry):
+            return _describe_stop(configured, entry, min(entry.find_stopped(configured)))
     verdict = _find_verdict(group, entry, evidence)
     if verdict is None or service.state in (SERVING, UNKNOWN) or group not in evidence.cluster.groups:
         return service
@@ -97,12 +102,19 @@ def read_applications(group: Group, service: ServiceState, evidence: Evidence) -
     states = _read_running_applications(group, service, evidence)
     entry = evidence.ledger.groups.get(group.name, NEW_ENTRY)
     verdict = _find_verdict(group.name, entry, evidence)
-    for name in entry.find_stopped(group).keys() & states.keys():
+    stopped = entry.find_stopped(group)
+    for name in stopped.keys() & states.keys():
         has_failed_stop = verdict is not None and verdict.resource_states.get(name) == FAILED
         if states[name].state != UNKNOWN and not has_failed_stop:
-            reason = stop_refusal(entry, group, name) or ""
-            states[name] = ServiceState(STOPPED, "off", codes.OFFLINE_REQUESTED, reason, True, name)
+            states[name] = _describe_stop(group, entry, name)
+    critical = [resource.name for resource in group.resources if resource.critical and resource.name in stopped]
+    if critical and states.get(CRITICAL, service).state == SERVING:
+        states[CRITICAL] = _describe_stop(group, entry, critical[0])
     return states
+
+
+def _describe_stop(group: Group, entry: GroupEntry, name: str) -> ServiceState:
+    return ServiceState(STOPPED, "off", codes.OFFLINE_REQUESTED, stop_refusal(entry, group, name) or "", True, name)
 
 
 def _read_running_applications(group: Group, service: ServiceState, evidence: Evidence) -> dict[str, ServiceState]:

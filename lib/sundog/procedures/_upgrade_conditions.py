@@ -98,7 +98,7 @@ def _list_services(status: ClusterStatus) -> Iterator[_Service]:
 def _rank_group(group: GroupStatus, service: Optional[ServiceStatus]) -> int:
     if group["state"] != "online":
         return DOWN
-    if service is None and group.get("serving"):
+    if group.get("serving") if service is None else service["state"] == "stopped":  # all that should run does
         return SERVING
     if service is None:
         return DOWN if group["cause"]["code"] == codes.UNHEALTHY else UNVERIFIED

@@ -89,13 +89,13 @@ def find_missing_service(status: ClusterStatus, group: str, node: str = "", is_c
         _require_node(status, node)
     if node and entry["owner"] not in (None, node):
         return msg("{group} is on {node}", group=group, node=entry["owner"])
-    if entry.get("serving") is True and entry["owner"]:
-        return ""
     service = entry.get("service")
     if is_critical_enough and entry["state"] == "online" and "critical_service" in entry:
         service = entry["critical_service"]
         if service["state"] == "serving":
             return ""
+    elif entry.get("serving") is True and entry["owner"]:
+        return ""
     state, why = (service["label"], describe_service_cause(service)) if service else (entry["state"], entry["why"])
     return msg("{group} is {state}: {why}", group=group, state=word(state), why=why)
 

@@ -180,7 +180,7 @@ class GroupExtras(TypedDict):
         Annotated[
             ServiceStatus,
             "Like `service`, without resources that are not critical and monitors that only report. "
-            "Absent if the group has neither.",
+            "Absent if the group has neither, and no critical resource is off on request.",
         ]
     ]
     awaited_sites: NotRequired[Annotated[list[str], "The silent sites that it waits for; absent if there are none."]]

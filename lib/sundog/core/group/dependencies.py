@@ -87,7 +87,7 @@ def list_awaited(group: Group, ledger: Ledger, groups: Mapping[str, Group]) -> l
     return sorted(found, key=lambda awaited: (awaited.state, depths[awaited.name]))
 
 
-def _has_stopped_all_applications(group: Group, entry: GroupEntry) -> bool:
+def has_stopped_all_applications(group: Group, entry: GroupEntry) -> bool:
     return has_working_part(group, ()) and not has_working_part(group, entry.find_stopped(group))
 
 
@@ -95,7 +95,7 @@ def _examine_dependency(name: str, ledger: Ledger, groups: Mapping[str, Group]) 
     entry = ledger.groups.get(name, NEW_ENTRY)
     if entry.state != ONLINE or is_owner_lost(entry, ledger):
         return AwaitedGroup(name, DependencyState.DOWN)
-    if entry.stop_records and name in groups and _has_stopped_all_applications(groups[name], entry):
+    if entry.stop_records and name in groups and has_stopped_all_applications(groups[name], entry):
         return AwaitedGroup(name, DependencyState.DOWN_FOR_MAINTENANCE)
     suspended = min((f"{name}.{part}" for part in maintenance.suspended_parts(ledger.maintenance, name)), default="")
     if maintenance.find_suspension(ledger.maintenance, name) is not None:
