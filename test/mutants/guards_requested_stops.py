@@ -5,9 +5,16 @@ from mutants.mutant import Mutant
 _TESTS = "scenarios/test_resource_stops.py::"
 _HALTED = _TESTS + "test_suspended_zone_that_was_halted_boots_only_when_its_suspension_ends"
 _RECORD_TESTS = "core/test_stop_records.py::"
+_COMBINATIONS = "scenarios/test_resource_stop_combinations.py::"
 _LEADER = "core/lead/_resource_stops"
 
 MUTANTS = (
+    Mutant(
+        "daemon/groups/_resource_commands",
+        "and [unit.group, name] in self._inherited",
+        "",
+        _COMBINATIONS + "test_order_of_a_killed_coordinator_is_no_request[restart]",
+    ),
     Mutant(
         "core/group/permits",
         "or stop_refusal(entry, groups.get(event.group), event.resource)",
@@ -21,7 +28,7 @@ MUTANTS = (
         _TESTS + "test_unit_that_is_enabled_at_boot_is_no_request_to_start",
     ),
     Mutant("daemon/groups/_group_stop", "or _has_suspended_zone(track)", "", _HALTED + "[forced move]"),
-    Mutant("daemon/_resource_stops", ", self._record_halts([group])", "", _HALTED + "[move]"),
+    Mutant("daemon/_resource_stops", "self._record_halts([group]))", "asyncio.sleep(0, True))", _HALTED + "[move]"),
     Mutant(
         "daemon/_resource_stops",
         "or await in_thread(daemon.loop, self._host.manager.is_coordinator_disabled)",

@@ -298,7 +298,9 @@ def _create_group_runner(run: OpenedRun, daemon: Daemon, cluster: Cluster) -> Gr
         list_stopped=stops.list_stopped,
         take_disable=stops.take_disable,
         record_commands=stops.catch_up,
+        list_halted=stops.list_halted,
         has_newest_ledger=lambda: daemon.node.has_newest_ledger,
+        watched_path=os.path.join(run.paths.run, PRIVATE, "watched-units"),
     )
     runner = GroupRunner(
         daemon.loop,

@@ -47,30 +47,39 @@ class ResourceStops:
         self._host = host
         self._commands: dict[Unit, bool] = {}  # not yet in the ledger: whether the last command was a stop
         self._is_watching = False
+        self._has_core = asyncio.Event()  # the core must learn what runs here before it gets a request
 
     def list_stopped(self, group: str) -> Collection[str]:
         """Return the resources that are stopped on request, without their dependents."""
         pending = (unit.resource for unit in self._commands if unit.group == group)
         return {*self._find_entry(group).list_stop_records(), *pending}
 
+    def list_halted(self, group: str) -> Collection[str]:
+        entry = self._find_entry(group)
+        return entry.stop_records.keys() - entry.list_stop_records().keys()
+
     def follow(self) -> None:
         """Apply a new ledger or configuration."""
+        self._has_core.set()
         self._daemon.execution.follow_stop_records()
         if self._daemon.node.ledger.maintenance and not self._is_watching:
             self._is_watching = True
             self._daemon.start_task(self._watch_suspended_zones())
 
     async def catch_up(self, group: str) -> bool:
-        """Record what operators have done to the group so far, because it is about to stop. Return False if late."""
+        """Record what operators have done to the group so far, because it is about to stop. Return False if unsure."""
+        are_zones_known = not self._list_suspended_zones([group])
 
         async def record() -> None:
-            await asyncio.gather(self._daemon.execution.examine_commands(), self._record_halts([group]))
+            nonlocal are_zones_known
+            commands = self._daemon.execution.examine_commands()
+            _, are_zones_known = await asyncio.gather(commands, self._record_halts([group]))
             while any(unit.group == group for unit in self._commands):
                 await asyncio.sleep(_POLL_S)
 
         with suppress(asyncio.TimeoutError):
             await wait_for(record(), host_speed.scale(_RECORD_S))
-        return all(unit.group != group for unit in self._commands)
+        return are_zones_known and all(unit.group != group for unit in self._commands)
 
     def _find_entry(self, group: str) -> GroupEntry:
         return self._daemon.node.ledger.groups.get(group, NEW_ENTRY)
@@ -108,6 +117,7 @@ class ResourceStops:
     async def _send_commands(self, unit: Unit) -> None:
         author = f"{platforms.current().commands.program()} on {self._daemon.name}"
         answered = None
+        await self._has_core.wait()
         while (is_stop := self._commands[unit]) != answered:
             try:
                 await self._send(unit.group, unit.resource, is_stop, StopRecord("", author, _read_time()))
@@ -151,12 +161,12 @@ class ResourceStops:
             and snapshots[group].find_phase(resource.name) == ACTIVE
         ]
 
-    async def _record_halts(self, groups: Collection[str]) -> None:
-        """Record which suspended zones do not run. A check without a result changes nothing."""
+    async def _record_halts(self, groups: Collection[str]) -> bool:
+        """Record which suspended zones do not run. Return False if a check has no result, or the leader no record."""
         daemon = self._daemon
         zones = self._list_suspended_zones(groups)
         if not zones or not supports(daemon.node.ledger.format, Feature.RESOURCE_STOPS):
-            return
+            return True
         epochs = {group: self._find_entry(group).epoch for group, _ in zones}
         with suppress(SundogError):
             found = await in_thread(daemon.loop, partial(self._host.check_activity, [(zone, {}) for _, zone in zones]))
@@ -167,13 +177,15 @@ class ResourceStops:
                 and (found[position] is None) != (zone.name in self._find_entry(group).stop_records)
             ]
             if not changes or await in_thread(daemon.loop, self._host.manager.is_coordinator_disabled):
-                return  # a shutdown halts every zone
+                return len(found) == len(zones)  # a shutdown halts every zone
             undisturbed = self._list_suspended_zones(groups)
             for group, zone, is_halted in changes:
                 suspension = maintenance.find_part_suspension(daemon.node.ledger.maintenance, group, zone.name)
                 if suspension is not None and (group, zone) in undisturbed:
                     record = StopRecord(suspension.reason, suspension.by, _read_time(), epochs[group])
                     await self._send(group, zone.name, is_halted, record)
+            return len(found) == len(zones)
+        return False
 
 
 def _read_time() -> int:

@@ -66,6 +66,14 @@ def test_record_of_a_removed_resource_stays_until_the_change_is_final():
     assert prune_stop_records(CLUSTER, ledger, is_agreed=True) == make_ledger(mail=BY_ROOT)
 
 
+def test_record_ends_when_a_rollback_makes_storage_need_its_resource():
+    pool = "      data: {type: zpool, pool: tank, needs: [mail]}\n  front:"
+    source = "key_file: /k\n" + build_nodes(1) + GROUPS.replace("  front:", pool)
+    cluster = parse(source, name="cluster.yaml", types=resource.parameters(), files={})
+    ledger = replace(make_ledger(mail=BY_ROOT, shop=BY_ROOT), config_digest=cluster.digest)
+    assert list(prune_stop_records(cluster, ledger, is_agreed=False).groups["web"].stop_records) == ["shop"]
+
+
 def test_dependent_group_waits_only_if_all_applications_are_stopped():
     front = CLUSTER.groups["front"]
     assert find_awaited(front, make_ledger(mail=BY_ROOT), CLUSTER.groups, True) is None

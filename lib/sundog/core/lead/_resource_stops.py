@@ -16,6 +16,7 @@ from sundog.core.messages.requests import SwitchResource
 from sundog.core.recovery._applications import list_optional_resources
 from sundog.errors import NotPermitted
 from sundog.messages import msg
+from sundog.text import read_user
 
 
 def find_refusal(group: Group, name: str, is_stop: bool, ledger: Ledger) -> Optional[NotPermitted]:
@@ -76,7 +77,7 @@ def switch_resource(request: SwitchResource, cluster: Cluster, ledger: Ledger) -
     refusal = None if is_boot else find_refusal(group, request.resource, request.is_stop, ledger)
     if refusal is not None:
         return RequestOutcome(ledger, False, refusal.what, refusal.remedy)
-    if old is not None and not request.may_overrule and _name_user(old) != _name_user(new):
+    if old is not None and not request.may_overrule and read_user(old.by) != read_user(new.by):
         return RequestOutcome(
             ledger,
             False,
@@ -89,24 +90,23 @@ def switch_resource(request: SwitchResource, cluster: Cluster, ledger: Ledger) -
     return RequestOutcome(_with_records(ledger, group.name, records), True, "")
 
 
-def _name_user(record: StopRecord) -> str:
-    """The console adds the browser's address to the user's name."""
-    return record.by.partition(" from ")[0]
-
-
 def prune_stop_records(cluster: Cluster, ledger: Ledger, is_agreed: bool) -> Ledger:
     """Drop the records of halted zones whose suspension has ended, and of resources that are no longer configured.
 
     The latter stay until all nodes have the configuration (`is_agreed`) and no automatic rollback can follow. An owner
-    would otherwise start the resource from the configuration before.
+    would otherwise start the resource from the configuration before. A rollback can also make storage depend on a
+    stopped resource. That record ends at once, because a group must not go online without its data.
     """
     for name, entry in ledger.groups.items():
         if not entry.stop_records:
             continue
         is_final = is_agreed and ledger.config_digest == cluster.digest and not entry.probation
+        group = cluster.groups.get(name) if ledger.config_digest == cluster.digest else None
+        required = {item.name for item in group.resources} - set(list_optional_resources(group)) if group else set()
         records = {
             resource: record
             for resource, record in entry.stop_records.items()
+            if resource not in required
             if f"{name}.{resource}" in cluster.parts or not is_final
             if not record.halted_in or maintenance.find_part_suspension(ledger.maintenance, name, resource)
         }

@@ -22,6 +22,7 @@ from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._release import GroupRelease, Release
 from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
 from sundog.core.placement import pending_restart_marks
+from sundog.core.recovery._applications import list_optional_resources
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config_changes import impact
 from sundog.daemon.config_changes._kept_resources import KeptResources, correct_impact, names_in_group, select_kept
@@ -192,7 +193,9 @@ def _evaluate(
         groups_to_stop=tuple(groups),
         resources_to_stop=resources,
         conflict=_releases.refuse_if_pending(ledger) or _find_conflict(rollout, ledger, own_groups),
-        invalid=_validate(rollout, new, base, diff) or _find_renamed_stop(ledger, old, new),
+        invalid=_validate(rollout, new, base, diff)
+        or _find_renamed_stop(ledger, old, new)
+        or _find_stopped_storage(ledger, new),
         blocked=_find_blocker(ledger, diff, stopping_groups, {name: each for name, each in stopping.items() if each}),
         keep=keep,
         resources=outcome,
@@ -286,6 +289,18 @@ def _find_renamed_stop(ledger: Ledger, old: Cluster, new: Cluster) -> Optional[S
                         ),
                         msg("keep its name until it is started again"),
                     )
+    return None
+
+
+def _find_stopped_storage(ledger: Ledger, new: Cluster) -> Optional[SundogError]:
+    """Return an error if a resource that is stopped on request would keep its group's storage off."""
+    for name, group in new.groups.items():
+        stopped = ledger.groups.get(name, NEW_ENTRY).stop_records
+        for resource in sorted(stopped.keys() - set(list_optional_resources(group)) if stopped else ()):
+            if group.find_resource(resource) is not None:
+                text = msg("{resource} is stopped on request, and the data of its group would depend on it")
+                label = f"{name}.{resource}"
+                return ConfigProblem(text.format(resource=label), f"sundog resource start {label}")
     return None
 
 

@@ -132,8 +132,8 @@ class GroupStop:
         obstacles, is_recorded = await asyncio.gather(
             runner.stop_checker.check_before_stop(stopping, runner.collaborators.list_stopping()), recording
         )
-        unrecorded = [] if is_recorded else [msg("the stop of one of its resources is not in the ledger yet")]
-        return StopObstacles(obstacles.lost, [*obstacles.holders, *unrecorded])
+        unrecorded = msg("the stop of a resource, or the state of a suspended zone, is not in the ledger yet")
+        return obstacles if is_recorded else StopObstacles(obstacles.lost, [*obstacles.holders, unrecorded])
 
     async def _find_target_obstacles(self) -> StopObstacles:
         """Check the target of a move. That can take minutes, so a new failure of the group ends the wait."""

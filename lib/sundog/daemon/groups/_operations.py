@@ -22,10 +22,11 @@ from sundog.daemon.groups._start_step import StartResult, StartStep
 from sundog.daemon.groups._stop_step import StopStep
 from sundog.daemon.groups.layered_stop import STUCK_S, StopResult
 from sundog.daemon.groups.leftover_resources import METHOD_FAILED, NO_KNOWN_START
+from sundog.daemon.groups.restart_tracking import HAS_STOPPED
 from sundog.daemon.groups.state_machine_types import GroupAction, ResourcesResumed
 from sundog.messages import msg
 from sundog.system import host_speed
-from sundog.units import RUNNING, Unit
+from sundog.units import RUNNING, Unit, UnitStatus
 
 #: A step gives its result, or else the next actions.
 Progress = Union[StartResult, StopResult, list[GroupAction]]
@@ -79,6 +80,9 @@ class Operation(ABC):
         """Start the units here again. `stop_failure` says why the preceding stop has failed, if it has."""
         self._stop_failure = stop_failure
         self._first_polled_at = math.inf
+        for unit in self._units.list_units(self._units.halted):
+            if unit in self.scope and self._units.states[unit] != UnitStatus(RUNNING):
+                self._units.starts.withhold(unit.resource, HAS_STOPPED)
         broken = [unit for unit in self._units.blocking_failures() if unit in self.scope]
         self.step = StartStep(self._units, self.epoch, self.scope, broken, self._resource)
         return self.step.begin()

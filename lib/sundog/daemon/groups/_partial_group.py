@@ -39,6 +39,7 @@ class PartialGroup(GroupUnits):
         self.outcomes = MethodOutcomes(self.names)
         self.starts = StartHistory()
         self.stopped_on_request: Collection[str] = frozenset()  # without their dependents
+        self.halted: Collection[str] = ()  # suspended zones that do not run, although their units may
         self.off: set[Unit] = set()
         self.resuming: set[Unit] = set()
         # These are off and known to be disabled, so their next start method shows that an operator has enabled them.

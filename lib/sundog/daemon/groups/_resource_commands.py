@@ -8,23 +8,29 @@ resource first, so their stop may be the only sign of that command.
 
 The service manager records the same reason for three stops that no operator has requested. Each is ruled out here:
 the coordinator's own, the one after a refused restart, and those of the host's shutdown.
+
+A unit is watched from the poll that shows it enabled until an operation holds it down. The watched units are also in a
+file, so that the next coordinator can tell an operator's stop from an order that its predecessor has left unfinished.
 """
 
 import asyncio
+import json
+import os
 from collections import Counter
 from concurrent.futures import Executor
 from contextlib import suppress
 from typing import Callable, Container, Mapping, Optional
 
 from sundog import platforms
-from sundog.daemon.groups._phases import ACTIVE
-from sundog.daemon.groups._snapshots import GroupSnapshot, Step
+from sundog.atomic_files import write_atomically
+from sundog.daemon.groups._phases import ACTIVE, HELD, IDLE
+from sundog.daemon.groups._snapshots import Step
 from sundog.daemon.groups.state_machine import GroupStateMachine
 from sundog.daemon.tasks import TaskSet
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.platforms.service_manager import STOP_COMMAND, ServiceManager, StartRecord
-from sundog.units import RUNNING, STOPPED, Unit, UnitStatus
+from sundog.units import RUNNING, STOPPED, Unit, UnitStates, UnitStatus
 
 _DISABLED = UnitStatus(STOPPED)
 _STOPPING = UnitStatus(RUNNING, in_transition=True)
@@ -33,7 +39,7 @@ _STOPPING = UnitStatus(RUNNING, in_transition=True)
 class ResourceCommands:
     """`on_command` is called with the name of a group after a command has been recorded in its state machine.
 
-    `ordered_stops` has the units that the coordinator has disabled. `take_disable` is as in `Collaborators`.
+    `ordered_stops` has the units that the coordinator has disabled. The rest is as in `Collaborators`.
     """
 
     def __init__(
@@ -47,6 +53,7 @@ class ResourceCommands:
         log: Callable[..., None],
         ordered_stops: Container[Unit],
         take_disable: Callable[[Unit], Optional[SundogError]],
+        watched_path: str = "",
     ) -> None:
         self._loop = loop
         self._pool = pool
@@ -57,28 +64,63 @@ class ResourceCommands:
         self._log = log
         self._ordered_stops = ordered_stops
         self._take_disable = take_disable
-        self._enabled: dict[str, dict[Unit, UnitStatus]] = {}  # by group: its enabled resources without an operation
+        self._watched: dict[str, dict[Unit, UnitStatus]] = {}  # by group
+        self._watched_path = watched_path
+        self._inherited: list[list[str]] = []  # the group and name of each resource that the last coordinator watched
+        with suppress(OSError, ValueError), open(watched_path, encoding="utf-8") as file:
+            self._inherited = json.load(file)
+        self._is_saved = False
         self._starts: "Counter[Unit]" = Counter()
+
+    async def catch_up(self, states: UnitStates) -> None:
+        """Before the groups are adopted, take the requests to stop that were made while no coordinator ran."""
+        units = tuple(
+            unit
+            for track in self._tracks().values()
+            if states.get(track.group.unit, _DISABLED).is_requested
+            for unit, name in track.names.items()
+            if states.get(unit) in (_STOPPING, _DISABLED)
+            and [unit.group, name] in self._inherited
+            and name not in track.starts.suspended  # the service manager disables it when its server ends
+        )
+        with suppress(SundogError):
+            records = await self._loop.run_in_executor(self._pool, self._read_records, units) if units else {}
+            for unit in units:
+                if records.get(self._manager.name_of(unit), StartRecord()).stop_command == STOP_COMMAND:
+                    self._take_disable(unit)
 
     def follow_step(self, step: Step) -> None:
         """Examine each resource that has just ceased to run, or has been disabled while it was down."""
         snapshot = step.snapshot
-        group = snapshot.group.name
-        before = self._enabled.pop(group, {})
-        if not snapshot.is_checked:
-            return
-        states = {
-            unit: snapshot.states.get(unit, _DISABLED) for unit in snapshot.names if _is_undisturbed(snapshot, unit)
-        }
-        self._enabled[group] = {unit: status for unit, status in states.items() if status not in (_DISABLED, _STOPPING)}
-        stopped = sorted(
-            unit
-            for unit, status in before.items()
-            if states.get(unit, status) != status and (status == UnitStatus(RUNNING) or states[unit] == _DISABLED)
-        )
+        track = self._tracks()[snapshot.group.name]
+        before = self._watched.get(track.group.name, {})
+        watched = self._watched[track.group.name] = {}
+        stopped = []
+        for unit in _list_wanted(track):
+            status = snapshot.states.get(unit, _DISABLED)
+            last = before.get(unit)
+            is_settled = snapshot.find_phase(unit.resource) == ACTIVE
+            if status == _DISABLED:
+                stopped += [unit] if last else []
+            elif last or (status != _STOPPING and (is_settled or unit not in track.enabling)):
+                watched[unit] = status
+                stopped += [unit] if is_settled and last == UnitStatus(RUNNING) != status else []
+        if watched.keys() != before.keys() or not self._is_saved:
+            self._save_watched()
         if stopped:
-            self._tracks()[group].questioned.update(stopped)
-            self._tasks.start_task(self._question(self._tracks()[group], stopped))
+            track.questioned.update(stopped)
+            self._tasks.start_task(self._question(track, sorted(stopped)))
+
+    def _save_watched(self) -> None:
+        """The file is on tmpfs, so this does not block. An outdated file would turn an order into a request."""
+        self._is_saved = True
+        rows = [[unit.group, unit.resource] for units in self._watched.values() for unit in units]
+        try:
+            if self._watched_path:
+                write_atomically(self._watched_path, json.dumps(rows).encode(), sync=False)
+        except OSError:
+            with suppress(OSError):
+                os.unlink(self._watched_path)
 
     async def _question(self, track: GroupStateMachine, units: list[Unit]) -> None:
         await self.examine(*units)
@@ -95,7 +137,7 @@ class ResourceCommands:
         with suppress(SundogError):  # the stops then count as failures
             for unit in await self._loop.run_in_executor(self._pool, self._list_disabled, running):
                 if self._is_expected_to_run(unit):
-                    self._record(unit, STOP_COMMAND, has_returned=False)
+                    self._record(unit, StartRecord(UnitStatus(RUNNING), stop_command=STOP_COMMAND), has_returned=False)
 
     def _list_disabled(self, units: list[Unit]) -> list[Unit]:
         disabled = list(filter(self._manager.is_stop_pending, units))
@@ -119,7 +161,7 @@ class ResourceCommands:
             # The reason outlasts the restart, so a unit that is starting may have been dealt with.
             is_current = is_starting or record.status in (_STOPPING, _DISABLED)
             if record.stop_command and is_current and not record.is_refreshing and self._is_expected_to_run(unit):
-                self._record(unit, record.stop_command, has_returned=is_starting or self._starts[unit] != count)
+                self._record(unit, record, has_returned=is_starting or self._starts[unit] != count)
 
     def _read_records(self, units: tuple[Unit, ...]) -> Mapping[str, StartRecord]:
         records = self._manager.read_starts([self._manager.name_of(unit) for unit in units])
@@ -130,13 +172,16 @@ class ResourceCommands:
         track: Optional[GroupStateMachine] = self._tracks().get(unit.group)
         if track is None or unit not in track.names or track.states.get(track.group.unit) == UnitStatus(STOPPED):
             return False
-        return _is_undisturbed(track.take_snapshot(), unit)
+        return unit in _list_wanted(track)
 
-    def _record(self, unit: Unit, command: str, has_returned: bool) -> None:
+    def _record(self, unit: Unit, record: StartRecord, has_returned: bool) -> None:
         track = self._tracks()[unit.group]
+        is_settled = track.take_snapshot().find_phase(unit.resource) == ACTIVE
+        if not is_settled and record.status != _DISABLED:
+            return  # a request to start does not cancel the coordinator's own stop that is under way
         names = {"program": platforms.current().commands.program(), "group": unit.group, "resource": unit.resource}
         text = msg("requested with {program}: restart resource {group}.{resource}", **names)
-        if command == STOP_COMMAND and not has_returned:
+        if record.stop_command == STOP_COMMAND and not has_returned:
             if unit in self._ordered_stops:
                 return
             refusal = self._take_disable(unit)
@@ -149,14 +194,15 @@ class ResourceCommands:
                 reason=refusal.what,
                 **names,
             )
-        if unit.resource not in track.starts.suspended:
+        if is_settled and unit.resource not in track.starts.suspended:
             self._log("ASKED", "notice", text, group=unit.group)
             track.record_command(unit)
             self._on_command(unit.group)
 
 
-def _is_undisturbed(snapshot: GroupSnapshot, unit: Unit) -> bool:
-    """Return whether the coordinator neither keeps the resource stopped nor has an operation for it."""
-    name = unit.resource
-    is_absent = name in snapshot.adding or name in snapshot.off or name in snapshot.withheld
-    return snapshot.find_phase(name) == ACTIVE and not is_absent
+def _list_wanted(track: GroupStateMachine) -> list[Unit]:
+    """Return the resources that the coordinator neither keeps stopped nor holds down for an operation."""
+    if track.phase in (IDLE, HELD) or track.is_stopped_by_host:
+        return []
+    absent = {*track.adding, *track.off, *track.list_held_down()}
+    return [unit for unit, name in track.names.items() if unit not in absent and name not in track.starts.withheld]

@@ -19,7 +19,7 @@ from sundog.daemon.groups._collaborators import Collaborators
 from sundog.daemon.groups._forced_stops import ForcedStopper
 from sundog.daemon.groups._group_stop import GroupStop
 from sundog.daemon.groups._resource_commands import ResourceCommands
-from sundog.daemon.groups._snapshots import MethodReport, SnapshotFeed
+from sundog.daemon.groups._snapshots import MethodReport, SnapshotFeed, Step
 from sundog.daemon.groups._stop_forces import StopForces
 from sundog.daemon.groups.external_stops import active_dependents
 from sundog.daemon.groups.host_service_watch import HostServiceWatch
@@ -150,6 +150,7 @@ class GroupRunner:
             log,
             self.requests.stopped,
             lambda unit: self.collaborators.take_disable(unit),
+            collaborators.watched_path,
         )
         self.snapshots.listeners.append(self.resource_commands.follow_step)
         self._last_commands: dict[str, Event] = {}  # by group: an operator's last command for its unit
@@ -172,9 +173,12 @@ class GroupRunner:
         `assigned` is as in `Node.assigned`.
         """
         states = await self.loop.run_in_executor(self.pool, self.manager.states)
+        await self.resource_commands.catch_up(states)
         self.follow_stop_records()
         adopted = {name: self._adopt(track, states, assigned.get(name)) for name, track in self.tracks.items()}
         self.snapshots.refresh(*self.tracks)
+        for snapshot in self.snapshots.latest.values():
+            self.resource_commands.follow_step(Step(snapshot))
         self.poller.begin()
         self.service_watch.read_soon()
         return {name: state for name, state in adopted.items() if state is not None}
@@ -510,6 +514,7 @@ class GroupRunner:
     def follow_stop_records(self) -> None:
         """Apply a change of the resources that are stopped on request. The next poll stops or starts them."""
         for name, track in list(self.tracks.items()):
+            track.halted = self.collaborators.list_halted(name)
             stopped = self.collaborators.list_stopped(name)
             if set(stopped) != set(track.stopped_on_request):
                 track.set_stopped_on_request(stopped)
@@ -542,6 +547,8 @@ class GroupRunner:
         """Keep a resource stopped while its group stays online. Return False if either has yet to start."""
         is_withheld = group in self.tracks and self.tracks[group].withhold(resource, reason)
         self.snapshots.refresh(group)
+        if is_withheld:  # the refusal disables the unit, which no later coordinator may take as a request
+            self.resource_commands.follow_step(Step(self.snapshots.latest[group]))
         return is_withheld
 
     def end_withholding(self, group: str, resource: str) -> None:
