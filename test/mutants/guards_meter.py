@@ -4,8 +4,11 @@ from mutants.mutant import Mutant
 
 _MODULE = "daemon/_downtime/metering"
 _TESTS = "daemon/test_metering.py"
+_APPLICATIONS = "daemon/_downtime/application_verdicts"
+_JUDGED = "scenarios/test_application_states.py::test_zones_that_return_one_by_one_share_their_records"
 
 MUTANTS = (
+    Mutant(_APPLICATIONS, "users.get(stoppage.cause.resource, ()) if stoppage.cause.resource else", "", _JUDGED),
     Mutant(_MODULE, "now >= meter.stale_until and", "", f"{_TESTS}::test_results_from_before_a_stall_prove_nothing"),
     Mutant(
         _MODULE,

@@ -278,3 +278,26 @@ def test_a_warning_is_resolved_neither_by_a_move_nor_before_the_new_owner_has_ch
         assert (resolved.level, resolved.key) == ("ok", warning.key)
 
     play(tmp_path, scene)
+
+
+@pytest.mark.full
+def test_edit_on_a_lost_host_is_not_resolved_by_a_restart_of_the_survivors_coordinator(tmp_path):
+    async def scene(hosting):
+        n1, n2 = hosting.cluster.machines
+
+        async def list_levels(after_s):
+            mails = await hosting.read_mails(after_s)
+            return [mail.level for mail in mails if mail.problem and mail.problem["code"] == "zone-edited"]
+
+        n2.smf.zone_edits["www"] = "create -b\nset hostid=1\n"
+        assert await list_levels(90) == ["warning"]
+        n2.power_off()
+        await asyncio.sleep(20)
+        n1.kill()
+        assert await list_levels(90) == []
+        n2.boot()
+        assert await list_levels(120) == []
+        del n2.smf.zone_edits["www"]
+        assert await list_levels(60) == ["ok"]
+
+    play(tmp_path, scene)
