@@ -4,6 +4,7 @@ The core and the history (daemon/_downtime/service_meter.py) are told of each ch
 verdict. Times are on the loop's clock.
 """
 
+import math
 from dataclasses import replace
 from typing import Callable, Optional
 
@@ -21,7 +22,7 @@ from sundog.daemon._downtime.service_meter import ServiceMeter
 from sundog.daemon._history.cluster_history import HistoryRecorder
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups import stoppages
-from sundog.daemon.groups._phases import ACTIVE, DEACTIVATING
+from sundog.daemon.groups._phases import ACTIVATING, ACTIVE, DEACTIVATING
 from sundog.daemon.groups._snapshots import GroupSnapshot, Step
 from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.state_machine_types import with_dependents
@@ -30,6 +31,11 @@ from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.health.evidence import StartError
 from sundog.incident._service_records import SERVES
 from sundog.messages import msg
+
+#: An assessment costs time for each resource, and a switchover brings several events for each. Those that only show
+#: progress therefore share an assessment, which they await for at most this long for each resource of the group.
+_PACE_S = 0.001
+_MIN_PACED_RESOURCES = 10
 
 
 class _Assignment:
@@ -43,6 +49,9 @@ class _Assignment:
         self.assessment = assessment
         self.verdict: Optional[Verdict] = None
         self.start_errors: dict[str, StartError] = {}  # by resource, until it has started
+        self.examined_at = -math.inf
+        self.examined_phase = ""
+        self.is_examination_due = False
         self.quiet_inputs: object = None  # the inputs of the assessment, if time alone cannot change it
 
     def add_start_error(self, check: CheckEvidence) -> CheckEvidence:
@@ -71,6 +80,7 @@ class ServiceVerdicts:
         # A step may end health checks, whose last results date the outage.
         execution.snapshots.listeners.insert(0, self._follow_step)
         checks.on_result = self.examine
+        checks.on_good_result = self._follow_progress
         checks.on_restart = self.record_restart
 
     def find_verdict(self, group: str) -> Optional[Verdict]:
@@ -105,7 +115,9 @@ class ServiceVerdicts:
     def _follow_step(self, step: Step) -> None:
         group = step.snapshot.group.name
         report = step.report
-        if report is None:
+        if report is None and not step.stopping_s and step.snapshot.phase in (ACTIVATING, DEACTIVATING):
+            self._follow_progress(group)
+        elif report is None:
             self.examine(group, step.stopping_s)
         elif report.ok is None:
             self.record_permit(group, report.resource)
@@ -148,7 +160,7 @@ class ServiceVerdicts:
         if has_started:
             assignment.start_errors.pop(resource, None)
             assignment.units.record_start(self._daemon.loop.time(), resource)
-            self.examine(group)
+            self._follow_progress(group)
         elif method == "start" and is_down and not (refused and self._groups[group].phase == DEACTIVATING):
             known = assignment.assessment.stoppage
             if known is not None and known.resource == resource and not refused:
@@ -177,6 +189,20 @@ class ServiceVerdicts:
 
     # ---- the evaluation
 
+    def _follow_progress(self, group: str) -> None:
+        """Assess the group after news that is no failure: at once, unless it is large and has just been assessed."""
+        assignment = self._find_assignment(group)
+        if assignment is None:
+            return
+        snapshot = self._groups[group]
+        size = len(snapshot.names)
+        wait_s = assignment.examined_at + size * _PACE_S - self._daemon.loop.time()
+        if size < _MIN_PACED_RESOURCES or wait_s <= 0 or snapshot.phase != assignment.examined_phase:
+            self.examine(group)
+        elif not assignment.is_examination_due:
+            assignment.is_examination_due = True
+            self._daemon.loop.call_later(wait_s, self.examine, group)
+
     def examine(self, group: str, stopping_s: float = 0.0, failure: Optional[Cause] = None) -> None:
         """Assess the group again. Called after each order, poll, method and check result.
 
@@ -190,6 +216,9 @@ class ServiceVerdicts:
             snapshot = self._groups[group]
             units = assignment.units
             now = self._daemon.loop.time()
+            assignment.examined_at = now
+            assignment.examined_phase = snapshot.phase
+            assignment.is_examination_due = False
             stopped = self._list_stoppages(snapshot, assignment, failure)
             inputs = self._checks.identify_evidence(group), self._daemon.node.ledger.version
             is_quiet = inputs == assignment.quiet_inputs and not stopped

@@ -1,10 +1,14 @@
 """Each zone of a pool has its own state, incident and availability, whatever its neighbours do."""
 
 from asyncio import sleep
+from unittest.mock import patch
 
 import pytest
 
 from sundog.console.metrics import ScrapeCollector
+from sundog.core.ledger import formats
+from sundog.core.ledger._features import Feature
+from sundog.daemon import service_verdicts
 from sundog.incident._application_records import APPLICATION_RECORD
 from sundog.incident.checkpoint import Checkpoint
 from sundog.incident.checkpoint_advance import advance_checkpoint
@@ -207,6 +211,42 @@ def test_zones_that_return_one_by_one_share_their_records(tmp_path):
         assert len(await list_incidents(n1)) == 1
 
     play(tmp_path, build_pool([f"z{number}" for number in range(20)]), scene, is_metered=True)
+
+
+def test_methods_and_results_of_many_zones_share_their_assessments(tmp_path):
+    async def scene(estate):
+        n1, n2 = estate.cluster.machines
+        with patch.object(service_verdicts, "assess_service", wraps=service_verdicts.assess_service) as assess:
+            await n1.sundog("group", "move", "hosting")
+            await sleep(2)
+        assert assess.call_count < 40
+        await sleep(20)
+        assert not await find_violations([n1, n2], estate.interruptions)
+
+    play(tmp_path, build_pool([f"z{number}" for number in range(40)]), scene, is_metered=True)
+
+
+def test_applications_get_no_records_until_all_nodes_can_read_them(tmp_path, monkeypatch):
+    async def scene(estate):
+        n1, n2 = estate.cluster.machines
+        estate.break_resource("hosting.media", NO_START)
+        await sleep(30)
+        applications = (await n2.status())["groups"]["hosting"]["applications"]
+        assert [item["state"] for item in applications.values()] == ["serving", "failed"]
+        assert not count_records(n1) and not any("has_applications" in item for item in read_history(n1.paths.var))
+        (incident,) = await list_incidents(n2)
+
+        monkeypatch.setattr(Feature, "APPLICATION_RECORDS", formats.NEWEST)
+        await sleep(20)
+        estate.repair("hosting.media")
+        await estate.cluster.until(estate.all_serve, 90)
+        await sleep(80)
+        assert [(item["id"], bool(item["ended"])) for item in await list_incidents(n2)] == [(incident["id"], True)]
+        figures = (await n2.ask(op="availability"))["groups"][0]["applications"]
+        assert figures["db"]["unplanned_s"] == 0 and figures["media"]["unplanned_s"] >= 20
+
+    monkeypatch.setattr(Feature, "APPLICATION_RECORDS", formats.NEWEST + 1)
+    play(tmp_path, build_pool(["db", "media"]), scene, is_metered=True)
 
 
 def test_stop_on_request_ends_the_outage_and_the_incident_of_a_broken_zone(tmp_path):

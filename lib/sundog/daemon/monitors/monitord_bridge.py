@@ -113,6 +113,7 @@ class HealthTracker:
         self._lists = CheckLists(execution, ledger)
         #: Called with a group's name when one of its checks has a new result.
         self.on_result: Callable[[str], None] = lambda group: None
+        self.on_good_result: Callable[[str], None] = lambda group: self.on_result(group)
         #: Called with a group and a resource that the service manager starts again.
         self.on_restart: Callable[[str, str], None] = lambda group, resource: None
         self._results = CheckResults(loop.time, log)
@@ -493,7 +494,8 @@ class HealthTracker:
             return False
         self._store_result(online, name, result)
         self._update_combinations(online)
-        self.on_result(group)
+        is_good = result.state == GOOD and result.unavailable is None
+        (self.on_good_result if is_good else self.on_result)(group)
         return True
 
     def _update_combinations(self, online: OnlineRun) -> None:

@@ -106,13 +106,15 @@ def _restrict_to_local_target(group: Group, monitor: Monitor, location: Plain) -
     is_same_zone = monitor.zone == location.get("resource_zone", "")
     if getattr(params, "socket", None) or host == "localhost":
         return location if is_same_zone else {}
+    if not host:
+        return {}
     networks = [claim.removeprefix("address ") for claim in group.holds if claim.startswith("address ")]
     if is_same_zone:
         networks += _LOOPBACK_NETWORKS
     try:
         address = ipaddress.ip_address(host)
     except ValueError:
-        return {"named_server": {**location, "networks": networks}} if host and networks else {}
+        return {"named_server": {**location, "networks": networks}} if networks else {}
     return location if any(address in ipaddress.ip_network(network) for network in networks) else {}
 
 
