@@ -22,7 +22,7 @@ from sundog.control.operation_table import (
 from sundog.errors import SundogError
 from sundog.json_types import Answer
 from sundog.messages import msg
-from sundog.text import clean, read_user
+from sundog.text import clean
 
 if TYPE_CHECKING:
     from sundog.control.replies.status import MaintenanceEntry
@@ -256,7 +256,8 @@ def check_group_suspension(user: str, fields: Mapping[str, Any], author: Optiona
     hosts, and a suspension without an end could block a drain for ever.
     """
     action = f"{fields['request']} {_name_subject(fields)}"
-    if author is not None and read_user(author) != user:
+    # This is text.read_user, which a running daemon of 0.5.0 lacks when it loads this module.
+    if author is not None and author.partition(" from ")[0] != user:
         raise Denied(
             msg(
                 "{user} may not ask for '{action}', because of a suspension by another user: {other_user}",
