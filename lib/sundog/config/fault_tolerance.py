@@ -5,8 +5,9 @@ The underlying rules are in docs/reference/quorum.md and docs/safety.md.
 
 from typing import Any, NamedTuple
 
+from sundog.config._disk_link import MAX_NODES_ON_DISK_LINK
 from sundog.config._dispensable_votes import list_dispensable
-from sundog.config.model import MAX_NODES_ON_DISK_LINK, Cluster, DiskHolder, PingArbiter, ZooKeeperHolder
+from sundog.config.model import Cluster, DiskHolder, PingArbiter, ZooKeeperHolder
 from sundog.config.sections import ping_tie_breaker
 from sundog.messages import join, msg, msg_plural
 

@@ -8,12 +8,11 @@ from dataclasses import field, replace
 from functools import cached_property
 from typing import Any, ClassVar, Iterable, Mapping, Optional, Union
 
+from sundog.config._disk_link import MAX_NODES_ON_DISK_LINK
 from sundog.config.fields import Assignment, Field
 from sundog.records import dataclass
 from sundog.units import Unit
 
-#: A quorum disk carries the frames of at most this many nodes, because its reads grow with their square.
-MAX_NODES_ON_DISK_LINK = 8
 #: The limits that keep the ledger within the slot of a quorum disk, and the reports on replicas within a few datagrams.
 MAX_REPLICATED_GROUPS = 64
 MAX_REPLICA_NODES = 8

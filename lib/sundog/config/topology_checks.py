@@ -7,7 +7,7 @@ import ipaddress
 from itertools import combinations
 from typing import NamedTuple, Optional, Union
 
-from sundog.config.model import MAX_NODES_ON_DISK_LINK
+from sundog.config._disk_link import MAX_NODES_ON_DISK_LINK
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector
 from sundog.config.sections import heartbeat_links, ping_tie_breaker
 from sundog.config.sections.quorum_devices import check_quorum_devices, count_votes, uses_zookeeper

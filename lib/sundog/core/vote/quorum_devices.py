@@ -9,7 +9,8 @@ module means any quorum device.
 from dataclasses import dataclass, field
 from typing import Collection, Container, Iterable, Mapping, Optional
 
-from sundog.config.model import MAX_NODES_ON_DISK_LINK, Timing
+from sundog.config._disk_link import MAX_NODES_ON_DISK_LINK
+from sundog.config.model import Timing
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.effects import WriteDisk

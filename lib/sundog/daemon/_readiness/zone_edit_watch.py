@@ -78,7 +78,7 @@ class ZoneEditWatch:
         group = self._daemon.rollout.cluster.groups.get(name)
         if group is None or self._daemon.name not in group.nodes:
             return []
-        return [resource for resource in group.resources if resource.type == "zone"]
+        return [resource for resource in group.resources if resource.exclusive_names("zone")]
 
     def _list_findings(self, group: str) -> list[Finding]:
         edited = (zone for zone in self._list_zones(group) if self._is_edited.get(zone.params.zone))

@@ -66,7 +66,7 @@ def _find_zone(call: ClientCall, name: str, zone: str) -> tuple[Group, Resource]
     if group is None:
         raise UnknownGroup(msg("there is no group {group}", group=name), msg("see 'sundog group list'"))
     for resource in group.resources:
-        if resource.type == "zone" and resource.params.zone == zone:
+        if zone in resource.exclusive_names("zone"):
             return group, resource
     raise BadRequest(
         msg("zone {zone} is not in group {group}", zone=zone, group=name), msg("see 'sundog resource list'")

@@ -27,11 +27,11 @@ def describe_zones(cluster: Cluster, group: Group) -> dict[str, ZoneFacts]:
     """Return the group's zones by resource. Nothing is asked of a host."""
     floating: dict[str, list[str]] = {}
     for resource in group.resources:
-        if resource.type == "floating-ip":
-            floating.setdefault(resource.zone_name, []).append(resource.params.address.partition("/")[0])
+        for address in resource.exclusive_names("address"):
+            floating.setdefault(resource.zone_name, []).append(address.partition("/")[0])
     zones: dict[str, ZoneFacts] = {}
-    for resource in (resource for resource in group.resources if resource.type == "zone"):
-        summary = module("zone").summarise_file(cluster.files.get(resource.params.config, ""))
+    for resource in (resource for resource in group.resources if resource.exclusive_names("zone")):
+        summary = module(resource.type).summarise_file(cluster.files.get(resource.params.config, ""))
         zones[resource.name] = {
             "zone": resource.zone_name,
             "brand": clean(summary.brand, _MAX_LENGTH),
