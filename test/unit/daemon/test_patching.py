@@ -396,6 +396,16 @@ def test_resources_are_updated_after_the_last_node(tmp_path, monkeypatch, outcom
     play(tmp_path, PAIR, scene)
 
 
+def test_plan_does_not_promise_to_restart_a_resource_that_is_stopped_on_request(tmp_path, monkeypatch):
+    async def scene(cluster):
+        monkeypatch.setattr(resource.module("exec"), "prepare_update", lambda host, params: True, raising=False)
+        assert [item["resource"] for item in (await start(cluster, "--dry-run"))["restarts"]] == ["web.app"]
+        assert not (await cluster["n1"].sundog("resource", "stop", "web.app", "--yes")).status
+        assert (await start(cluster, "--dry-run"))["restarts"] == []
+
+    play(tmp_path, PAIR, scene)
+
+
 @pytest.mark.parametrize("case", ["server stays down", "server returns", "same release"])
 def test_zone_is_not_stopped_while_its_attach_would_lack_a_package_server(tmp_path, monkeypatch, case):
     async def scene(cluster):
