@@ -187,7 +187,8 @@ def problem_message(
     is_open = ended is None
     began = float(problem["since"])
     name = f"{problem['code']}-{digest(alert.problem_key(problem))[:6]}-{int(began)}"
-    headline = clean(problem["message"] if is_open else f"resolved: {problem['message']}", _LONGEST_HEADLINE)
+    sentence = problem["message"] if is_open else f"resolved: {problem['message']}"
+    headline = clean(sentence, _LONGEST_HEADLINE)
     kind = problem_kind(problem) if is_open else render.WELL
     if not is_open:
         severity = "notice"
@@ -197,7 +198,7 @@ def problem_message(
         severity = "warning"
     todo = [problem["remedy"]] if is_open and problem["remedy"] else []
     consequences = problem.get("consequences", ()) if is_open else ()
-    cause = [problem["message"], *(f"  - {message}" for message in consequences)]
+    cause = [sentence, *(f"  - {message}" for message in consequences)]
     lines = [f"Since: {render.format_local_time(format_timestamp(began))}"]
     if ended is not None:
         lines.append(f"Resolved: {render.format_local_time(format_timestamp(ended))}")

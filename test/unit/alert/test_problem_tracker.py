@@ -25,7 +25,7 @@ def test_a_lasting_problem_is_sent_once_and_so_is_its_end(site, code, level):
     assert site.subjects() == [f"{level}: [shop] x has {code}", f"OK: [shop] resolved: x has {code}"]
     opened, closed = (message for _, message in site.sent)
     assert (opened.key, opened.incident) == (closed.key, closed.incident) and closed.resolved and not opened.resolved
-    assert "To do: repair it" in opened.text
+    assert "To do: repair it" in opened.text and closed.text.startswith(f"resolved: x has {code}\n")
 
 
 def test_a_problem_has_every_field_of_an_incident(site):
