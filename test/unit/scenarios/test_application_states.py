@@ -263,5 +263,6 @@ def test_stop_on_request_ends_the_outage_and_the_incident_of_a_broken_zone(tmp_p
         assert figures["unplanned_s"] == pytest.approx(30, abs=3)
         assert (await n1.status())["groups"]["hosting"]["applications"]["media"]["state"] == "stopped"
         assert "hosting.media" in (await n1.sundog("status", "hosting")).out.partition("APPLICATION")[2]
+        assert "off on request is not counted" in (await n1.sundog("incident", "availability")).out
 
     play(tmp_path, build_pool(["db", "media"]), scene, size=1, is_metered=True)

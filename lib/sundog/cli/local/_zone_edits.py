@@ -49,7 +49,7 @@ def resolve_edits(
         if discard:
             results.append(msg("the change of zone {zone} on {node} is discarded from its next start there", **names))
         else:
-            results.append(msg("zone {zone} starts with the configuration from {node} on every node", **names))
+            results.append(msg("the change of zone {zone} on {node} is adopted; nothing was restarted", **names))
     return results
 
 

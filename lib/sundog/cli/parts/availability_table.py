@@ -35,7 +35,16 @@ def render_availability(groups: Sequence[GroupAvailability], is_utc: bool = Fals
         if group["standbys"]
         for node, reason in group["standbys"]["not_ready"].items()
     ]
-    return join("\n\n", filter(None, [formatting.table(COLUMNS, rows), join("\n", reasons)]))
+    return join("\n\n", filter(None, [formatting.table(COLUMNS, rows), join("\n", reasons), _explain(groups)]))
+
+
+def _explain(groups: Sequence[GroupAvailability]) -> str:
+    """Without this note, a zone that was off for a week would seem to have served."""
+    if not any(group.get("applications") for group in groups):
+        return ""
+    of_group = msg("a group counts as down while any of its applications is down")
+    of_stop = msg("the time for which an application is off on request is not counted as downtime")
+    return join("\n", (of_group, of_stop))
 
 
 def _format_figures(figures: PeriodFigures, is_utc: bool) -> tuple[str, ...]:
@@ -54,7 +63,7 @@ def format_percent(percent: Optional[float]) -> str:
 
 
 def format_availability(group: PeriodFigures) -> str:
-    if group["percent"] is None and "percent_at_most" in group:
+    if group["percent"] is None and group.get("percent_at_most", 100) < 100:
         return msg("at most {percent}", percent=format_percent(group["percent_at_most"]))
     return format_percent(group["percent"])
 
