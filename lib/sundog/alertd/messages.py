@@ -58,7 +58,8 @@ def incident_message(
     paragraphs = render.list_report_paragraphs(facts, str)
     if fault:  # the history has only its symptoms
         outcomes = [{**outcome, "why": ""} for outcome in facts["groups"]]
-        paragraphs = [[fault], *render.list_report_paragraphs({**facts, "groups": outcomes}, str)[:-1]]
+        symptoms = render.list_report_paragraphs({**facts, "groups": outcomes, "problems": ()}, str)
+        paragraphs = [[fault], *symptoms[:-1]]
     reference = f"Cluster {cluster}, incident {incident.id}: sundog incident show {incident.id}"
     text = fit_screen(paragraphs, _list_ending(facts["todo"], reference))
     # A message without a kind would be taken for a test.

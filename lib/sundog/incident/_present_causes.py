@@ -62,7 +62,8 @@ class RootCauses:
         """Return whether the problem's resource keeps an application of this incident down, and not of another."""
         affected = [item for item in getattr(incident, "applications", ()) if item["group"] == problem["group"]]
         states = self._groups.get(problem["group"], {}).get("applications", {})
-        down = [states.get(item["application"], {}) for item in affected if not item["ended"]]
+        names = [item["application"] for item in affected if not item["ended"]]
+        down = [states.get(name, {"resource": name}) for name in names]  # it has the name of its main resource
         return not affected or any(state.get("resource") == problem["resource"] for state in down)
 
 

@@ -256,9 +256,9 @@ def list_report_paragraphs(incident_json: Mapping[str, Any], translate: Callable
     """Return the lines of each present problem, of the groups and nodes, of the risks to data, and of the causes."""
     planned = incident_json["asked"]
     problems = [
-        [translate(cause["message"]), *("  - " + translate(one) for one in cause["consequences"])]
+        [translate(cause["message"]), *("  - " + translate(one) for one in cause.get("consequences", ()))]
         for cause in incident_json.get("problems", ())
-        if "consequences" in cause and not cause["group"]
+        if "resource" in cause or ("consequences" in cause and not cause["group"])
     ]
     lines = []
     if incident_json["leaderless"]:

@@ -9,6 +9,7 @@ import pytest
 from sundog import resource
 from sundog.core.group.readiness import WARNING, Finding
 from sundog.errors import SundogError
+from sundog.incident.render import list_report_paragraphs
 from sundog.monitord.health_state import BAD, GOOD, UNKNOWN, ProbeResult
 from sundog.resource.parts.preflight import ON_OWNER
 from unit.alert.test_short_messages import assert_fits_a_screen
@@ -132,6 +133,8 @@ def test_a_zone_that_cannot_boot_is_one_problem_and_two_mails(tmp_path):
         for words in (["status"], ["health"], ["explain", "hosting"]):
             shown = (await hosting.cluster["n2"].sundog(*words)).out
             assert CANNOT_BOOT in shown and RESTORE in shown and "tail" not in shown and "not running" not in shown
+        (incident,) = (await hosting.cluster["n2"].ask(op="incidents", lines=1))["incidents"]
+        assert incident["todo"] == [problem["remedy"]] and [CANNOT_BOOT] in list_report_paragraphs(incident, str)
         hosting.has_films = True
         for _ in range(100):
             assert {problem["code"] for problem in await hosting.list_problems()} <= {"group-unhealthy"}
