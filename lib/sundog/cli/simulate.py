@@ -87,14 +87,17 @@ def format_forecast(answer: FailureForecast) -> str:
     quorum = answer["quorum"]
     unplaced = answer["homeless"]
     failed = ", ".join(entry["name"] for entry in answer["failed"])
-    conclusion = (
-        msg("no node can run {unplaced}", unplaced=", ".join(unplaced)) if unplaced else msg("every group can run")
-    )
+    if unplaced:
+        conclusion = msg("no node can run {unplaced}", unplaced=", ".join(unplaced))
+    elif unconfirmed := answer.get("unconfirmed"):
+        conclusion = msg("every group has a node, but clients may not reach {groups}", groups=", ".join(unconfirmed))
+    else:
+        conclusion = msg("every group can run")
     has_survivor = any(entry["state"] != survivor_forecast.FAILED for entry in answer["nodes"].values())
     head = [
         msg("Without {failed}: {conclusion}.", failed=failed, conclusion=conclusion)
         if failed
-        else msg("With no failure: {conclusion}.", conclusion=conclusion),
+        else msg("With no further failure: {conclusion}.", conclusion=conclusion),
         msg(
             "Votes: {votes} of {total}, {needed} needed.",
             votes=quorum["votes"],

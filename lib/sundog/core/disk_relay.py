@@ -234,7 +234,7 @@ class DiskRelay:
         elif type(body) is Blocks and body.request >= other.unanswered:
             other.unanswered_at = inf
         if self._state.peers.relayed_nodes:
-            self._update_relayed_nodes()
+            self._update_relayed_nodes(now)
 
     def update_relaying(self, now: float, not_ready: Iterable[str] = ()) -> None:
         """Begin or end the relay of frames to each node, once in each interval. `not_ready` has no effect."""
@@ -261,18 +261,21 @@ class DiskRelay:
         self._was_hurried = self._is_hurried(now)
         state.voting.has_note = self._partner is not None and self.is_in_use(now)
         state.voting.relays_votes = self._has_sections and not all(other.is_linked for other in self._others.values())
-        self._update_relayed_nodes()
+        self._update_relayed_nodes(now)
 
     def _is_relaying(self, now: float, other: _Correspondent) -> bool:
         return not other.is_linked or (not other.section.hears_reader and self._is_recent(now, other))
 
-    def _update_relayed_nodes(self) -> None:
+    def _update_relayed_nodes(self, now: float) -> None:
         """Tell the planner which nodes have long been answering in notes, but not on the links."""
         state = self._state
         nodes = frozenset(name for name in self._others if self._is_relayed(name))
-        if nodes != state.peers.relayed_nodes and state.leadership is not None:
-            state.leadership.dirty = True
+        if nodes == state.peers.relayed_nodes:
+            return
         state.peers.relayed_nodes = nodes
+        state.peers.relayed_changed_at = now
+        if state.leadership is not None:
+            state.leadership.dirty = True
 
     def _is_relayed(self, name: str) -> bool:
         other = self._others[name]

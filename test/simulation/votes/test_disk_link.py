@@ -1,5 +1,6 @@
 """Three to eight nodes that lose their networks talk and vote through their quorum disk, so none is reset."""
 
+from dataclasses import replace
 from itertools import combinations
 
 import pytest
@@ -8,6 +9,8 @@ from simulation.world import World
 from sundog.core.disk_relay import DiskRelay
 from sundog.core.ledger._features import Feature
 from sundog.core.messages.effects import Send, SendEmptyFrame, WriteDisk
+from sundog.core.placement.balance import plan_moves
+from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.survivor_forecast import ClusterCondition, forecast_outage
 
 SIZES = (3, 4, 5, 8)
@@ -99,6 +102,67 @@ def test_only_the_unplugged_owner_gets_a_long_lease_while_the_others_need_no_dis
     unplugged = list_members(world)[0]
     assert list(world.cut(unplugged).run(15).invariants.latest.long_leases) == [unplugged]
     assert_unharmed(world.disk_fails("disk1").run(20).heal().cut(unplugged).run(10))
+
+
+@pytest.mark.parametrize("size, count", ((3, 1), (5, 2)))
+def test_linked_majority_of_the_nodes_survives_the_disk(size, count):
+    world = cluster(size)
+    unplugged = list_members(world)[-count:]
+    for name in unplugged:
+        world.cut(name)
+    assert list(world.run(20).invariants.latest.set_aside) == unplugged[:1]
+    world.disk_fails("disk1").run(70)
+    linked = [name for name in world.machines if name not in unplugged]
+    assert [world.online(f"g{name[1:]}") for name in linked] == linked
+    assert world.resets == count and all(world.online(group) in linked for group in world.cluster.groups)
+
+
+def test_vote_of_an_unplugged_node_returns_with_a_link_or_in_place_of_a_dead_node():
+    world = cluster(3)
+    other, unplugged = list_members(world)
+    assert list(world.cut(unplugged).run(20).invariants.latest.set_aside) == [unplugged]
+    assert not world.heal().run(5).invariants.latest.set_aside
+    world.cut(unplugged).run(20).power_off(other).run(25)
+    assert list(world.invariants.latest.set_aside) == [other]
+    assert_unharmed(world, other)
+
+
+@pytest.mark.parametrize("fault", ("switches", "leader"))
+def test_leader_without_any_link_takes_no_vote_from_the_others(fault):
+    world = cluster(3)
+    (cut_all(world) if fault == "switches" else world.cut(world.leader())).run(25)
+    assert "VOTERS-CHANGE" not in world.codes
+
+
+def cluster_with_unplugged_standby():
+    """The group web runs on n2, and prefers n3, which has only the disk, to n1."""
+    world = World(1, 10.0).nodes("n1", "n2", "n3").disk().group("web", on="n2")
+    web = replace(world.cluster.groups["web"], nodes=("n2", "n3", "n1"))
+    world.settle().await_reply(world.apply(replace(world.cluster, groups={"web": web}), "n1"))
+    assert world.run(5).leader() == "n1"
+    return world.cut("n3").run(22)
+
+
+@pytest.mark.parametrize("cause", ("move", "power cut"))
+def test_group_prefers_a_standby_with_links(cause):
+    world = cluster_with_unplugged_standby()
+    if cause == "move":
+        world.ask("move", "web", "")
+    else:
+        world.power_off("n2")
+    assert world.run(until=lambda: world.online("web") not in (None, "n2"), within_s=30).online("web") == "n1"
+
+
+@pytest.mark.parametrize("relayed, target", (((), "n2"), (("n2",), "n3")))
+def test_balance_moves_no_group_to_a_node_that_its_owner_cannot_check(relayed, target):
+    world = World(1).nodes("n1", "n2", "n3").group("web", on="n1").group("db", on="n1").settle()
+    moves, _ = plan_moves(world.cluster, NodeConditions(relayed=relayed), world.invariants.latest)
+    assert [move.target for move in moves] == [target]
+
+
+def test_group_fails_over_to_its_only_standby_through_the_disk():
+    world = cluster_with_unplugged_standby().power_off("n2").run(25).power_off("n1")
+    world.run(until=lambda: world.online("web") == "n3", within_s=90)
 
 
 @pytest.mark.parametrize("size", (3, 5))

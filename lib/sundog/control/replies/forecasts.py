@@ -64,6 +64,7 @@ class FailureForecast(TypedDict):
     nodes: Annotated[dict[str, SimulatedNode], "The nodes by name."]
     groups: Annotated[dict[str, SimulatedGroup], "The groups by name."]
     homeless: Annotated[list[str], "The groups that no node can run."]
+    unconfirmed: NotRequired[Annotated[list[str], "The groups that a current network fault may hide from clients."]]
     notes: Annotated[list[str], "The assumptions made."]
 
 

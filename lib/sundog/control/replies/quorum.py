@@ -14,7 +14,9 @@ class VoterStatus(TypedDict):
     life: Annotated[str, "The store ID in the ledger."]
     seen_life: Annotated[str, "The store ID that the voter last reported; empty if unknown."]
     votes: Annotated[bool, "True if the ledger lists it as a voter."]
-    set_aside: NotRequired[Annotated[bool, "True if it has no vote only because it is silent."]]
+    set_aside: NotRequired[
+        Annotated[bool, "True if it has no vote only because it is silent, or has no heartbeat link."]
+    ]
     wanted: Annotated[bool, "True if it should vote, by the configuration or by `vote_site`."]
     answered_s: Annotated[Optional[float], "Seconds since it last replied to the leader; null if unknown."]
     answers: Annotated[bool, "True if its vote counts now."]

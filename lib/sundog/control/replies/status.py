@@ -211,7 +211,9 @@ class VoteTotals(TypedDict):
     total: Annotated[int, "All votes."]
     needed: Annotated[int, "The votes that make a quorum."]
     missing: Annotated[list[str], "The voters that do not count now."]
-    set_aside: NotRequired[Annotated[list[str], "The silent voters that are left out of `total`, if there are any."]]
+    set_aside: NotRequired[
+        Annotated[list[str], "The voters that are set aside, and left out of `total`, if there are any."]
+    ]
 
 
 class ClusterExtras(TypedDict):

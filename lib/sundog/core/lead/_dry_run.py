@@ -41,6 +41,7 @@ def report_conditions(nodes: NodeConditions, cluster: Cluster, ledger: Ledger, n
         copies={member: copies for member, copies in nodes.copies.items() if member in names},
         drained=nodes.drained,
         last_arrivals=nodes.last_arrivals,
+        relayed=nodes.relayed,
     )
 
 
@@ -55,6 +56,7 @@ def read_conditions(findings: Mapping[str, Any], cluster: Cluster, ledger: Ledge
         drained=findings["drained"],
         lost_networks=findings["lost_networks"],
         last_arrivals=findings["last_arrivals"],
+        relayed=findings["relayed"],
     )
 
 

@@ -232,7 +232,7 @@ def _voter_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
     elif new.voters != old.voters:
         text = msg("the voters are {voters}", voters=_format_voters(new.voters))
         for name in new.set_aside:
-            text = msg("{text}; the vote of {voter} is set aside until it answers", text=text, voter=name)
+            text = msg("{text}; the vote of {voter} is set aside", text=text, voter=name)
         entries.append(JournalMessage("VOTERS", "notice", text))
     return entries
 

@@ -97,6 +97,7 @@ class Membership:
         self._timeout_s = timeout_s
         self._version = 0  # of the newest ledger
         self.relayed_nodes: frozenset[str] = frozenset()  # the nodes that are heard only through a quorum device
+        self.relayed_changed_at = NEVER  # when that set last changed
         self._boots: dict[str, list[str]] = {}  # node -> the boots that the ledger has named, oldest first
 
     def list_relayed_members(self, ledger: Ledger) -> set[str]:

@@ -44,6 +44,7 @@ class Findings:
     copies: Mapping[str, Mapping[str, LocalCopy]] = field(default_factory=dict, metadata=formats.IN_SEVENTH)
     drained: tuple[str, ...] = field(default=(), metadata=formats.IN_SEVENTH)
     last_arrivals: tuple[str, ...] = field(default=(), metadata=formats.IN_SEVENTH)
+    relayed: tuple[str, ...] = field(default=(), metadata=formats.IN_SEVENTH)
 
 
 def encode_findings(query: str, findings: Findings) -> str:

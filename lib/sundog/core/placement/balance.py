@@ -125,7 +125,8 @@ class _Balancer:
         )
 
     def _can_run(self, node: str, group: Group) -> bool:
-        return constraints.objection(group, node, self._nodes, self.ledger) is None
+        is_separated = self._nodes.are_separated(node, self._load.entries[group.name].owner)
+        return not is_separated and constraints.objection(group, node, self._nodes, self.ledger) is None
 
     def _move(self, unit: list[Group], target: str, reason: str) -> None:
         entries = self._load.entries

@@ -53,11 +53,16 @@ class NodeConditions:
     tries_unchecked: bool = True  # a forecast promises nothing of a node that could not be checked
     last_arrivals: tuple[str, ...] = ()  # the node that has joined last, and those that joined at about that time
     last_resort: tuple[str, ...] = ()  # a group, and the node on which its failures and failed checks do not count
+    relayed: tuple[str, ...] = ()  # the nodes that the leader hears, or last heard, only through a quorum device
 
     def __post_init__(self) -> None:
         # A program for an earlier release passes the encoded entries.
         if not all(type(readiness) is NodeReadiness for readiness in self.not_ready.values()):
             object.__setattr__(self, "not_ready", decode_by_node(self.not_ready))
+
+    def are_separated(self, node: str, other: Optional[str]) -> bool:
+        """Return whether the leader has a link to only one of the two, so that neither can check the other."""
+        return (node in self.relayed) != (other in self.relayed)
 
 
 def assume_switchover(nodes: NodeConditions) -> NodeConditions:

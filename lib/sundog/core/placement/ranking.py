@@ -12,7 +12,7 @@ from typing import Container, Iterator, Optional, Sequence
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
-from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.placement import constraints, cut_off_nodes, manual_standbys, pool_ties
 from sundog.core.placement.constraints import NodeConditions
@@ -50,6 +50,8 @@ def rank_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) -> Sequence[
     if entry.state == OFFLINE and entry.cause.code == codes.NODE_REBOOTED:
         # The group goes where a slower boot would have sent it, because the cause of the reboot may still be there.
         order = sorted(order, key=lambda node: node in nodes.last_arrivals)
+    if nodes.relayed:
+        order = _rank_by_links(order, entry, nodes, ledger)
     if nodes.lost_networks:
         order = sorted(order, key=lambda node: cut_off_nodes.find_loss(group, node, nodes.lost_networks) is not None)
     copies = nodes.copies.get(group.name, {})
@@ -84,6 +86,16 @@ def _rank_by_policy(group: Group, nodes: NodeConditions, ledger: Ledger) -> Sequ
         faults = {node: len(one.objections.keys() & load.groups.keys()) for node, one in nodes.not_ready.items()}
         order.sort(key=lambda node: (load.failures[node] + faults.get(node, 0), load.starting[node]))
     return order
+
+
+def _rank_by_links(order: Sequence[str], entry: GroupEntry, nodes: NodeConditions, ledger: Ledger) -> Sequence[str]:
+    """Sort the nodes of a cluster that only a quorum device holds together. None is ruled out.
+
+    A switchover needs a target that the owner can check. Otherwise the fault is more likely on the smaller side.
+    """
+    if nodes.is_switchover and entry.state != OFFLINE:
+        return sorted(order, key=lambda node: nodes.are_separated(node, entry.owner))
+    return sorted(order, key=lambda node: sum(nodes.are_separated(node, other) for other in ledger.members))
 
 
 def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional[NodeChoice]:

@@ -12,6 +12,7 @@ from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.placement import (
     balance,
+    cut_off_nodes,
     forecast,
     link_failure_forecast,
     manual_standbys,
@@ -99,14 +100,35 @@ def simulate_failures(
                     node=outcome["to"],
                 ),
             )
+    doubts = _find_doubts(cluster, nodes, groups)
+    notes += dict.fromkeys(doubts.values())
     return {
         "failed": [{"name": name, "kind": kind} for name, kind in kinds.items()],
         "quorum": {"holds": has_quorum, "votes": result.votes, "needed": result.needed, "of": result.total},
         "nodes": {name: {"state": result.states[name], **load} for name, load in node_loads(cluster, after).items()},
         "groups": groups,
         "homeless": [name for name, group in groups.items() if group["outcome"] == "homeless"],
+        "unconfirmed": list(doubts),
         "notes": notes if has_quorum else [*result.notes, *_describe_order(cluster, ledger, present, list(kinds))],
     }
+
+
+def _find_doubts(cluster: Cluster, nodes: NodeConditions, outcomes: Mapping[str, Plain]) -> dict[str, str]:
+    """Return the groups that a current network fault may hide from their clients, each with a note on that fault."""
+    up = {node for node in cluster.nodes if node not in nodes.down or node in nodes.drained}
+    linked = up.difference(nodes.relayed)
+    unlinked = up if len(linked) == 1 and linked != up else up - linked
+    doubts = {}
+    for name, group in cluster.groups.items():
+        node = outcomes[name]["to"]
+        if loss := cut_off_nodes.find_loss(group, node, nodes.lost_networks):
+            doubts[name] = msg("{node} is cut off from network {network}", node=node, network=loss.subnet)
+        elif node in unlinked:
+            doubts[name] = msg(
+                "only a quorum device connects the cluster with {nodes}; see 'sundog link list'",
+                nodes=", ".join(sorted(unlinked)),
+            )
+    return doubts
 
 
 def _describe_order(

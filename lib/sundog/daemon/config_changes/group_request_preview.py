@@ -78,6 +78,7 @@ async def preview_request(daemon: PreviewContext, group: Group, request: str, no
         refusal = after.groups[group.name].reason
     others = [name for name in cluster.groups if name != group.name and owner(before, name) != owner(after, name)]
     stopping = [group.name, *others] if target != source else others
+    await _require_owners_in_reach(daemon, ledger, stopping)
     times = await past_versions_and_durations.group_durations(daemon, [group.name, *others])
     blockers = await blockers_by_group(daemon, cluster, ledger, stopping)
     return {
@@ -89,6 +90,23 @@ async def preview_request(daemon: PreviewContext, group: Group, request: str, no
             for name in others
         ],
     }
+
+
+async def _require_owners_in_reach(daemon: PreviewContext, ledger: Ledger, stopping: Collection[str]) -> None:
+    """Raise SundogError if an owner cannot be asked from here. It would still make its own checks for a request."""
+    owners = {owner(ledger, name) for name in stopping}
+    relayed = [node for node in daemon.list_relayed_nodes() if node in owners]
+    replies = await daemon.peers.ask_all({"op": "versions", "here": True}, relayed) if relayed else {}
+    for node in relayed:
+        if not replies[node].get("ok"):
+            raise SundogError(
+                msg(
+                    "{observer} cannot tell what would happen: it reaches {node} only through a quorum device",
+                    observer=daemon.name,
+                    node=node,
+                ),
+                msg("repair a heartbeat link, or run the command on {node}", node=node),
+            )
 
 
 async def _read_legacy_conditions(daemon: PreviewContext, group: str) -> NodeConditions:
@@ -119,6 +137,7 @@ async def preview_drain(daemon: PreviewContext, node: str, nodes: NodeConditions
         raise SundogError(msg("there is no node {node}", node=node), msg("see 'sundog node list'"))
     async with daemon.forecast_lock:
         targets, stays = await in_thread(daemon.loop, lambda: simulate_drain(cluster, nodes, ledger, node))
+    await _require_owners_in_reach(daemon, ledger, targets)
     times = await past_versions_and_durations.group_durations(daemon, targets)
     blockers = await blockers_by_group(daemon, cluster, ledger, targets)
     return [

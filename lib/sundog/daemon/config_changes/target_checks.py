@@ -63,10 +63,11 @@ async def _check_until_chosen(daemon: PreflightContext, group: Group, named: str
 def _list_candidates(group: Group, named: str, nodes: NodeConditions, ledger: Ledger) -> list[str]:
     """Return the better nodes that the leader would pass over, and its choice if the group must stop for it."""
     passed: list[str] = []
+    nodes = constraints.assume_switchover(nodes)
     for node in ranking.rank_nodes(group, nodes, ledger):
         if named not in ("", node) or node in nodes.down or node == owner(ledger, group.name):
             continue
-        if constraints.objection(group, node, constraints.assume_switchover(nodes), ledger) is None:
+        if constraints.objection(group, node, nodes, ledger) is None:
             return passed if ledger.groups.get(group.name, NEW_ENTRY).state == OFFLINE else [*passed, node]
         passed.append(node)
     return passed

@@ -307,10 +307,13 @@ def _voter_state(
         )
     if name == voters.ARBITER:
         return _tie_breaker_state(daemon)
+    relayed = daemon.list_relayed_nodes()
     if name not in ledger.voters and name not in ledger.next_voters:
-        return False, msg("set aside until it answers the leader") if name in ledger.set_aside else msg(
-            "is to be added"
-        )
+        if name not in ledger.set_aside:
+            return False, msg("is to be added")
+        if name in relayed or (name == daemon.name and leader in relayed):
+            return False, msg("set aside while the leader reaches it only through a quorum device")
+        return False, msg("set aside until it answers the leader")
     if leader is None and name in daemon.cluster.nodes and ledger_store_id != voters.NO_STORE:
         return (True, msg("answers")) if _is_heard(daemon, name) else (False, msg("silent"))
     if leader is None:
@@ -319,7 +322,6 @@ def _voter_state(
     if ledger_store_id == voters.NO_STORE or heard is None:
         return False, msg("has not answered yet")
     is_responding = heard[0] <= daemon.cluster.timing.timeout_s
-    relayed = daemon.list_relayed_nodes()
     if name in relayed and name != leader:
         return is_responding, describe_relay(daemon.name, name)
     if name == daemon.name and leader in relayed:

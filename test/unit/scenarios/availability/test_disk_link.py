@@ -154,9 +154,8 @@ def test_every_node_names_the_member_that_has_only_the_disk_and_refuses_a_change
         ran = await room.cluster[other].sundog("apply", str(changed))
         assert ran.status and f"reaches {isolated} only through a quorum device" in ran.err
 
-        for words in ("group", "move", "g2", "--node", isolated), ("node", "drain", other, "--reason", "test"):
-            ran = await room.cluster[other].sundog(*words, "--dry-run")
-            assert ran.status and "only through a quorum device" in ran.out and "would wait" not in ran.out
+        ran = await room.cluster[other].sundog("group", "move", "g2", "--node", isolated, "--dry-run")
+        assert ran.status and "only through a quorum device" in ran.out and "would wait" not in ran.out
 
         assert (await room.cluster[other].sundog("group", "move", "g2", "--node", isolated)).status
         assert have_kept_their_groups(room)
@@ -229,3 +228,60 @@ def test_replicated_group_leaves_an_unplugged_owner_if_a_minute_may_be_lost(tmp_
         assert not cluster["n1"].resets
 
     run_cluster(tmp_path, build_nodes(3, DISK, timeout_s=10) + groups, scene, boots=False, kind=MonitoredReplicas)
+
+
+@pytest.mark.slow
+def test_commands_do_without_the_member_that_has_only_the_disk(tmp_path):
+    async def scene(room):
+        cluster = room.cluster
+        assert room.leader == "n1"
+        cluster.isolate("n3")
+        await asyncio.sleep(20)
+        for name in "n1", "n3":
+            voter = (await cluster[name].ask(op="quorum"))["quorum"]["holders"]["n3"]
+            assert voter["set_aside"] and "only through a quorum device" in voter["state"]
+
+        began_at = cluster.scheduler.now
+        for words in ("group", "move", "g1", "--node", "n2"), ("node", "drain", "n1", "--reason", "test"):
+            ran = await cluster["n3"].sundog(*words, "--dry-run")
+            assert ran.status and "blocked" not in ran.out and "cannot tell" in ran.err and "on n1" in ran.err
+        assert cluster.scheduler.now < began_at + 8
+
+        assert (await cluster["n1"].sundog("group", "move", "g1", "--node", "n2", "--dry-run")).status == 0
+        drain = ("node", "drain", "n2", "--reason", "test")
+        ran = await cluster["n2"].sundog(*drain, "--dry-run")
+        assert ran.status == 0 and "from n2 to n1" in ran.out
+        assert (await cluster["n2"].sundog(*drain)).status == 0
+        await cluster.until(lambda: cluster.is_online("g2", "n1"), 5)
+        assert (await cluster["n1"].ask(op="simulate", fail=""))["simulate"]["unconfirmed"] == ["g3"]
+
+        cluster.device(DISK_NAME).is_hung = True
+        await cluster.until(lambda: cluster.is_online("g3", "n1"), 2 * LASTING_S)
+        assert not cluster["n1"].resets and not cluster["n2"].resets
+
+    run_room(tmp_path, 3, scene, has_disk=True)
+
+
+@pytest.mark.slow
+def test_forecast_promises_no_service_while_the_switches_are_off(tmp_path):
+    async def scene(room):
+        assert "every group can run" in (await room.cluster["n1"].sundog("simulate")).out
+        with switches_down(room):
+            await asyncio.sleep(12)
+            for name in room.leader, room.members[0]:
+                ran = await room.cluster[name].sundog("simulate")
+                assert "every group can run" not in ran.out and "clients may not reach g1, g2, g3" in ran.out
+
+    run_room(tmp_path, 3, scene, has_disk=True)
+
+
+@pytest.mark.slow
+def test_two_nodes_survive_the_disk_once_the_unplugged_leader_has_made_way(tmp_path):
+    async def scene(room):
+        with leader_without_any_network(room):
+            await asyncio.sleep(3 * LASTING_S)
+            room.cluster.device(DISK_NAME).is_hung = True
+            await asyncio.sleep(2 * LASTING_S)
+            assert all(map(room.has_kept_its_group, room.members))
+
+    run_room(tmp_path, 3, scene, has_disk=True)
