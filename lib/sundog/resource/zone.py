@@ -400,15 +400,9 @@ def probe(host: Host, params: Params) -> State:
     existing = zones.list_zones(host.run).get(params.zone)
     if existing is not None and existing.state == "installed" and not halt_detection.has_halted(host, params.zone):
         return State(Condition.UNKNOWN, msg("zone {zone} is halted or rebooting", zone=params.zone))
-    if existing is not None and existing.state == "installed":
-        return State(Condition.OFFLINE, msg("zone {zone} is installed, but not running", zone=params.zone))
     if existing is None or existing.state in INACTIVE_STATES:
-        return State(
-            Condition.OFFLINE,
-            msg(
-                "zone {zone} is {state}", zone=params.zone, state=existing.state if existing else msg("not configured")
-            ),
-        )
+        state = existing.state if existing else msg("not configured")
+        return State(Condition.OFFLINE, msg("zone {zone} is not running ({state})", zone=params.zone, state=state))
     if existing.state in TRANSIENT_STATES:
         return State(Condition.UNKNOWN, msg("zone {zone} is {state}", zone=params.zone, state=existing.state))
     if existing.state != "running":

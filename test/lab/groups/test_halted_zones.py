@@ -50,5 +50,5 @@ def test_halted_zones_are_restarted_with_their_state_as_the_cause():
             site.until(
                 f"{zone} runs again", lambda zone=zone: read_running_ids(site).get(zone) not in (None, before[zone])
             )
-            assert f"zone {zone} is installed, but not running" in site.sh("n1", "sundog log")
+            assert f"zone {zone} is not running (installed)" in site.sh("n1", "sundog log")
         assert lab.init_pids() == boots
