@@ -10,7 +10,7 @@ like any others.
 
 from collections import deque
 from dataclasses import dataclass, field, replace
-from math import inf
+from math import ceil, inf
 from typing import Iterable, Mapping, Optional
 
 from sundog.core import _note_sections
@@ -173,6 +173,9 @@ class DiskRelay:
             other.section = _note_sections.read_pair_note(note)
         if note.frames or other.section.has_frames:
             other.overheard_at = now
+        if self._is_fresh(now, other.section):
+            for node, age_s in note.link_ages_s.items():
+                self._state.peers.link_graph.record_link(writer, node, other.section.echo_at - age_s)
         is_asked = not other.section.hears_reader and self._state.leadership is not None
         other.asked_since = min(now, other.asked_since) if is_asked else inf
         return True
@@ -257,11 +260,22 @@ class DiskRelay:
             )
             oldest_at = now - _REPEAT_BEATS * beat_s
             other.outbox = {key: (at, body) for key, (at, body) in other.outbox.items() if at > oldest_at}
+        self._update_link_graph(now)
         self._interval_at = now
         self._was_hurried = self._is_hurried(now)
         state.voting.has_note = self._partner is not None and self.is_in_use(now)
         state.voting.relays_votes = self._has_sections and not all(other.is_linked for other in self._others.values())
         self._update_relayed_nodes(now)
+
+    def _update_link_graph(self, now: float) -> None:
+        state = self._state
+        has_majority = self._others and self._partner is None  # neither node of a pair is one
+        members = [name for name, member in state.ledger.members.items() if member.joined] if has_majority else []
+        has_relay = any(
+            self._is_relaying(now, other) or (other.note and other.note.link_ages_s and self._is_recent(now, other))
+            for other in self._others.values()
+        )
+        state.peers.link_graph.update(now, members, state.timing.beat_s, has_relay)
 
     def _is_relaying(self, now: float, other: _Correspondent) -> bool:
         return not other.is_linked or (not other.section.hears_reader and self._is_recent(now, other))
@@ -344,6 +358,8 @@ class DiskRelay:
             if self.needs_contacts(now)
         }
         sections = {name: self._build_section(now, device, other) for name, other in self._others.items()}
+        is_relaying = any(self._is_relaying(now, other) for other in self._others.values())
+        links = self._state.peers.link_graph.list_links(self._state.name) if is_relaying else {}
         note = DiskNote(
             run=self._run,
             written_at=now,
@@ -363,6 +379,7 @@ class DiskRelay:
             },
             timeout_s=self._own_timeout_s,
             sections=sections if self._has_sections else {},
+            link_ages_s={name: ceil(100 * (now - at)) / 100 for name, at in links.items()},
         )
         if self._has_sections or self._partner is None:
             return note

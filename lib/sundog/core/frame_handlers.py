@@ -1,5 +1,6 @@
 """Handles frames from other nodes, with one method for each frame class of core/messages/frames.py."""
 
+from sundog.core.disk_relay import DISK_LINK_PREFIX
 from sundog.core.dispatch_tables import build_dispatch_table
 from sundog.core.heartbeats import HeartbeatSender
 from sundog.core.lead import split_brain
@@ -61,6 +62,8 @@ class FrameHandlers:
             self._handle_unknown_sender(now, event)
             return
         self._peers.record_frame(now, event.link, event.sender, event.boot_id)
+        if self._peers.link_graph.members and not event.link.startswith(DISK_LINK_PREFIX):
+            self._peers.link_graph.record_link(self.name, event.sender, now)
         if (
             event.body is not None
             and self._generation.screen_frame(now, event, event.body)

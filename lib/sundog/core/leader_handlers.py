@@ -183,6 +183,7 @@ class LeaderHandlers:
         if self._state.is_member(self.name, self.boot.boot_id):
             lease_s = self._state.ledger.lease_s(self._state.timing, self.name)
             self._following.renew_lease(self._voting.acknowledged_at, lease_s)
+            self._peers.record_lease(now, self.name, self.boot.boot_id, self._voting.acknowledged_at)
 
     def _is_own_loss_bounded(self, now: float) -> bool:
         if self._voting.acknowledged_at <= self._following.leased_from:

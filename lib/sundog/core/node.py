@@ -28,6 +28,7 @@ from sundog.core.ledger._node_readiness import (
 from sundog.core.ledger.ledger import OFFLINE, GroupEntry, Ledger
 from sundog.core.ledger_generation_filter import GenerationFilter
 from sundog.core.member import clock_jumps
+from sundog.core.member._link_graph import Isolation
 from sundog.core.member.power_readings import Verification
 from sundog.core.messages import events
 from sundog.core.messages.effects import (
@@ -164,6 +165,10 @@ class Node:
         since = now - self.cluster.timing.timeout_s
         members = self._peers.list_relayed_members(self.ledger)
         return sorted(name for name in members if self._peers.last_heard(name) >= since)
+
+    def find_isolation(self, now: float) -> Optional[Isolation]:
+        """Return the evidence that most members reach each other and this node none of them, or None."""
+        return self._peers.link_graph.find_isolation(now, self.name)
 
     def find_carrier(self, now: float, node: str) -> Optional[str]:
         """Return the node or quorum device through which `node` is heard, if that is the only way."""

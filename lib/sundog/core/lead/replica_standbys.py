@@ -7,11 +7,12 @@ they are, and the standbys that are in step then may take over. core/replica/lag
 from dataclasses import replace
 from typing import Iterator, Optional
 
+from sundog.core.cause import codes
 from sundog.core.lead import replica_records
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
-from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
-from sundog.core.member.membership import LastHeartbeat
+from sundog.core.member.membership import NEVER, LastHeartbeat
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.replicas import COMPLETE, StandbyLag
 from sundog.core.replica import catch_up, data_placement, lag_bound
@@ -20,6 +21,11 @@ from sundog.messages import join, msg
 
 #: A standby follows while its lag is within `max_loss`, or within two rounds and this many timeouts.
 _FOLLOWING_TIMEOUTS = 5
+#: A drop waits for the failover from an isolated owner until the owner's lease is this fraction of the timeout old.
+_POSTPONING_FRACTION = 0.55
+#: After so many intervals without a link, the leader knows whether a member is isolated, or whether it is itself.
+_MEMBER_VERDICT_BEATS = 3.0
+_OWN_VERDICT_BEATS = 4.5
 
 
 def update_standbys(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
@@ -38,7 +44,7 @@ def update_standbys(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
         peer = view.peers.peers.get(record.source)
         beat = peer.beat if peer is not None and peer.beat is not None and peer.beat.boot_id == entry.boot_id else None
         if beat is not None:
-            record = _judge_standbys(view, draft.ledger, name, record, beat)
+            record = _judge_standbys(view, draft.ledger, name, record, beat, None if is_new_start else before)
         if draft.ledger.is_detached(record.source, entry.boot_id):
             record = replace(record, in_step=())  # no lease limits how long the owner writes
         replica_records.put_record(draft, name, record)
@@ -86,8 +92,14 @@ def _slow_round_objection(view: LeaderView, name: str, source: str, node: str, l
 
 
 def _judge_standbys(
-    view: LeaderView, ledger: Ledger, name: str, record: ReplicaRecord, beat: LastHeartbeat
+    view: LeaderView,
+    ledger: Ledger,
+    name: str,
+    record: ReplicaRecord,
+    beat: LastHeartbeat,
+    before: Optional[GroupEntry],
 ) -> ReplicaRecord:
+    """`before` is the chosen entry, if it has the same epoch."""
     entry = ledger.groups[name]
     timing = view.cluster.timing
     group = view.cluster.groups.get(name)
@@ -100,7 +112,11 @@ def _judge_standbys(
         lag_s = lag_bound.current_lag_s(entry, node, beat.replicas.get(name), beat.groups.get(name))
         joining_s = _lag_for_joining_s(view, ledger, name, entry, node, beat)
         judged_s = lag_s if node in record.in_step else joining_s
-        if lag_bound.is_safely_within(record.max_loss_of(node), judged_s, wait_s, timing.timeout_s):
+        if lag_bound.is_safely_within(record.max_loss_of(node), judged_s, wait_s, timing.timeout_s) or (
+            lag_s != lag_bound.UNKNOWN_LAG
+            and _may_postpone_drop(before, record, node)
+            and _awaits_failover(view, name, entry, beat)
+        ):
             in_step.append(node)
         if node in in_step or (lag_s if node in record.following else joining_s) <= following_s:
             following.append(node)
@@ -115,6 +131,29 @@ def _judge_standbys(
         carried=tuple(node for node in record.carried if node in (*following, *fallback)),
         is_original=record.is_original and not is_copied,
     )
+
+
+def _may_postpone_drop(before: Optional[GroupEntry], record: ReplicaRecord, node: str) -> bool:
+    """Return whether every lease of this epoch has kept the standby within its present bound (claim 134)."""
+    if before is None or before.replica is None or before.state not in (ONLINE, STOPPING):
+        return False
+    is_listed = node in record.in_step and node in before.replica.in_step
+    return is_listed and record.max_loss_of(node) == before.replica.max_loss_of(node)
+
+
+def _awaits_failover(view: LeaderView, name: str, entry: GroupEntry, beat: LastHeartbeat) -> bool:
+    """Return whether a drop waits, because the group may have to leave an isolated owner (claims 135 and 136)."""
+    owner = entry.owner or ""
+    timing = view.cluster.timing
+    graph = view.peers.link_graph
+    is_isolated = graph.find_isolation(view.now, owner) is not None
+    if is_isolated and entry.state == STOPPING and entry.cause.code == codes.FAILOVER:
+        return True
+    silent_s = view.now - max(graph.list_links(owner).values(), default=NEVER)
+    verdict_s = (_OWN_VERDICT_BEATS if owner == view.me else _MEMBER_VERDICT_BEATS) * timing.beat_s
+    is_undecided = view.evidence.age_s(view.now, ("drop", name, entry.epoch)) < silent_s < verdict_s
+    lease_age_s = beat.sent_at - view.peers.leased_from(owner, entry.boot_id)
+    return (is_isolated or is_undecided) and lease_age_s < _POSTPONING_FRACTION * timing.timeout_s
 
 
 def _lag_for_joining_s(

@@ -12,6 +12,7 @@ from sundog.core.ledger._node_readiness import (
 )
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Ledger, Member
+from sundog.core.member._link_graph import LinkGraph
 from sundog.core.messages.frames import GroupReport, Heartbeat, LostNetwork, StrayReport
 from sundog.core.messages.replicas import ReplicaBeat
 
@@ -98,6 +99,7 @@ class Membership:
         self._version = 0  # of the newest ledger
         self.relayed_nodes: frozenset[str] = frozenset()  # the nodes that are heard only through a quorum device
         self.relayed_changed_at = NEVER  # when that set last changed
+        self.link_graph = LinkGraph()
         self._boots: dict[str, list[str]] = {}  # node -> the boots that the ledger has named, oldest first
 
     def list_relayed_members(self, ledger: Ledger) -> set[str]:

@@ -367,6 +367,8 @@ class DiskNote:
     # The `changes_s` of each contact.
     changes: Mapping[str, Mapping[str, tuple[float, ...]]] = field(default_factory=dict, metadata=formats.IN_SIXTH)
     sections: Mapping[str, NoteSection] = field(default_factory=dict, metadata=formats.IN_SEVENTH)  # by reader
+    # While the writer relays: node -> the seconds since a link last connected the two (core/member/_link_graph.py).
+    link_ages_s: Mapping[str, float] = field(default_factory=dict, metadata=formats.IN_SEVENTH)
 
     @property
     def frames(self) -> tuple[Body, ...]:

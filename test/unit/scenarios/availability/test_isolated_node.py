@@ -1,0 +1,119 @@
+"""Groups leave a node that has only the quorum disk while most nodes reach each other, and in no other case."""
+
+import asyncio
+import contextlib
+
+import pytest
+
+from virtual.cabling import BOTH, Cabling
+from virtual.cluster import run_cluster
+from virtual.shapes import DISK, build_nodes
+from virtual.two_sites import SiteCluster
+
+APP = "app: {type: exec, start: /opt/app start, stop: /opt/app stop}"
+REPLICA = "data: {type: zfs-replica, dataset: tank/db}"
+ADDRESS = "ip: {type: floating-ip, address: 192.0.2.100/24}"
+LEADER = "n1"
+OWNERS = (LEADER, "n2")
+
+
+class MonitoredReplicas(SiteCluster):
+    has_monitord = True
+
+
+def run_group(tmp_path, owner, resources, scene, size=3):
+    """Play `scene(cluster, cabling)` while the group db runs on `owner`."""
+    others = [f"n{number}" for number in range(1, size + 1) if f"n{number}" != owner]
+    source = build_nodes(size, DISK, timeout_s=10) + "groups:\n  db:\n"
+    source += f"    nodes: [{', '.join([owner, *others])}]\n    resources:\n"
+    source += "".join(f"      {resource}\n" for resource in resources)
+
+    async def play(cluster):
+        cabling = Cabling(cluster)
+        cluster.boot()
+        await cluster.until(lambda: cluster.owner("db") and (REPLICA not in resources or cluster.is_in_step()), 120)
+        if cluster.owner("db") != owner:
+            await asyncio.sleep(5)
+            assert (await cluster[owner].sundog("group", "move", "db", "--node", owner)).status == 0
+        await asyncio.sleep(15)
+        assert cluster.is_online("db", owner) and cluster[owner].run.node.leader == LEADER
+        await scene(cluster, cabling)
+
+    run_cluster(tmp_path, source, play, boots=False, kind=MonitoredReplicas)
+
+
+@contextlib.contextmanager
+def unplugged(cluster, cabling, *names):
+    with contextlib.ExitStack() as cables:
+        for name in names:
+            cluster.isolate(name)  # the model of the rounds ignores the cables
+            cables.enter_context(cabling.drop_traffic(name, BOTH))
+        yield
+        cluster.heal()
+
+
+def assert_no_reset(cluster):
+    assert not any(machine.punishments for machine in cluster.machines)
+
+
+def assert_untouched(cluster, owner):
+    assert cluster.is_online("db", owner)
+    assert not cluster.entry(LEADER, "db").failures
+    assert [method for method, _ in cluster[owner].resource("db", "app").runs] == ["start"]
+    assert_no_reset(cluster)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("owner, size", ((LEADER, 3), ("n2", 3), (LEADER, 5)))
+@pytest.mark.parametrize("resources", ((APP,), (APP, REPLICA, ADDRESS)), ids=("unwatched", "replicated"))
+def test_group_leaves_an_unplugged_owner_without_a_reset(tmp_path, owner, size, resources):
+    async def scene(cluster, cabling):
+        with unplugged(cluster, cabling, owner):
+            await cluster.until(lambda: cluster.owner("db") not in ("", owner), 25)
+            successor = cluster.owner("db")
+            await asyncio.sleep(20)
+            assert cluster.is_online("db", successor)
+        await asyncio.sleep(15)
+        assert not (await cluster[owner].status())["problems"]
+        assert_no_reset(cluster)
+
+    run_group(tmp_path, owner, resources, scene, size)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("owner", OWNERS)
+def test_replicated_group_fails_over_by_a_reset_if_its_stop_outlasts_the_lease(tmp_path, owner):
+    async def scene(cluster, cabling):
+        cluster[owner].resource("db", "app").stop_s = 40
+        with unplugged(cluster, cabling, owner):
+            await cluster.until(lambda: cluster[owner].resets, cluster.config.groups["db"].replica.max_loss_s)
+            await cluster.until(lambda: cluster.owner("db") not in ("", owner), 20)
+
+    run_group(tmp_path, owner, (APP, REPLICA), scene)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("owner", OWNERS)
+def test_group_stays_while_the_router_answers_its_owner(tmp_path, owner):
+    async def scene(cluster, cabling):
+        cluster.isolate(owner)
+        await asyncio.sleep(30)
+        assert_untouched(cluster, owner)
+
+    run_group(tmp_path, owner, (APP, REPLICA, ADDRESS), scene)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("owner", OWNERS)
+@pytest.mark.parametrize("resources", ((APP,), (APP, REPLICA)), ids=("unwatched", "replicated"))
+def test_group_stays_if_the_port_of_its_owner_returns_last(tmp_path, owner, resources):
+    async def scene(cluster, cabling):
+        with unplugged(cluster, cabling, owner):
+            with unplugged(cluster, cabling, *(machine.name for machine in cluster.machines if machine.name != owner)):
+                await asyncio.sleep(15)
+            cluster.isolate(owner)
+            await asyncio.sleep(45)
+        await asyncio.sleep(10)
+        assert_untouched(cluster, owner)
+
+    run_group(tmp_path, owner, resources, scene)
