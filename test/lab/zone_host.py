@@ -4,7 +4,7 @@ import base64
 import os
 import shlex
 from contextlib import contextmanager
-from typing import Iterator, NamedTuple, Sequence
+from typing import Any, Iterator, NamedTuple, Sequence
 
 from lab.site import Site
 from sunlab.lab import Lab
@@ -112,8 +112,9 @@ class ZoneHosts(Site):
 
 
 @contextmanager
-def boot_zone_hosts() -> Iterator[ZoneHosts]:
-    spec = {
+def boot_zone_hosts(local_disks: Sequence[str] = ()) -> Iterator[ZoneHosts]:
+    """`local_disks` names one further disk for each host, which the other host does not see."""
+    spec: dict[str, Any] = {
         "lab": f"zhost{os.getpid() % 100000}",
         "networks": {
             "public": {"subnet": "10.0.0.0/24"},
@@ -133,6 +134,10 @@ def boot_zone_hosts() -> Iterator[ZoneHosts]:
             for number, name in enumerate(HOSTS, 1)
         },
     }
+    shared = list(spec["disks"])
+    for host, disk in zip(HOSTS, local_disks):
+        spec["disks"][f"{disk}s0"] = {"size": "256M"}
+        spec["nodes"][host]["disks"] = [*shared, f"{disk}s0"]
     with Lab.up(spec) as lab:
         for host in HOSTS:
             lab.wait_booted(host, WITHIN_S)
