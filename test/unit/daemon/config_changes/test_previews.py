@@ -38,6 +38,7 @@ def mock_daemon_on_n2(configured):
     daemon.explain = AsyncMock(return_value={"candidates": []})
     daemon.peers.ask = AsyncMock(side_effect=lambda node, asked, _: {"obstacles": [f"a shell in {asked['group']}"]})
     daemon.execution.active.return_value = ()
+    daemon.list_relayed_nodes.return_value = ()
     daemon.strays.register.list_copies.return_value = ()
     daemon.strays.is_active = AsyncMock(return_value=False)
     return daemon
