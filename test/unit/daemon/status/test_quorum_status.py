@@ -42,6 +42,7 @@ def quorum_reply(
         arbiter=SimpleNamespace(other="n2", absent=False),
     )
     daemon: Any = SimpleNamespace(
+        list_relayed_nodes=lambda: (),
         name="n1",
         node=SimpleNamespace(
             leader=None,
