@@ -10,7 +10,7 @@ all. A check that has not returned is not started again, so a hung device delays
 import heapq
 from typing import Any, Iterable, Mapping, NamedTuple, Optional
 
-from sundog.kinds import BOOT_PREFIX, MONITORS, RESTART
+from sundog.kinds import MONITORS, RESTART
 from sundog.messages import msg
 from sundog.monitor import PATIENT
 from sundog.monitord import result_history
@@ -37,6 +37,8 @@ from sundog.monitord.health_state import (
 )
 from sundog.resource import trait
 
+#: As in sundog.kinds. A running monitord of an earlier release has loaded that module without the name.
+_BOOT_PREFIX = "boot "
 #: A check that is still running this long after its timeout is blocked by something other than its commands.
 GRACE_S = 3.0
 #: Delay before a failed check is confirmed, for failures that a restart would not fix and for a server's refusal. A
@@ -248,7 +250,7 @@ class CheckScheduler:
     def _check_after_reboot(self, zone: ScheduledCheck, known: Mapping[str, str], now: float) -> None:
         """If the zone has a new ID, check the resources in it now. Only that shows which of them run again."""
         name = zone.spec.params.get("zone", "")
-        key = BOOT_PREFIX + name
+        key = _BOOT_PREFIX + name
         if key not in known or (zone.identity or {}).get(key, known[key]) == known[key]:
             return
         for item in self.groups[zone.group].items.values():
