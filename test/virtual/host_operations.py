@@ -110,6 +110,9 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
         while holders:
             report(holders.pop(0))
 
+    def is_shutting_down(self):
+        return self.machine.is_shutting_down
+
     def is_powering_off(self):
         return self.power_off_begun
 

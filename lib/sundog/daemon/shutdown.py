@@ -13,6 +13,7 @@ from sundog.daemon._history.cluster_history import HistoryRecorder
 from sundog.daemon._history_feeds.history_sync import HistorySync
 from sundog.daemon._readiness.standby_readiness import Readiness
 from sundog.daemon.config.rollout import ConfigRollout
+from sundog.daemon.groups._phases import ACTIVE
 from sundog.daemon.groups.host_operations import HostOperations
 from sundog.daemon.handover.move_groups_at_shutdown import HandoverContext, await_current_ledger, run_unless_reenabled
 from sundog.daemon.tasks import in_thread, sleep_aligned
@@ -88,7 +89,7 @@ class Shutdown:
 
         The host stops the groups first, so SIGTERM would only arrive when nothing is left to hand over.
         """
-        self.daemon.start_task(self._notice_power_off())
+        self.daemon.start_task(self._notice_shutdown())
         await self.daemon.execution.shutting_down.wait()
         self._set_deadline()
         self.daemon.execution.force_stops()
@@ -99,17 +100,18 @@ class Shutdown:
             await asyncio.sleep(host_speed.scale(_POLL_S))
         self.daemon.terminate(None)  # the host stays up after all, so a new daemon starts and accepts groups
 
-    async def _notice_power_off(self) -> None:
-        """Poll whether the host is powering off, while a group starts or stops.
+    async def _notice_shutdown(self) -> None:
+        """Poll whether the host is shutting down, while a group here is neither online nor offline.
 
         Otherwise the coordinator notices a shutdown only when the host stops a group that is online.
         """
         execution = self.daemon.execution
         while not execution.shutting_down.is_set():
             await sleep_aligned(_RUN_LEVEL_POLL_S)
-            if not all(map(execution.is_settled, execution.active())):
+            latest = execution.snapshots.latest
+            if not all(execution.is_settled(name) and latest[name].phase == ACTIVE for name in execution.active()):
                 with contextlib.suppress(SundogError):
-                    if await in_thread(self.loop, self.host.is_powering_off) and await self._is_disabled():
+                    if await in_thread(self.loop, self.host.is_shutting_down) and await self._is_disabled():
                         execution.shutting_down.set()
 
     async def _keep_host_off(self) -> None:

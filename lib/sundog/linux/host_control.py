@@ -4,7 +4,7 @@ import zlib
 
 from sundog.errors import SundogError
 from sundog.failfast import linux_reset
-from sundog.linux.systemctl import read_job, run_systemctl
+from sundog.linux.systemctl import is_shutting_down, read_job, run_systemctl
 from sundog.messages import msg
 from sundog.platforms.host_control import HostControl
 from sundog.system.run import Run
@@ -25,6 +25,9 @@ class LinuxHostControl(HostControl):
         if not linux_reset.is_own_unit():
             raise SundogError(msg("only a coordinator that systemd has started may shut this host down"))
         run_systemctl(run, "--no-block", "reboot" if is_reboot else "poweroff")
+
+    def is_shutting_down(self, run: Run) -> bool:
+        return is_shutting_down(run)
 
     def is_powering_off(self, run: Run) -> bool:
         return any(read_job(run, target) == "start" for target in ("poweroff.target", "halt.target"))

@@ -14,6 +14,10 @@ class HostControl:
         """Begin a reboot or a power-off that stops all services in order, and return at once. Raises SundogError."""
         raise NotImplementedError
 
+    def is_shutting_down(self, run: Run) -> bool:
+        """Return whether the host is stopping its services, as for a reboot or a power-off. Raises SundogError."""
+        return self.is_powering_off(run)
+
     def is_powering_off(self, run: Run) -> bool:
         """Return whether a shutdown is under way after which the host must not boot. Raises SundogError."""
         raise NotImplementedError

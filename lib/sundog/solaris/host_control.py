@@ -2,6 +2,7 @@
 
 from sundog.failfast.host_reset import reset_host
 from sundog.platforms.host_control import HostControl
+from sundog.solaris import smf
 from sundog.solaris.host import COMMAND_TIMEOUT_S, Host
 from sundog.system.run import Run
 
@@ -14,6 +15,9 @@ class SolarisHostControl(HostControl):
 
     def shut_down(self, run: Run, is_reboot: bool) -> None:
         Host(run).shut_down(is_reboot)
+
+    def is_shutting_down(self, run: Run) -> bool:
+        return smf.current_milestone(run) in ("none", "svc:/milestone/single-user:default")
 
     def is_powering_off(self, run: Run) -> bool:
         """svc.startd records the new run level before it stops a service (graph.c, dgraph_set_runlevel)."""

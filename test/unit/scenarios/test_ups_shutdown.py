@@ -204,3 +204,19 @@ def test_lease_for_a_shutdown_ends_if_the_groups_keep_running(tmp_path):
         assert not owner.resets
 
     play(tmp_path, Outage("witness", {}, stop_s=5), scene)
+
+
+@pytest.mark.parametrize("is_reboot", [False, True])
+def test_shutdown_is_announced_while_the_only_group_is_already_stopping(tmp_path, is_reboot):
+    async def scene(cluster):
+        await cluster["n1"].sundog("group", "offline", "ofn1", "--no-wait")
+        await asyncio.sleep(3)
+        cluster["n1"].shut_down(is_reboot)
+        await asyncio.sleep(3)
+        cluster["n2"].shut_down()
+        await asyncio.sleep(5)
+        cluster.partition(["n1"], ["n2"], ["w1"])
+        await cluster.until(lambda: not cluster["n2"].is_on or cluster["n2"].resets, 120)
+        assert not any(machine.resets for machine in cluster.machines)
+
+    play(tmp_path, Outage("witness", {}, owners=BOTH), scene)

@@ -109,6 +109,10 @@ class HostOperations(GroupHost):
         """Begin the orderly shutdown of this host, and return at once."""
         raise NotImplementedError
 
+    def is_shutting_down(self) -> bool:
+        """Return whether the host is stopping its services, as for a reboot or a power-off."""
+        return self.is_powering_off()
+
     def is_powering_off(self) -> bool:
         """Return whether a shutdown is under way after which this host must not boot."""
         raise NotImplementedError
@@ -265,6 +269,9 @@ class LocalHostOperations(LocalStopForces, HostOperations):
 
     def shut_down(self, is_reboot: bool) -> None:
         self.platform.host_control.shut_down(self.host.run, is_reboot)
+
+    def is_shutting_down(self) -> bool:
+        return self.platform.host_control.is_shutting_down(self.host.run)
 
     def is_powering_off(self) -> bool:
         return self.platform.host_control.is_powering_off(self.host.run)
