@@ -27,6 +27,12 @@ from virtual.resource_types import find_type
 from virtual.resources import Task
 
 
+def _describe_caller():
+    """Each command has a session of its own, like one that ssh starts, unless the test names its caller."""
+    login = round(runtime.current().monotonic() * 1e6)
+    return runtime.current().environment.get("CALLER", f"job {login} {login} {login + 1}")
+
+
 def _machine():
     return runtime.current().host
 
@@ -129,6 +135,7 @@ _REPLACEMENTS = {
     "sundog.cli.apply.is_installed": lambda cluster, into: is_installed(cluster, _on_machine(into)),
     "sundog.cli.local.stopped_member.NodePaths": lambda: NodePaths(_machine().paths.etc, _machine().paths.var),
     "sundog.cli.local.stopped_member._has_active_resources": lambda: bool(_machine().active_groups()),
+    "sundog.cli.parts.maintenance.describe_caller": _describe_caller,
     "sundog.control.audit_user_name.os": SimpleNamespace(geteuid=lambda: 0, getlogin=lambda: "root", environ={}),
     "sundog.daemon.config.bundle_store_and_transfer.create_certificate": lru_cache(None)(create_certificate),
     "sundog.daemon.fence_devices.guest_checks.read_system_uuid": lambda run: getattr(_machine(), "uuid", ""),

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Mapping, Optional, TypedDict
 
 import click
 
-from sundog.cli.parts import completion, recovery_suspension
+from sundog.cli.parts import completion, maintenance, recovery_suspension
 from sundog.cli.parts.command_context import EXITS, FAILED, Session, json_option, pass_session
 from sundog.cli.parts.durations import parse_seconds
 from sundog.cli.parts.maintenance import parse_duration_option
@@ -381,9 +381,8 @@ def freeze(session: Session, monitor: str, reason: str, for_s: int) -> None:
 
 @command.command(epilog=EXITS)
 @click.argument("monitor", shell_complete=completion.complete_monitors)
-@json_option
-@pass_session
-def thaw(session: Session, monitor: str) -> None:
+@maintenance.resume_options
+def thaw(session: Session, monitor: str, ends_all: bool = False) -> None:
     """End the freeze of MONITOR.
 
     If its health check is failing, recovery starts immediately.
@@ -392,7 +391,7 @@ def thaw(session: Session, monitor: str) -> None:
     Example:
       sundog monitor thaw db.sql
     """
-    recovery_suspension.send_request(session, "resume", "monitor", monitor)
+    recovery_suspension.send_request(session, "resume", "monitor", monitor, which="all" if ends_all else "own")
 
 
 def _query(session: Session, op: str, wanted: str, **params: Any) -> Any:

@@ -214,9 +214,8 @@ def suspend(session: Session, resource: str, reason: str, for_s: int) -> None:
 
 @command.command(epilog=EXITS)
 @click.argument("resource", shell_complete=completion.complete_resources)
-@json_option
-@pass_session
-def resume(session: Session, resource: str) -> None:
+@maintenance.resume_options
+def resume(session: Session, resource: str, ends_all: bool = False) -> None:
     """End the maintenance of RESOURCE.
 
     If the resource is unhealthy, recovery starts immediately.
@@ -225,4 +224,4 @@ def resume(session: Session, resource: str) -> None:
     Example:
       sundog resource resume shop.db
     """
-    recovery_suspension.send_request(session, "resume", "resource", resource)
+    recovery_suspension.send_request(session, "resume", "resource", resource, which="all" if ends_all else "own")

@@ -2,14 +2,13 @@
 
 import click
 
-from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
-from sundog.cli.parts.maintenance import run_request
+from sundog.cli.parts.command_context import EXITS, Session
+from sundog.cli.parts.maintenance import resume_options, run_request
 
 
 @click.command(epilog=EXITS)
-@json_option
-@pass_session
-def command(session: Session) -> None:
+@resume_options
+def command(session: Session, ends_all: bool = False) -> None:
     """Take the cluster out of maintenance mode.
 
     This undoes 'sundog suspend'. Recovery of groups that are down or unhealthy starts immediately.
@@ -23,4 +22,4 @@ def command(session: Session) -> None:
     Example:
       sundog resume
     """
-    run_request(session, "resume")
+    run_request(session, "resume", which="all" if ends_all else "own")

@@ -87,6 +87,7 @@ _REPLICA_TASK = {
     "by": OPTIONAL_TEXT,
 }
 _SITE_REQUEST = RequestField(default="switchover", allowed=("switchover", "takeover"))
+_SUSPENDER = {"caller": OPTIONAL_TEXT, "which": RequestField(default="own", allowed=("own", "all", "reason"))}
 _DRILL_REQUEST = {"group": TEXT, "node": OPTIONAL_TEXT, "by": OPTIONAL_TEXT}
 OPERATIONS: dict[str, Operation] = {
     "permit": Operation(
@@ -626,8 +627,11 @@ OPERATIONS: dict[str, Operation] = {
             "by": OPTIONAL_TEXT,
             "for_s": RequestField("number", 0),
             "fail_over": RequestField("flag", False),
+            **_SUSPENDER,
         },
-        "Begins or ends maintenance of the node (a drain), the group, or the cluster. `for_s` 0: until it is resumed",
+        "Begins or ends maintenance of the node (a drain), the group, or the cluster. `for_s` 0: until it is resumed. "
+        "`caller`: a word that tells one user's programs apart; `which`: `resume` ends the caller's own suspension, "
+        "all, or those with this `reason`",
         by_group=True,
     ),
     "stretch": Operation(
@@ -1042,8 +1046,9 @@ OPERATIONS: dict[str, Operation] = {
             "reason": OPTIONAL_TEXT,
             "for_s": RequestField("number", 0),
             "by": OPTIONAL_TEXT,
+            **_SUSPENDER,
         },
-        "Suspends or resumes one resource or monitor",
+        "Suspends or resumes one resource or monitor. `caller` and `which` are those of `maintain`",
         by_group=True,
     ),
     "network": Operation(

@@ -19,6 +19,7 @@ from sundog import message_codec, runtime
 from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.control.operation_table import MANAGE, OPERATIONS, READ, BadRequest, parse_request, required_right
 from sundog.control.rights import CONSOLE_USER, Denied, restrict_request
+from sundog.core.ledger._suspensions import list_active
 from sundog.core.ledger.ledger import NEW_ENTRY
 from sundog.core.ledger.maintenance import record_key
 from sundog.daemon._clients.authorisation import ClusterFacts, check_request
@@ -369,15 +370,14 @@ class ControlServer(BaseControlServer):
         return {name: group_zones(group) for name, group in self.daemon.cluster.groups.items()}
 
     def _read_facts(self) -> ClusterFacts:
-        def find_author(subject: str) -> Optional[str]:
-            record = self.daemon.node.ledger.maintenance.get(record_key(subject))
-            return record.by if record else None
+        def list_authors(subject: str) -> list[str]:
+            return [one.by for one in list_active(self.daemon.node.ledger.maintenance.get(record_key(subject)))]
 
         def find_stopper(group: str, name: str) -> Optional[str]:
             record = self.daemon.node.ledger.groups.get(group, NEW_ENTRY).stop_records.get(name)
             return record.by if record else None
 
-        return ClusterFacts(self.daemon.cluster.groups, find_author, find_stopper)
+        return ClusterFacts(self.daemon.cluster.groups, list_authors, find_stopper)
 
     def _create_call(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, uid: int) -> ClientCall:
         return ClientCall(self, reader, writer, uid)

@@ -8,6 +8,7 @@ from contextlib import suppress
 from typing import Awaitable, Callable, Iterator, Union
 
 from sundog import runtime
+from sundog.core.ledger._suspensions import list_active
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.requests import EndMaintenance, ResetTimeouts
 from sundog.daemon.coordinator_interface import Coordinator
@@ -21,9 +22,10 @@ ExpiringPeriod = tuple[
 def list_expiries(ledger: Ledger) -> Iterator[ExpiringPeriod]:
     for name, maintenance in ledger.maintenance.items():
         kind, _, subject = name.partition(" ")
-        if maintenance.until:
-            group, node = ("", subject) if kind == "node" else (subject, "")
-            yield EndMaintenance(group, node, expired_at=maintenance.until), maintenance.until
+        group, node = ("", subject) if kind == "node" else (subject, "")
+        for one in list_active(maintenance):
+            if one.until:
+                yield EndMaintenance(group, node, expired_at=one.until), one.until
     for group, multiplier in ledger.stretches.items():
         yield ResetTimeouts(group, expired_at=multiplier.until), multiplier.until
 

@@ -4,6 +4,7 @@ from typing import Callable, Iterator, NamedTuple
 
 from sundog.core.lead import cluster_stop
 from sundog.core.ledger import _patch_run, maintenance, timeouts
+from sundog.core.ledger._suspensions import describe_active, list_active
 from sundog.health import (
     diagnosis,
     group_problems,
@@ -236,6 +237,8 @@ def _maintenance_problems(evidence: Evidence) -> Iterator[Problem]:
             command = f"sundog {verb} {name.lstrip('.')}"
         else:
             command = f"sundog group resume {name}" if name else "sundog resume"
+        if len(list_active(entry)) > 1:
+            command += " --all"
         yield Problem(
             "maintenance",
             subject,
@@ -244,7 +247,7 @@ def _maintenance_problems(evidence: Evidence) -> Iterator[Problem]:
                 "{subject} is {state}: {entry}",
                 subject=subject,
                 state=maintenance.describe_state(key, owners),
-                entry=entry,
+                entry=describe_active(entry),
             ),
             msg("to end it, run '{command}'", command=command),
             group,

@@ -84,15 +84,15 @@ class AgentServer(BaseControlServer):
         return {name: [] for name in self._agent.view.groups}
 
     def _read_facts(self) -> ClusterFacts:
-        def find_author(subject: str) -> Optional[str]:
+        def list_authors(subject: str) -> list[str]:
             key = maintenance_key(subject)
             note = self._agent.notes.maintenance.get(key)
             author = note.by if note else msg("a user of Pacemaker")
-            return author if key in view.maintenance else None
+            return [author] if key in view.maintenance else []
 
         view = self._agent.view
         links = view.reading.cib.find_links() if view.reading else {}
-        return ClusterFacts({name: _GroupRules(linked) for name, linked in links.items()}, find_author)
+        return ClusterFacts({name: _GroupRules(linked) for name, linked in links.items()}, list_authors)
 
     async def _explain(self, call: SharedCall, group: str) -> Answer:
         return await self._queries.explain(group)
@@ -116,8 +116,19 @@ class AgentServer(BaseControlServer):
         return await self._change(lambda: action(group, node), group)
 
     async def _change_maintenance(
-        self, call: SharedCall, request: str, group: str, node: str, reason: str, by: str, for_s: int, fail_over: bool
+        self,
+        call: SharedCall,
+        request: str,
+        group: str,
+        node: str,
+        reason: str,
+        by: str,
+        for_s: int,
+        fail_over: bool,
+        caller: str,
+        which: str,
     ) -> Answer:
+        """Pacemaker has one attribute for the maintenance of a subject, so `caller` and `which` have no effect."""
         verb = "drain" if node and request == "suspend" else request
         subject = group if group and not node else describe_subject(node=node)
         call.log_request(by, describe_request(verb, subject), group)

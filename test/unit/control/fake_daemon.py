@@ -6,6 +6,7 @@ from contextlib import contextmanager
 from types import SimpleNamespace
 
 from sundog.config.model import Rules
+from sundog.core.ledger import formats
 from sundog.core.messages import request_codec
 from sundog.daemon._clients import caller_rights
 from sundog.daemon.control_server import ControlServer
@@ -55,7 +56,9 @@ class FakeDaemon:
                 for one in self.now["groups"]
             }
         )
-        self.node = SimpleNamespace(leader=None, ledger=SimpleNamespace(maintenance={}, groups={}))
+        self.node = SimpleNamespace(
+            leader=None, ledger=SimpleNamespace(maintenance={}, groups={}, format=formats.NEWEST)
+        )
         self.requests = []
         self.loop = asyncio.new_event_loop()
 

@@ -16,6 +16,7 @@ from sundog.control import client
 from sundog.control.operation_table import COMMAND, MANAGE, OPERATIONS, READ, ROOT, TEXT, Operation
 from sundog.control.rights import Denied, Rights, check_permission, derive_rights, filter_reply
 from sundog.core.ledger._resource_stops import StopRecord
+from sundog.core.ledger._suspensions import add_suspension
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.daemon import control_server
@@ -220,6 +221,16 @@ def test_group_administrator_neither_ends_nor_replaces_the_suspension_of_another
         suspend("ann", request=request_)
     suspend("operator", request=request_)
     assert shop.requests == [(request_, "web")]
+
+
+def test_group_administrator_ends_only_the_own_of_several_suspensions(shop, suspend):
+    own = MaintenanceRecord("backup", "ann", 1, 61)
+    shop.node.ledger.maintenance["group web"] = add_suspension(own, MaintenanceRecord("switches", "root", 1, 31))
+    for changes in ({"request": "resume", "which": "all"}, {"request": "resume", "which": "reason"}, {}):
+        with pytest.raises(client.Refused, match="by another user: root"):
+            suspend("ann", **changes)
+    suspend("ann", request="resume")
+    assert shop.requests == [("resume", "web")]
 
 
 @pytest.mark.parametrize("rules", [Rules(together=("payroll",)), Rules(before=("payroll",))])

@@ -151,8 +151,8 @@ def test_the_end_of_one_suspension_does_not_end_the_next() -> None:
     cell = site()
     cell.ask(BeginMaintenance(PATCHING))
     cell.ask(BeginMaintenance(replace(PATCHING, until=3000)))
-    assert cell.ask(EndMaintenance(expired_at=2000)) == (True, "the cluster is not in maintenance")
-    assert cell.nodes["n2"].ledger.maintenance
+    assert cell.ask(EndMaintenance(expired_at=2000))[0]
+    assert cell.nodes["n2"].ledger.maintenance == {"": replace(PATCHING, until=3000)}
     assert cell.ask(EndMaintenance(expired_at=3000)) == (True, "the cluster is in service again")
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from typing import TYPE_CHECKING, Any, Callable, Iterable, Mapping, NamedTuple, Optional
 
 import click
@@ -12,6 +13,7 @@ from sundog.cli.parts.command_context import Failed, Session, TimedOut, json_opt
 from sundog.cli.parts.dry_run import warn_of_unverified_monitors
 from sundog.cli.parts.durations import parse_seconds, timeout_extension_s
 from sundog.cli.parts.progress import Progress
+from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Refused
 from sundog.control.maintenance_scope import is_about
 from sundog.errors import SundogError
@@ -21,7 +23,7 @@ from sundog.terminal.formatting import active_nodes, describe_progress, format_a
 from sundog.terminal.vocabulary import word
 
 if TYPE_CHECKING:
-    from sundog.control.replies.groups import GroupStatus
+    from sundog.control.replies.groups import GroupRequestReply, GroupStatus
     from sundog.control.replies.status import ClusterStatus, MaintenanceEntry
 
 QUIET_S = 3.0  # after this long without a move, check whether the remaining groups can move at all
@@ -82,12 +84,26 @@ def suspend_options(handler: Callable[..., Any]) -> Callable[..., Any]:
     return json_option(pass_session(handler))
 
 
+def resume_options(handler: Callable[..., Any]) -> Callable[..., Any]:
+    """Add the options of the commands that end a suspension."""
+    handler = click.option(
+        "--all", "ends_all", is_flag=True, help="Also end the suspensions that other operators or jobs have begun."
+    )(handler)
+    return json_option(pass_session(handler))
+
+
+def describe_caller() -> str:
+    """Describe this process, so that a `resume` finds the suspension that the same shell or script has begun."""
+    kind = "terminal" if os.isatty(0) or os.isatty(2) else "job"
+    return f"{kind} {os.getsid(0)} {os.getppid()} {os.getpid()}"
+
+
 def run_request(session: Session, request: str, **words: Any) -> None:
     """Send a request that is complete once the leader has replied, and print the reply."""
     changed = request == "suspend" or has_maintenance_to_end(session, words.get("group", ""), words.get("node", ""))
-    text = send_request(session, request, **words)
-    session.record_change(changed)
-    session.print_result(text, {"ok": True, "text": text})
+    reply = _ask_leader(session, request, caller=describe_caller(), **words)
+    session.record_change(reply.get("changed", changed))
+    session.print_result(reply["text"], {"ok": True, "text": reply["text"]})
 
 
 def has_maintenance_to_end(session: Session, group: str, node: str = "") -> bool:
@@ -106,8 +122,12 @@ def find_maintenance(status: ClusterStatus, group: str, node: str) -> Optional[M
 
 def send_request(session: Session, request: str, **params: Any) -> str:
     """Send the request to the leader. Raises Failed if the leader's version does not support it."""
+    return _ask_leader(session, request, **params)["text"]
+
+
+def _ask_leader(session: Session, request: str, **params: Any) -> GroupRequestReply:
     try:
-        return session.control.maintain(request, **params)
+        return session.control.ask(op="maintain", request=request, by=current_user_label(), **params)
     except Refused as refused:
         if not has_older_leader(refused, params.get("group", "")):
             raise

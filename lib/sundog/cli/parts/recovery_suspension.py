@@ -72,6 +72,7 @@ def send_request(session: Session, request: str, kind: str, wanted: str, **words
     """Send the request "suspend" or "resume" for a monitor or resource, and print the reply."""
     group, name = resolve_active_name(session, kind, wanted)
     changed = request == "suspend" or maintenance.has_maintenance_to_end(session, f"{group}.{name}")
-    answer = session.control.ask(op="freeze", request=request, group=group, name=name, by=current_user_label(), **words)
-    session.record_change(changed)
+    words.update(by=current_user_label(), caller=maintenance.describe_caller())
+    answer = session.control.ask(op="freeze", request=request, group=group, name=name, **words)
+    session.record_change(answer.get("changed", changed))
     session.print_result(answer["text"], answer)

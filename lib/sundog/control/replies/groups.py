@@ -366,7 +366,9 @@ class ResourceSwitchReply(Reply):
 class GroupRequestReply(TextReply):
     """Confirms that the leader has accepted a request."""
 
-    changed: NotRequired[Annotated[bool, "Only for `accept`: false if there was nothing to accept."]]
+    changed: NotRequired[
+        Annotated[bool, "False if `accept` had nothing to accept, or `resume` found only others' suspensions."]
+    ]
 
 
 class StaleDevices(TypedDict):

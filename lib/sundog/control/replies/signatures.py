@@ -87,11 +87,13 @@ class RequestFunction(Protocol):
     def __call__(
         self,
         *args: Any,
-        op: Literal["note", "maintain", "stretch", "fence", "freeze", "start-despite-silent-site"],
+        op: Literal["note", "stretch", "fence", "start-despite-silent-site"],
         **fields: Any,
     ) -> common.TextReply: ...
     @overload
-    def __call__(self, *args: Any, op: Literal["request"], **fields: Any) -> groups.GroupRequestReply: ...
+    def __call__(
+        self, *args: Any, op: Literal["request", "maintain", "freeze"], **fields: Any
+    ) -> groups.GroupRequestReply: ...
     @overload
     def __call__(self, *args: Any, op: Literal["accept-loss"], **fields: Any) -> groups.AcceptLossReply: ...
     @overload

@@ -109,7 +109,7 @@ REPLY_TYPES: dict[str, type] = {
     "drill-progress": drills.DrillReply,
     "drill-abort": common.ChangedReply,
     "drill-clear": common.ChangedReply,
-    "maintain": common.TextReply,
+    "maintain": groups.GroupRequestReply,
     "stretch": common.TextReply,
     "apply": configuration.ApplyReply,
     "adoptable": configuration.AdoptableReply,
@@ -153,7 +153,7 @@ REPLY_TYPES: dict[str, type] = {
     "monitor-answers": monitors.MonitorAnswersReply,
     "monitor-replay": monitors.MonitorReplayReply,
     "monitor-test": monitors.MonitorTestReply,
-    "freeze": common.TextReply,
+    "freeze": groups.GroupRequestReply,
     "network": common.Reply,
 }
 #: Operation -> the type of the lines that it sends before its reply.

@@ -10,6 +10,7 @@ from typing import Mapping, Optional
 from sundog._cautions import after_drain
 from sundog.core.cause import codes
 from sundog.core.ledger import replicas, timeouts
+from sundog.core.ledger._suspensions import describe_active
 from sundog.core.ledger.ledger import (
     NEW_ENTRY,
     OFFLINE,
@@ -249,7 +250,7 @@ def _maintenance_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
                 "{subject} is {state}: {record}",
                 subject=describe_subject(name),
                 state=describe_state(name, owners),
-                record=record,
+                record=describe_active(record),
             ),
         )
         for name, record in new.maintenance.items()

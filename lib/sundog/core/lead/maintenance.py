@@ -12,7 +12,7 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
-from sundog.core.ledger import state_change_causes
+from sundog.core.ledger import _suspensions, state_change_causes
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._patch_run import DRAIN_REASON, find_running
 from sundog.core.ledger.ledger import (
@@ -27,6 +27,7 @@ from sundog.core.ledger.ledger import (
 )
 from sundog.core.ledger.maintenance import (
     CLUSTER,
+    MaintenanceRecord,
     describe_state,
     describe_subject,
     find_drain,
@@ -80,18 +81,23 @@ def begin_or_end(
             ledger, False, msg("the request has no valid maintenance record"), "sundog suspend --help"
         )
     old = ledger.maintenance.get(name)
-    replaced = msg("; this replaces: {old}", old=old) if old is not None and str(old) != str(new) else ""
-    return RequestOutcome(
-        replace(ledger, maintenance={**ledger.maintenance, name: new}),
-        True,
-        msg(
-            "{subject} is {state}: {new}{replaced}",
-            subject=describe_subject(name),
-            state=describe_state(name, ledger.active_owners()),
-            new=new,
-            replaced=replaced,
-        ),
+    record = _suspensions.add_suspension(old, new) if _keeps_several(request.node, ledger) else new
+    active = _suspensions.list_active(record)
+    text = msg(
+        "{subject} is {state}: {new}",
+        subject=describe_subject(name),
+        state=describe_state(name, ledger.active_owners()),
+        new=_suspensions.describe_active(record),
     )
+    for one in _suspensions.list_active(old):
+        if one not in active and (one.reason, one.by) != (new.reason, new.by):
+            text += msg("; this replaces: {old}", old=one.describe())
+    return RequestOutcome(replace(ledger, maintenance={**ledger.maintenance, name: record}), True, text)
+
+
+def _keeps_several(node: str, ledger: Ledger) -> bool:
+    """Return whether each caller has its own record. A node has only one drain."""
+    return not node and supports(ledger.format, Feature.SEVERAL_SUSPENSIONS)
 
 
 def end_drain_backoff(request: BeginMaintenance, view: LeaderView, ledger: Ledger) -> None:
@@ -110,9 +116,24 @@ def shorten_removal_backoff(view: LeaderView, draft: PlanDraft) -> None:
     )
 
 
+def _find_rest(request: EndMaintenance, old: MaintenanceRecord, ledger: Ledger) -> Optional[MaintenanceRecord]:
+    """Return the record that the request leaves. With `expired_at`, one that was set later with another end stays."""
+    if request.expired_at is not None:
+        return _suspensions.expire_suspensions(old, request.expired_at)
+    which = request.which if _keeps_several(request.node, ledger) else _suspensions.ALL
+    return _suspensions.end_suspensions(old, which, request.record)
+
+
 def _resume(request: EndMaintenance, name: str, ledger: Ledger) -> RequestOutcome:
-    """End maintenance. If the request has `expired_at`, a record that was set later with another end stays."""
     old = ledger.maintenance.get(name)
+    rest = None if old is None else _find_rest(request, old, ledger)
+    if rest is not None:
+        text = msg(
+            "{subject} stays suspended for others: {rest}; to end every suspension, add --all",
+            subject=describe_subject(name),
+            rest=_suspensions.describe_active(rest),
+        )
+        return RequestOutcome(replace(ledger, maintenance={**ledger.maintenance, name: rest}), True, text)
     remaining = {subject_key: entry for subject_key, entry in ledger.maintenance.items() if subject_key != name}
     # Name the maintenance that remains, so that the operator does not assume full protection.
     around = (CLUSTER, record_key(request.group.partition(".")[0]))
@@ -120,7 +141,7 @@ def _resume(request: EndMaintenance, name: str, ledger: Ledger) -> RequestOutcom
         describe_subject(subject_key) for subject_key in sorted(remaining) if name == CLUSTER or subject_key in around
     ]
     still = truncate_reason(msg("; still in maintenance: {others}", others=join(", ", others))) if others else ""
-    if old is None or request.expired_at not in (None, old.until):
+    if old is None:
         return RequestOutcome(
             ledger, True, msg("{subject} is not in maintenance{still}", subject=describe_subject(name), still=still)
         )

@@ -5,8 +5,10 @@ the wall clock of the leader's host, that host's coordinator requests its remova
 lease, and no proof that an owner is gone, depends on these records.
 """
 
+from dataclasses import field
 from typing import Container, Mapping, Optional
 
+from sundog.core.ledger import formats
 from sundog.messages import msg
 from sundog.records import dataclass
 
@@ -19,14 +21,32 @@ _PART = "part "
 
 
 @dataclass(frozen=True)
+class Suspension:
+    """One of the suspensions of a subject, with the fields of `MaintenanceRecord`."""
+
+    reason: str
+    by: str
+    since: int
+    until: int
+    fails_over: bool
+    caller: str
+    has_ended: bool = False
+
+    def describe(self) -> str:
+        return msg("{comment} ({user})", comment=self.reason, user=self.by)
+
+
+@dataclass(frozen=True)
 class MaintenanceRecord:
-    """The reason, author and period of one suspension or drain."""
+    """The reason, author and period of a drain, or of the strictest suspension of a subject (_suspensions.py)."""
 
     reason: str
     by: str
     since: int  # seconds since 1970, by the clock of the host where it was requested
     until: int = 0  # likewise; 0: until an operator resumes it
     fails_over: bool = False  # for a suspension: the group still fails over if its owner is lost
+    caller: str = field(default="", metadata=formats.IN_SEVENTH)  # describes the process that has requested it
+    others: tuple[Suspension, ...] = field(default=(), metadata=formats.IN_SEVENTH)
 
     def __str__(self) -> str:
         return msg("{comment} ({user})", comment=self.reason, user=self.by)

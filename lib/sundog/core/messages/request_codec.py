@@ -13,6 +13,7 @@ from typing import Any, Callable, Mapping, Optional
 
 from sundog.core.cause.truncation import truncate_reason
 from sundog.core.ledger._resource_stops import StopRecord
+from sundog.core.ledger._suspensions import OWN
 from sundog.core.ledger.fence_records import FenceRecord, PowerOff
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
@@ -119,16 +120,23 @@ def encode_maintenance(record: Optional[MaintenanceRecord]) -> tuple[str, ...]:
     return (record.reason, record.by, str(record.since), str(record.until), "fails-over" if record.fails_over else "")
 
 
-def _decode_maintenance(values: tuple[str, ...]) -> Optional[MaintenanceRecord]:
+def _encode_suspender(record: Optional[MaintenanceRecord], which: str = OWN) -> dict[str, tuple[str, ...]]:
+    """Return the caller, and the suspensions that a `resume` ends, as `Ask.extends` carries them."""
+    caller = record.caller if record else ""
+    return {"caller": (caller,), "which": (which,)} if caller or which != OWN else {}
+
+
+def _decode_maintenance(ask: Ask) -> Optional[MaintenanceRecord]:
     """The receiver shortens the texts of a maintenance record."""
     try:
-        reason, by, since, until, fails_over = values
+        reason, by, since, until, fails_over = ask.voters
         return MaintenanceRecord(
             truncate_reason(reason, _MAX_REASON),
             truncate_reason(by, _MAX_AUTHOR),
             int(since),
             int(until),
             bool(fails_over),
+            "".join(ask.extends.get("caller", ())),
         )
     except ValueError:
         return None
@@ -301,7 +309,12 @@ _ENCODERS: Mapping[type, Callable[[Any], Ask]] = {
     requests.RecordFenceFindings: _encode_fence_findings,
     requests.RecordPatchRun: lambda request: Ask("", "patch", patch=request.run),
     requests.BeginMaintenance: lambda request: Ask(
-        "", "suspend", request.group, request.node, voters=encode_maintenance(request.record)
+        "",
+        "suspend",
+        request.group,
+        request.node,
+        voters=encode_maintenance(request.record),
+        extends=_encode_suspender(request.record),
     ),
     requests.EndMaintenance: lambda request: Ask(
         "",
@@ -310,6 +323,7 @@ _ENCODERS: Mapping[type, Callable[[Any], Ask]] = {
         request.node,
         _encode_expiry(request.expired_at),
         encode_maintenance(request.record),
+        extends=_encode_suspender(request.record, request.which),
     ),
     requests.StretchTimeouts: lambda request: Ask("", "stretch", request.group, voters=encode_stretch(request.stretch)),
     requests.ResetTimeouts: lambda request: Ask(
@@ -380,9 +394,13 @@ _DECODERS: Mapping[str, Callable[[Ask], LeaderRequest]] = {
     "fence-confirm": lambda ask: requests.ConfirmFence(ask.node, boot_id=ask.digest),
     "fence-findings": _decode_fence_findings,
     "patch": lambda ask: requests.RecordPatchRun(ask.patch),
-    "suspend": lambda ask: requests.BeginMaintenance(_decode_maintenance(ask.voters), ask.group, ask.node),
+    "suspend": lambda ask: requests.BeginMaintenance(_decode_maintenance(ask), ask.group, ask.node),
     "resume": lambda ask: requests.EndMaintenance(
-        ask.group, ask.node, _decode_expiry(ask.digest), _decode_maintenance(ask.voters)
+        ask.group,
+        ask.node,
+        _decode_expiry(ask.digest),
+        _decode_maintenance(ask),
+        "".join(ask.extends.get("which", [OWN])),
     ),
     "stretch": lambda ask: requests.StretchTimeouts(_decode_stretch(ask.voters), ask.group),
     "unstretch": lambda ask: requests.ResetTimeouts(ask.group, _decode_expiry(ask.digest)),

@@ -328,7 +328,8 @@ class EndMaintenance:
     group: str = ""
     node: str = ""
     expired_at: Optional[int] = None  # end it only if this is its `until`; None: end it in any case
-    record: Optional[MaintenanceRecord] = None  # who ends it, and when; the leader ignores this
+    record: Optional[MaintenanceRecord] = None  # who ends it, and when
+    which: str = "own"  # the suspensions to end, as in ledger/_suspensions.py
 
 
 @dataclass(frozen=True)

@@ -21,6 +21,7 @@ from sundog.control.rights import (
     classify_request,
     list_affected_groups,
 )
+from sundog.core.ledger._suspensions import OWN
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.messages import msg
 from sundog.text import clean, read_user
@@ -32,12 +33,12 @@ MAX_PERIOD_S = 366 * 86400
 class ClusterFacts(NamedTuple):
     """What the rules need to know about the cluster.
 
-    `find_author` returns who has suspended GROUP, GROUP.NAME, or with "" the cluster. It returns None if nobody has.
+    `list_authors` returns who has suspended GROUP, GROUP.NAME, or with "" the cluster.
     `find_stopper` returns who has stopped a resource of a group on request, or None.
     """
 
     groups: Mapping[str, Any]
-    find_author: Callable[[str], Optional[str]]
+    list_authors: Callable[[str], list[str]]
     find_stopper: Callable[[str, str], Optional[str]] = lambda group, name: None
 
 
@@ -71,7 +72,10 @@ def check_request(
         rights = rights._replace(groups=rights.groups | {fields["group"]})
     check_affected_groups(user, rights, request, facts.groups)
     for subject in effect.suspensions:
-        check_group_suspension(user, request, facts.find_author(subject))
+        authors = facts.list_authors(subject)
+        others = [author for author in authors if read_user(author) != user]
+        ends_own = effect.request == "resume" and fields["which"] == OWN and others != authors
+        check_group_suspension(user, request, others[0] if others and not ends_own else None)
     stopper = facts.find_stopper(fields["group"], effect.part) if name == "resource-switch" else None
     if stopper is not None and read_user(stopper) != user:
         raise Denied(

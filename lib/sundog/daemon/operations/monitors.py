@@ -9,13 +9,13 @@ import os
 from dataclasses import replace
 from typing import Any, Awaitable, Iterable, Sequence
 
-from sundog import runtime
 from sundog.config.fields import quoted
 from sundog.config.model import Monitor
 from sundog.config.sections.monitors import MAX_TRIES
 from sundog.config.sections.recovery import MAX_QUICK_TRIES, CheckTimeout
 from sundog.control.operation_table import BadRequest
 from sundog.core.ledger import maintenance
+from sundog.core.ledger._suspensions import OWN
 from sundog.core.messages.check_result import UNKNOWN
 from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
 from sundog.core.recovery._applications import is_critical
@@ -23,6 +23,7 @@ from sundog.core.recovery.restart_limit import extend_window
 from sundog.daemon.monitors.specs_and_status_rows import OFF, retry_fields
 from sundog.daemon.offload.monitor_history_and_tests import EXTRA_TIME_S
 from sundog.daemon.operations import Answer, ClientCall, one_line
+from sundog.daemon.operations._maintenance_requests import build_record, request_end
 from sundog.daemon.operations.suspension_wait import await_owners
 from sundog.daemon.request_labels import describe_request
 from sundog.daemon.status.cluster_status import UnknownGroup
@@ -289,7 +290,15 @@ async def run_monitor_test(call: ClientCall, group: str, monitor: str, node: str
 
 
 async def change_suspension(
-    call: ClientCall, request: str, group: str, name: str, reason: str, for_s: int, by: str
+    call: ClientCall,
+    request: str,
+    group: str,
+    name: str,
+    reason: str,
+    for_s: int,
+    by: str,
+    caller: str = "",
+    which: str = OWN,
 ) -> Answer:
     _configured_monitors(call, group)
     if f"{group}.{name}" not in call.daemon.rollout.cluster.parts:
@@ -309,13 +318,11 @@ async def change_suspension(
         describe_request(request, maintenance.describe_subject(maintenance.record_key(f"{group}.{name}"))),
         group,
     )
-    now = int(runtime.current().time())
-    entry = maintenance.MaintenanceRecord(one_line(reason), one_line(by) or msg("a program"), now, now + for_s)
+    entry = build_record(call.daemon, reason, by, for_s, False, caller)
     if group:
         await call.daemon.check_strays_before(request, group)
     if request == "resume":
-        await call.daemon.host_services.catch_up()
-        return await call.daemon.request(EndMaintenance(f"{group}.{name}", record=entry))
+        return await request_end(call.daemon, EndMaintenance(f"{group}.{name}", record=entry, which=which))
     reply = await call.daemon.request(BeginMaintenance(entry, f"{group}.{name}"))
     if group:
         await await_owners(call.daemon, f"{group}.{name}")

@@ -1,8 +1,7 @@
 """Operations with which an operator changes the cluster."""
 
-from sundog import runtime
 from sundog.control.operation_table import EXPLAIN_REQUEST, BadRequest
-from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.ledger._suspensions import OWN
 from sundog.core.messages.effects import Fence
 from sundog.core.messages.query_replies import Findings, encode_findings
 from sundog.core.messages.request_codec import parse_command
@@ -16,6 +15,7 @@ from sundog.core.messages.requests import (
 from sundog.daemon.config_changes import target_checks
 from sundog.daemon.fence_devices.delegation import is_order_current
 from sundog.daemon.operations import Answer, ClientCall, SharedCall, one_line
+from sundog.daemon.operations._maintenance_requests import build_record, request_end
 from sundog.daemon.operations.backup_and_restore_support import accept_pools_on_all_nodes
 from sundog.daemon.operations.suspension_wait import await_owners
 from sundog.daemon.request_labels import describe_request
@@ -55,19 +55,24 @@ async def start_despite_silent_site(call: ClientCall, group: str, node: str, by:
 
 
 async def change_maintenance(
-    call: ClientCall, request: str, group: str, node: str, reason: str, by: str, for_s: int, fail_over: bool
+    call: ClientCall,
+    request: str,
+    group: str,
+    node: str,
+    reason: str,
+    by: str,
+    for_s: int,
+    fail_over: bool,
+    caller: str = "",
+    which: str = OWN,
 ) -> Answer:
     verb = "drain" if node and request == "suspend" else request
     subject = msg("node {node}", node=node) if node else group or msg("the cluster")
     call.log_request(by, describe_request(verb, subject), group)
-    now = int(runtime.current().time())
-    entry = MaintenanceRecord(
-        one_line(reason), one_line(by) or msg("a program"), now, now + for_s if for_s else 0, fail_over
-    )
+    entry = build_record(call.daemon, reason, by, for_s, fail_over, caller)
     note = await call.daemon.check_strays_before(verb, group)
     if request == "resume":
-        await call.daemon.host_services.catch_up()
-        return _with_note(await call.daemon.request(EndMaintenance(group, node, record=entry)), note)
+        return _with_note(await request_end(call.daemon, EndMaintenance(group, node, None, entry, which)), note)
     if node:
         await target_checks.check_before_drain(call.daemon, node)
     reply = await call.daemon.request(BeginMaintenance(entry, group, node))

@@ -6,6 +6,7 @@ from sundog.config.model import Group, Timing
 from sundog.control.replies.groups import GroupSuspension, StoppedResource
 from sundog.control.replies.status import ActiveTimeouts, MaintenanceEntry, MaintenanceScope, NodeSoftware
 from sundog.core.ledger import maintenance as ledger_maintenance
+from sundog.core.ledger._suspensions import list_active
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, Ledger
 from sundog.core.ledger.timeouts import describe_subject
 from sundog.messages import msg
@@ -36,7 +37,8 @@ def maintenance_rows(ledger: Ledger) -> list[MaintenanceEntry]:
             "fail_over": maintenance.fails_over,
             "scope": cast(MaintenanceScope, ledger_maintenance.parse_key(name)),
         }
-        for name, maintenance in sorted(ledger.maintenance.items())
+        for name, record in sorted(ledger.maintenance.items())
+        for maintenance in list_active(record)
     ]
     for row in rows:
         node = row["scope"]["node"]

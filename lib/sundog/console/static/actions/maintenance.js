@@ -7,6 +7,9 @@ import { openDialog, durationField, flagField, reasonField, seconds } from "./di
 import { monitorName } from "./monitors.js";
 import { actionButton, optionField } from "./unsupported.js";
 
+// Tells the suspensions of a person from those of a job that uses the same account.
+const caller = "terminal";
+
 export const maintenancePeriod = {
   fields: (cluster, op, initial = "1h") => [
     reasonField(),
@@ -34,7 +37,7 @@ export function suspend(cluster, group = "") {
     command: (values) =>
       [group && "group", "suspend", group, maintenancePeriod.options(values), values.failOver && "--fail-over"],
     run: (values) => callOperation(cluster.name, "maintain",
-      { request: "suspend", group, fail_over: values.failOver, ...maintenancePeriod.args(values) }),
+      { request: "suspend", caller, group, fail_over: values.failOver, ...maintenancePeriod.args(values) }),
   });
 }
 
@@ -69,19 +72,21 @@ export function freezeButton(cluster, kind, group, name, zone) {
     fields: maintenancePeriod.fields(cluster, "freeze"),
     command: (values) => [kind, verb, full, maintenancePeriod.options(values)],
     run: (values) => callOperation(cluster.name, "freeze",
-      { request: "suspend", group, name, ...maintenancePeriod.args(values) }),
+      { request: "suspend", caller, group, name, ...maintenancePeriod.args(values) }),
   }));
 }
 
 /** Returns the [command, operation, fields] that end an entry of status.maintenance. */
-function resumeRequest(status, { factor, scope: { node, group, name } }) {
+function resumeRequest(status, { factor, what, reason, scope: { node, group, name } }) {
   const request = "resume";
+  const isOneOfSeveral = status.maintenance.filter((entry) => entry.what === what).length > 1;
+  const which = isOneOfSeveral ? { which: "reason", reason } : { which: "all" };
   if (factor) return [["timeouts", "reset", group], "stretch", { factor: 1, group }];
   if (node) return [["node", "resume", node], "maintain", { request, node }];
-  if (!name) return [[group && "group", "resume", group], "maintain", { request, group }];
+  if (!name) return [[group && "group", "resume", group], "maintain", { request, group, ...which }];
   const isResource = Object.hasOwn(status.groups[group]?.resources ?? {}, name);
   const verb = isResource ? ["resource", "resume"] : ["monitor", "thaw"];
-  return [[verb, monitorName({ group, monitor: name })], "freeze", { request, group, name }];
+  return [[verb, monitorName({ group, monitor: name })], "freeze", { request, group, name, ...which }];
 }
 
 export function resumeButton(cluster, held, label = t("Resume"), isOwnZone = false) {

@@ -1,0 +1,128 @@
+"""Several suspensions of one subject, so that the `resume` of a job does not end the suspension of an operator.
+
+Both may be root, and a `resume` names no suspension. A request therefore describes the process that has sent it, and
+ends the suspension whose caller is most like that process. The caller grants no rights.
+"""
+
+from dataclasses import replace
+from typing import NamedTuple, Optional, Sequence
+
+from sundog.core.ledger.maintenance import MaintenanceRecord, Suspension
+from sundog.messages import join
+
+#: Which suspensions a `resume` ends: that of its caller, all, or those with the reason that it gives.
+OWN = "own"
+ALL = "all"
+REASON = "reason"
+#: The limit on the suspensions of one subject, including those that have ended.
+MAX_SUSPENSIONS = 8
+
+
+class _Caller(NamedTuple):
+    """The words of a `caller`. The coordinator adds the node to those of cli/parts/maintenance.py."""
+
+    node: str = ""
+    kind: str = ""
+    session: str = ""
+    parent: str = ""
+    pid: str = ""
+
+
+def list_active(record: Optional[MaintenanceRecord]) -> list[Suspension]:
+    """Return the suspensions that a record stands for, or its drain. The strictest comes first."""
+    return [one for one in _list_all(record) if not one.has_ended]
+
+
+def describe_active(record: MaintenanceRecord) -> str:
+    """Return the reason and the author of each suspension."""
+    return join(", ", (one.describe() for one in list_active(record)))
+
+
+def add_suspension(old: Optional[MaintenanceRecord], new: MaintenanceRecord) -> MaintenanceRecord:
+    """Return the record with the new suspension, which replaces an earlier one of the same caller."""
+    added = _as_suspension(new)
+    others = [one for one in _list_all(old) if not _is_renewal(one, added)]
+    return _combine([added, *sorted(others, key=_rank_strictness, reverse=True)[: MAX_SUSPENSIONS - 1]])
+
+
+def end_suspensions(
+    record: MaintenanceRecord, which: str, request: Optional[MaintenanceRecord]
+) -> Optional[MaintenanceRecord]:
+    """End the suspensions that a `resume` asks for. Return the record of the rest, or None if there is none."""
+    if request is None or which == ALL:
+        return None
+    if which == REASON:
+        return _end(record, [one for one in _list_all(record) if one.reason == request.reason])
+    return _end(record, [max(_list_all(record), key=lambda one: _rank_likeness(one, _as_suspension(request)))])
+
+
+def expire_suspensions(record: MaintenanceRecord, until: int) -> Optional[MaintenanceRecord]:
+    """End the suspensions that last until this time. Return the record of the rest, or None if there is none."""
+    return _end(record, [one for one in _list_all(record) if one.until == until])
+
+
+def _end(record: MaintenanceRecord, ended: Sequence[Suspension]) -> Optional[MaintenanceRecord]:
+    """An ended suspension stays in the record, so that a late or repeated `resume` of its caller ends no other."""
+    suspensions = [replace(one, has_ended=True) if one in ended else one for one in _list_all(record)]
+    return None if all(one.has_ended for one in suspensions) else _combine(suspensions)
+
+
+def _combine(suspensions: Sequence[Suspension]) -> MaintenanceRecord:
+    first, *others = sorted(suspensions, key=_rank_strictness, reverse=True)
+    return MaintenanceRecord(
+        first.reason, first.by, first.since, first.until, first.fails_over, first.caller, tuple(others)
+    )
+
+
+def _rank_strictness(one: Suspension) -> tuple[int, ...]:
+    return not one.has_ended, not one.fails_over, not one.until, one.until, one.since
+
+
+def _rank_likeness(one: Suspension, request: Suspension) -> tuple[int, ...]:
+    """Rank a suspension as the one that a `resume` means.
+
+    The account comes first, because a group's administrator may end only that user's own suspension. Among equals, the
+    suspension that would expire first ends, which leaves the longest protection.
+    """
+    theirs = _parse_caller(one)
+    ours = _parse_caller(request)
+    is_same_session = (theirs.node, theirs.session) == (ours.node, ours.session)
+    return (
+        _read_account(one) == _read_account(request),
+        # A shell may replace itself with its last command, whose parent is then the shell that has started the job.
+        is_same_session and theirs.parent == ours.pid,
+        is_same_session and theirs.parent == ours.parent,
+        theirs.kind == ours.kind,
+        not one.has_ended,
+        one.by == request.by,
+        is_same_session,
+        theirs.node == ours.node,
+        bool(one.until),
+        -one.until,
+    )
+
+
+def _is_renewal(old: Suspension, new: Suspension) -> bool:
+    """Return whether the same user has suspended again: from the same shell, or for the same reason."""
+    before = _parse_caller(old)
+    now = _parse_caller(new)
+    is_same_shell = before._replace(kind="", pid="") == now._replace(kind="", pid="")
+    is_same_work = old.reason == new.reason and before.kind in ("", now.kind)
+    return old.by == new.by and (is_same_shell or is_same_work)
+
+
+def _parse_caller(one: Suspension) -> _Caller:
+    return _Caller(*one.caller.split()[: len(_Caller._fields)])
+
+
+def _read_account(one: Suspension) -> str:
+    """Return the effective user of an author such as "ann as root" or "ann from 10.0.0.7 (console)"."""
+    return one.by.partition(" from ")[0].rpartition(" as ")[2]
+
+
+def _list_all(record: Optional[MaintenanceRecord]) -> list[Suspension]:
+    return [] if record is None else [_as_suspension(record), *record.others]
+
+
+def _as_suspension(record: MaintenanceRecord) -> Suspension:
+    return Suspension(record.reason, record.by, record.since, record.until, record.fails_over, record.caller)

@@ -1,0 +1,69 @@
+"""A nightly job and an operator suspend the same subject as root."""
+
+import json
+import os
+import subprocess
+import sys
+from functools import partial
+
+import pytest
+
+from sundog import runtime
+from sundog.cli import main as cli
+from virtual.site import VirtualSite, scenario
+
+pytestmark = pytest.mark.slow
+
+
+def run_in_job(site, line):
+    machine = site["n1"]
+    command = partial(cli.run, ["--control", machine.control, *line.split(), "--json"])
+    return json.loads(runtime.current().run_loop(machine.execute(command, CALLER="job 7 8 9")).out)
+
+
+def list_reasons(site):
+    return sorted(row["reason"] for row in site.status("n1")["maintenance"])
+
+
+@scenario
+def test_job_leaves_the_suspension_of_an_operator(tmp_path):
+    site = VirtualSite(tmp_path, ("n1", "n2", "n3")).boot()
+
+    def expect(*reasons):
+        site.until(f"the suspensions are {reasons}", lambda: list_reasons(site) == list(reasons))
+
+    for subject in ("{}", "group {} tcp", "resource {} tcp.ip"):
+        suspend = subject.format("suspend")
+        resume = subject.format("resume")
+        run_in_job(site, f"{suspend} --for 2h --reason backup")
+        site.sh("n1", f"sundog {suspend} --for 1h --reason upgrade")
+        expect("backup", "upgrade")
+        assert run_in_job(site, resume)["changed"]
+        expect("upgrade")
+        assert not run_in_job(site, resume)["changed"]
+
+        run_in_job(site, f"{suspend} --for 3s --reason backup")
+        expect("backup", "upgrade")
+        expect("upgrade")
+        assert "--all" in run_in_job(site, resume)["text"]
+
+        run_in_job(site, f"{suspend} --for 2h --reason backup")
+        site.sh("n2", f"sundog {resume} --all")
+        expect()
+
+
+def test_commands_of_one_script_have_the_same_session_and_parent():
+    program = "from sundog.cli.parts.maintenance import describe_caller; print(describe_caller())"
+    script = f'echo $$; "$0" -c "{program}"; exec "$0" -c "{program}"'
+    output = subprocess.run(
+        ["/bin/sh", "-c", script, sys.executable],
+        env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)},
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        check=True,
+        start_new_session=True,
+    ).stdout
+    [shell], first, last = (line.split() for line in output.splitlines())
+    assert first[:3] == ["job", shell, shell]
+    assert last == ["job", shell, str(os.getpid()), shell]
