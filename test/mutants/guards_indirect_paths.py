@@ -24,8 +24,8 @@ MUTANTS = (
     ),
     Mutant(
         LINKS,
-        "FORWARDED_PAYLOAD_BYTES if forwarders else",
-        "",
+        "measure_payload_room(routes)",
+        "measure_payload_room(())",
         FRAMES + "test_fragments_leave_room_for_their_envelopes",
     ),
     Mutant(LINKS, ".items() if link in self._sockets]", ".items()]", FRAMES + "test_serial_line_carries_no_envelope"),
@@ -46,6 +46,18 @@ MUTANTS = (
         "if name in self._nodes and name != peer",
         "",
         FRAMES + "test_note_names_neither_its_sender_nor_a_stranger_as_a_forwarder",
+    ),
+    Mutant(
+        "net/_forwarding",
+        "or len(set(stops)) < len(stops)",
+        "",
+        FRAMES + "test_envelope_that_makes_no_sense_goes_no_further",
+    ),
+    Mutant(
+        "net/_forwarding",
+        "if datagram in self._passed_searches:",
+        "if False:",
+        FRAMES + "test_search_for_a_dead_node_passes_each_node_once_and_ends",
     ),
     Mutant(
         "peer_requests",

@@ -2,20 +2,21 @@
 
 A node *misses* a peer that has stopped answering on the links. It then sends that peer a *path note* in each interval
 in which it has a frame for it. A note is a signed frame like any other. It says whether its sender needs an indirect
-path, and which forwarders have brought the peer's frames since the previous note. The peer answers with its own note.
-Each direction thus gets forwarders that are known to work in that direction, and a cut in one direction is no special
+path, and which *routes* have brought the peer's frames since the previous note. The peer answers with its own note.
+Each direction thus gets routes that are known to work in that direction, and a cut in one direction is no special
 case.
 
-Only notes search for a path, through several nodes at once. All other frames take at most two forwarders, and none
-before one is known, so a dead node costs little traffic. Frames are always sent on the links as well.
+Only notes search for a route, through several nodes at once. A route is one forwarder. If none is found in a small
+cluster, the forwarders pass the search on, and the route is a chain of them. All other frames take at most two routes,
+and none before one is known, so a dead node costs little traffic. Frames are always sent on the links as well.
 
-A forwarder gets each datagram unchanged in an *envelope*, which is a frame of its own with the name of the final
-receiver. It sends the envelope on to that node, and never through a further one.
+A forwarder gets each datagram unchanged in an *envelope*, which is a frame of its own. The envelope lists its *stops*:
+the first sender, the route and the final receiver. No node is listed twice, so no envelope circles.
 """
 
 from dataclasses import dataclass, field
 from math import inf
-from typing import Iterable, NamedTuple, Optional
+from typing import Iterable, NamedTuple, Optional, Sequence
 
 from sundog.core.messages.frames import Body, Write
 from sundog.net.codec import MAX_PAYLOAD_BYTES
@@ -25,6 +26,9 @@ from sundog.net.frame import frame_overhead_bytes
 ENVELOPE_MARK = b"e"
 NOTE_MARK = b"n"
 _LONGEST_NAME = "n" * 32  # of a node or a boot
+_ANY_NODES = "*"  # the end of a route that its last forwarder is to extend
+
+Route = tuple[str, ...]
 
 # Numbers of heartbeat intervals.
 _SILENT_BEATS = 1.5  # a leader and its member exchange frames in every interval
@@ -36,32 +40,40 @@ _GONE_BEATS = 10.0  # a peer that misses its greeting by this much is probably d
 _GONE_NOTE_BEATS = 5.0
 
 _REMEMBERED_FRAMES = 64  # of those that have come only indirectly
-_FORWARDERS = 2
+_REMEMBERED_SEARCHES = 128  # of those that this node has passed on
+_ROUTES = 2
 #: A search asks this many nodes at once, which is all of them in a cluster of eight.
 _SEARCHED_NODES = 6
 #: The search begins again after this many notes without a confirmation.
 _UNCONFIRMED_NOTES = 2
 
 
-def pack_envelope(receiver: str, datagram: bytes) -> bytes:
-    return ENVELOPE_MARK + receiver.encode() + b" " + datagram
+def pack_envelope(stops: Sequence[str], datagram: bytes) -> bytes:
+    return ENVELOPE_MARK + ",".join(stops).encode() + b" " + datagram
 
 
-def unpack_envelope(packed: bytes) -> tuple[str, bytes]:
-    """Return the name of the final receiver, and the datagram."""
-    receiver, _, datagram = packed[len(ENVELOPE_MARK) :].partition(b" ")
-    return receiver.decode(errors="replace"), datagram
+def unpack_envelope(packed: bytes) -> tuple[Route, bytes]:
+    """Return the stops and the datagram."""
+    stops, _, datagram = packed[len(ENVELOPE_MARK) :].partition(b" ")
+    return tuple(stops.decode(errors="replace").split(",")), datagram
 
 
-#: The payload of a frame whose envelope still fits into one datagram.
-FORWARDED_PAYLOAD_BYTES = (
-    MAX_PAYLOAD_BYTES - len(pack_envelope(_LONGEST_NAME, b"")) - frame_overhead_bytes(_LONGEST_NAME, _LONGEST_NAME)
-)
+def measure_payload_room(routes: Sequence[Route]) -> int:
+    """Return the size of the largest payload whose envelope fits into one datagram on each of these routes."""
+    if not routes:
+        return MAX_PAYLOAD_BYTES
+    stops = [_LONGEST_NAME] * (max(map(len, routes)) + 2)
+    return MAX_PAYLOAD_BYTES - len(pack_envelope(stops, b"")) - frame_overhead_bytes(_LONGEST_NAME, _LONGEST_NAME)
+
+
+def _select_shortest(routes: Sequence[Route]) -> list[Route]:
+    fewest = min(map(len, routes), default=0)
+    return [route for route in routes if len(route) == fewest][:_ROUTES]
 
 
 class PathNote(NamedTuple):
     packed: bytes
-    forwarders: list[str]  # that are to carry it
+    routes: list[Route]  # that are to carry it
 
 
 @dataclass
@@ -74,9 +86,10 @@ class _Path:
     is_missed: bool = False
     rescued: dict[int, float] = field(default_factory=dict)  # arrival of the frames that no link has brought, by number
     is_asked: bool = False  # the peer's last note has asked for an indirect path
-    forwarders: list[str] = field(default_factory=list)  # towards the peer
-    trusted_notes: int = 0  # that may still be sent before `forwarders` is in doubt
-    carriers: list[str] = field(default_factory=list)  # that have brought frames since our last note, fastest first
+    routes: list[Route] = field(default_factory=list)  # towards the peer
+    trusted_notes: int = 0  # that may still be sent before `routes` is in doubt
+    has_searched: bool = False  # the last note has asked for a route, and none has been confirmed since
+    carriers: list[Route] = field(default_factory=list)  # that have brought frames since our last note, fastest first
     noted_at: float = -inf
     turn: int = 0  # of the search
 
@@ -90,6 +103,7 @@ class IndirectPaths:
         self._began_at = now
         self._nodes: list[str] = []
         self._paths: dict[str, _Path] = {}
+        self._passed_searches: dict[bytes, None] = {}  # their datagrams, oldest first
 
     def set_forwarders(self, nodes: Iterable[str]) -> None:
         """Name the nodes that could forward. Each node begins its search at another one, to spread the load."""
@@ -126,32 +140,39 @@ class IndirectPaths:
         path.heard_at = now
         path.answer_due_at = inf
         path.is_missed = False
-        if (path.forwarders or path.carriers) and not self.is_needed(now, peer):
-            path.forwarders = []
+        if (path.routes or path.carriers or path.has_searched) and not self.is_needed(now, peer):
+            path.routes = []
+            path.has_searched = False
             path.carriers = []
             path.trusted_notes = 0
 
-    def record_indirect_frame(self, now: float, peer: str, seq: int, carrier: str, is_new: bool) -> None:
-        """Record a frame that has come through another node. `is_new` means that no copy came before."""
+    def record_indirect_frame(self, now: float, peer: str, seq: int, carrier: Route, is_new: bool) -> None:
+        """Record a frame that has come on the route `carrier`. `is_new` means that no copy came before."""
         path = self._find_path(peer)
         path.heard_at = now
         if is_new:
             path.rescued[seq] = now
             if len(path.rescued) > _REMEMBERED_FRAMES:
                 del path.rescued[next(iter(path.rescued))]
-        if carrier in self._nodes and carrier not in path.carriers:
+        if self._is_route(carrier, peer) and carrier not in path.carriers:
             path.carriers.append(carrier)
             if not path.trusted_notes:
-                path.forwarders = path.carriers[:_FORWARDERS]  # most paths work in both directions
+                # Most paths work in both directions.
+                path.routes = [route[::-1] for route in _select_shortest(path.carriers)]
 
     def record_note(self, peer: str, packed: bytes) -> None:
         path = self._find_path(peer)
-        need, *names = packed[len(NOTE_MARK) :].decode(errors="replace").split(" ")
+        need, *words = packed[len(NOTE_MARK) :].decode(errors="replace").split(" ")
         path.is_asked = need == "1"
-        confirmed = [name for name in names if name in self._nodes and name != peer]
+        routes = [tuple(word.split(",")) for word in words]
+        confirmed = [route for route in routes if self._is_route(route, peer)]
         if confirmed:
-            path.forwarders = confirmed[:_FORWARDERS]
+            path.routes = confirmed[:_ROUTES]
             path.trusted_notes = _UNCONFIRMED_NOTES
+            path.has_searched = False
+
+    def _is_route(self, route: Route, peer: str) -> bool:
+        return 0 < len(route) == len({name for name in route if name in self._nodes and name != peer})
 
     # ---- decisions
 
@@ -164,13 +185,13 @@ class IndirectPaths:
         path = self._find_path(peer)
         return path.is_asked or self._lacks_frames(now, path)
 
-    def list_forwarders(self, now: float, peer: str) -> list[str]:
-        """Return the nodes through which a frame for the peer is to travel."""
-        return self._find_path(peer).forwarders if self.is_needed(now, peer) else []
+    def list_routes(self, now: float, peer: str) -> list[Route]:
+        """Return the routes on which a frame for the peer is to travel."""
+        return self._find_path(peer).routes if self.is_needed(now, peer) else []
 
     def list_confirmed_forwarders(self, now: float, peer: str) -> list[str]:
-        """Return the forwarders through which the peer has recently received frames."""
-        return self.list_forwarders(now, peer) if self._find_path(peer).trusted_notes else []
+        """Return the first forwarder of each route on which the peer has recently received frames."""
+        return [route[0] for route in self.list_routes(now, peer)] if self._find_path(peer).trusted_notes else []
 
     def take_note(self, now: float, peer: str) -> Optional[PathNote]:
         """Return the next note for the peer, or None if the last one is too recent."""
@@ -179,19 +200,40 @@ class IndirectPaths:
         if now < path.noted_at + (_GONE_NOTE_BEATS if is_gone else _NOTE_BEATS) * self.beat_s:
             return None
         if is_gone:
-            path.forwarders = []
-        words = ["1" if self._lacks_frames(now, path) else "0", *path.carriers[:_FORWARDERS]]
-        forwarders = self._extend_search(peer, path) if self.is_needed(now, peer) else []
+            path.routes = []
+            path.has_searched = False
+        words = ["1" if self._lacks_frames(now, path) else "0", *map(",".join, _select_shortest(path.carriers))]
+        routes = self._extend_search(peer, path) if self.is_needed(now, peer) else []
+        path.has_searched = bool(routes) and not path.trusted_notes
         path.noted_at = now
         path.carriers = []
         path.trusted_notes = max(path.trusted_notes - 1, 0)
-        return PathNote(NOTE_MARK + " ".join(words).encode(), forwarders)
+        return PathNote(NOTE_MARK + " ".join(words).encode(), routes)
 
-    def _extend_search(self, peer: str, path: _Path) -> list[str]:
-        """Return the known forwarders, and the nodes whose turn it is to be tried. Missed nodes come last."""
-        count = (_FORWARDERS if path.trusted_notes else _SEARCHED_NODES) - len(path.forwarders)
-        others = [node for node in self._nodes if node != peer and node not in path.forwarders]
-        first = path.turn % max(len(others), 1)
+    def _extend_search(self, peer: str, path: _Path) -> list[Route]:
+        """Return the known routes, and the nodes whose turn it is to be tried. Missed nodes come last."""
+        others = [node for node in self._nodes if node != peer]
+        if path.has_searched and 1 < len(others) <= _SEARCHED_NODES:
+            return [(node, _ANY_NODES) for node in others]
+        untried = [node for node in others if (node,) not in path.routes]
+        count = (_ROUTES if path.trusted_notes else _SEARCHED_NODES) - (len(others) - len(untried))
+        first = path.turn % max(len(untried), 1)
         path.turn = first + count
-        others = sorted(others[first:] + others[:first], key=lambda node: self._find_path(node).is_missed)
-        return path.forwarders + others[:count]
+        untried = sorted(untried[first:] + untried[:first], key=lambda node: self._find_path(node).is_missed)
+        return path.routes + [(node,) for node in untried[:count]]
+
+    def list_onward_stops(self, stops: Route, datagram: bytes) -> list[Route]:
+        """Return the stops of each envelope in which this node is to pass a datagram on."""
+        if self._name not in stops[1:-1] or len(set(stops)) < len(stops):
+            return []
+        *passed, last, receiver = stops
+        if last != _ANY_NODES:
+            return [stops]
+        if datagram in self._passed_searches:
+            # A chain may have been faster than the first sender, but a single forwarder is the better route.
+            return [(*passed, receiver)] if len(passed) == 2 else []
+        self._passed_searches[datagram] = None
+        if len(self._passed_searches) > _REMEMBERED_SEARCHES:
+            del self._passed_searches[next(iter(self._passed_searches))]
+        longer = [(*passed, node, _ANY_NODES, receiver) for node in self._nodes if node not in stops]
+        return [(*passed, receiver), *longer]

@@ -16,7 +16,7 @@ FRAGMENT_MARK = b"p"  # no encoded body begins with this byte
 MAX_BODY_BYTES = 60_000
 _HEADER = struct.Struct(">cBB")  # MARK, index, count
 #: The number of fragments buffered per run, enough for two bodies of the maximum size. The oldest is then dropped.
-MAX_PENDING = 144
+MAX_PENDING = 192
 
 
 class FrameTooLarge(SundogError):

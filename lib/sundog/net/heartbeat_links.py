@@ -26,13 +26,14 @@ from sundog.core.messages.frames import Body, Heartbeat, Refused, Told, Write
 from sundog.messages import msg, strerror
 from sundog.net._forwarding import (
     ENVELOPE_MARK,
-    FORWARDED_PAYLOAD_BYTES,
     NOTE_MARK,
     IndirectPaths,
+    Route,
+    measure_payload_room,
     pack_envelope,
     unpack_envelope,
 )
-from sundog.net.codec import MAX_PAYLOAD_BYTES, BodyPacker, FrameError
+from sundog.net.codec import BodyPacker, FrameError
 from sundog.net.fragments import split_body
 from sundog.net.frame import NO_SESSION, Frame, claimed_cluster_id, decode_frame, encode_frame, frame_overhead_bytes
 from sundog.net.frame_cluster_id import ClusterIdSelector
@@ -314,8 +315,8 @@ class HeartbeatLinks:
         self.received += 1
         return self._admit(link, source, datagram)
 
-    def _admit(self, link: str, source: Any, datagram: bytes, carrier: str = "") -> Optional[FrameReceived]:
-        """Return the event for a datagram, if there is one. `carrier` is the node that has forwarded the datagram."""
+    def _admit(self, link: str, source: Any, datagram: bytes, carrier: Route = ()) -> Optional[FrameReceived]:
+        """Return the event for a datagram, if there is one. `carrier` is the route on which it has come."""
         now = self.loop.time()
         try:
             frame = self._verify(datagram)
@@ -331,7 +332,7 @@ class HeartbeatLinks:
                 self._log_foreign_sender(link, source, error.reason)
             return None
         if verdict in (GREET, FIRST) and carrier:
-            self._forward(frame.sender, [carrier], self._encode(frame.sender, frame.session, b""))
+            self._forward(frame.sender, [carrier[::-1]], self._encode(frame.sender, frame.session, b""))
         elif verdict in (GREET, FIRST):
             self._send_hello(frame.sender, link, source, frame.session)
         if verdict == GREET:
@@ -354,11 +355,13 @@ class HeartbeatLinks:
         return FrameReceived(link, frame.sender, frame.boot_id, frame.incarnation, body)
 
     def _open_envelope(self, frame: Frame) -> Optional[FrameReceived]:
-        """Admit the datagram in an envelope for this node, or send the envelope on to its receiver."""
-        receiver, datagram = unpack_envelope(frame.packed)
+        """Admit the datagram in an envelope for this node, or send the envelope on to its next stop."""
+        stops, datagram = unpack_envelope(frame.packed)
+        receiver = stops[-1]
         if receiver == self.name:
-            return self._admit(INDIRECT_PREFIX + frame.sender, None, datagram, frame.sender)
-        self._forward(receiver, [receiver], datagram)
+            return self._admit(INDIRECT_PREFIX + frame.sender, None, datagram, (*stops[1:-2], frame.sender))
+        for onward in self.indirect_paths.list_onward_stops(stops, datagram):
+            self._send_envelopes(onward, datagram)
         if receiver in self._peers and not self.indirect_paths.is_needed(self.loop.time(), receiver):
             self.suspend_polling(_FORWARDING_BEATS * self.indirect_paths.beat_s)
         return None
@@ -425,7 +428,7 @@ class HeartbeatLinks:
 
         Raises `FrameTooLarge`.
         """
-        forwarders = self._choose_forwarders(to, body)
+        routes = self._choose_routes(to, body)
         # A refusal is meant for one boot only: the legitimate node of that name must not receive it.
         runs = self.replay_filter.live_runs(to, (body.boot_id or None) if isinstance(body, Refused) else None)
         if not runs:
@@ -434,7 +437,7 @@ class HeartbeatLinks:
             return
         packed = self._pack(to, body)
         for run in runs:
-            self._send_to_run(to, run, packed, type(body).__name__, forwarders)
+            self._send_to_run(to, run, packed, type(body).__name__, routes)
         if isinstance(body, Write):
             self._pace.record_write(self.loop.time())
             self._reschedule_poll()
@@ -465,23 +468,23 @@ class HeartbeatLinks:
             for run in self.replay_filter.live_runs(peer):
                 self._send_to_run(peer, run, _FINAL_LOG_MARK + packed, kind)
 
-    def _send_to_run(self, to: str, run: PeerRun, packed: bytes, kind: str, forwarders: Sequence[str] = ()) -> None:
-        parts = split_body(packed, FORWARDED_PAYLOAD_BYTES if forwarders else MAX_PAYLOAD_BYTES)
+    def _send_to_run(self, to: str, run: PeerRun, packed: bytes, kind: str, routes: Sequence[Route] = ()) -> None:
+        parts = split_body(packed, measure_payload_room(routes))
         datagrams = [self._encode(to, run.session, part) for part in parts]
         # A node that is not in this node's configuration is answered at its source addresses.
         for link, configured in (self._peers.get(to) or run.sources).items():
             self._transmit(link, run.sources.get(link, configured), kind, *datagrams)
-        self._forward(to, forwarders, *datagrams)
+        self._forward(to, routes, *datagrams)
 
-    def _choose_forwarders(self, to: str, body: Optional[Body]) -> Sequence[str]:
-        """Return the forwarders of the next frame. While the links to the peer fail, a path note goes first."""
+    def _choose_routes(self, to: str, body: Optional[Body]) -> Sequence[Route]:
+        """Return the routes of the next frame. While the links to the peer fail, a path note goes first."""
         now = self.loop.time()
         if len(self._peers) > 1 and supports(self.ledger_format, Feature.FORWARDING):
             self.indirect_paths.record_sending(now, to, body)
         if not self.indirect_paths.is_needed(now, to):
             return ()
         self._send_path_note(to)
-        return self.indirect_paths.list_forwarders(now, to)
+        return self.indirect_paths.list_routes(now, to)
 
     def _send_path_note(self, to: str) -> None:
         """Send a path note if one is due. Without a known run of the peer, a hello searches in its place."""
@@ -490,29 +493,33 @@ class HeartbeatLinks:
             return
         runs = self.replay_filter.live_runs(to)
         for run in runs:
-            self._send_to_run(to, run, note.packed, "path", note.forwarders)
+            self._send_to_run(to, run, note.packed, "path", note.routes)
         if not runs:
-            self._forward(to, note.forwarders, self._encode(to, NO_SESSION, b""))
+            self._forward(to, note.routes, self._encode(to, NO_SESSION, b""))
 
-    def _forward(self, to: str, hops: Sequence[str], *datagrams: bytes) -> None:
-        """Send datagrams for `to` in envelopes to each of these nodes.
+    def _forward(self, to: str, routes: Sequence[Route], *datagrams: bytes) -> None:
+        for route in routes:
+            self._send_envelopes((self.name, *route, to), *datagrams)
+
+    def _send_envelopes(self, stops: Route, *datagrams: bytes) -> None:
+        """Send datagrams in envelopes to the stop after this node.
 
         A serial line carries no envelope. It is too slow, and would keep the groups on a node without any network.
         """
-        for hop in hops:
-            links = [(link, address) for link, address in self._peers.get(hop, {}).items() if link in self._sockets]
-            for run in self.replay_filter.live_runs(hop):
-                envelopes = [self._encode(hop, run.session, pack_envelope(to, datagram)) for datagram in datagrams]
-                for link, configured in links:
-                    self._transmit(link, run.sources.get(link, configured), "", *envelopes)
+        hop = stops[stops.index(self.name) + 1]
+        links = [(link, address) for link, address in self._peers.get(hop, {}).items() if link in self._sockets]
+        for run in self.replay_filter.live_runs(hop):
+            envelopes = [self._encode(hop, run.session, pack_envelope(stops, datagram)) for datagram in datagrams]
+            for link, configured in links:
+                self._transmit(link, run.sources.get(link, configured), "", *envelopes)
 
     def send_keepalive(self, to: str) -> None:
         """Send an empty frame to every live run of `to`, to show that each link works. Without a run, send a hello."""
         if to not in self._peers:
             return
-        forwarders = self._choose_forwarders(to, None)
+        routes = self._choose_routes(to, None)
         for run in self.replay_filter.live_runs(to):
-            self._send_to_run(to, run, b"", "hail", forwarders)
+            self._send_to_run(to, run, b"", "hail", routes)
         if not self.replay_filter.live_runs(to):
             for link in self._peers[to]:
                 self.greet(link, to)

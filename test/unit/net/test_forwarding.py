@@ -93,9 +93,44 @@ def test_search_finds_the_only_forwarder_among_thirty_within_five_intervals():
     assert [event.link for event in wire.send(ASK, 7)] == [f"via:{wire.names[-1]}"]
 
 
-def test_fragments_leave_room_for_their_envelopes():
-    wire = Wire()
-    wire.send(ASK, 3)
+def build_chain(size):
+    """Return a wire on which each node reaches only its neighbours, and the first two nodes are the ends."""
+    wire = Wire(size)
+    chain = [wire.first, *wire.names[2:], wire.second]
+    kept = set(zip(chain, chain[1:]))
+    wire.cuts = {(a, b) for a in chain for b in chain if (a, b) not in kept and (b, a) not in kept}
+    return wire
+
+
+@pytest.mark.parametrize("size", [4, 8])
+def test_frame_takes_a_chain_if_no_single_node_can_forward(size):
+    wire = build_chain(size)
+    assert [(event.link, event.body) for event in wire.send(ASK, 4)] == [(f"via:{wire.names[-1]}", ASK)]
+
+
+def test_single_forwarder_replaces_a_chain():
+    wire = build_chain(6)
+    wire.send(ASK, 5)
+    wire.cuts -= {(wire.third, wire.second), (wire.second, wire.third)}
+    assert [event.link for event in wire.send(ASK, 4)] == [f"via:{wire.third}"]
+
+
+def test_search_for_a_dead_node_passes_each_node_once_and_ends():
+    wire = Wire(8)
+    wire.cuts |= {(name, wire.second) for name in wire.names}
+    wire.send(ASK, 5)
+    assert 6 < len(wire.carried) <= 6 * 6
+    counts = []
+    for _ in range(30):
+        wire.send(ASK)
+        counts.append(len(wire.carried))
+    assert sum(counts[-10:]) == 2 * 6
+
+
+@pytest.mark.parametrize("size", [3, 8])
+def test_fragments_leave_room_for_their_envelopes(size):
+    wire = build_chain(size)
+    wire.send(ASK, 5)
     large = Ask("first:2", "online", random.Random(1).randbytes(45_000).hex())
     assert [event.body for event in wire.send(large)] == [large]
     assert 1150 < max(len(datagram) for _, _, datagram in wire.carried) <= 1200
@@ -125,21 +160,27 @@ def test_receiver_checks_the_signature_of_the_first_sender():
     wire.send(ASK, 3)
     _, datagram = unpack_envelope(wire.list_envelopes(wire.first)[-1][1])
     wire.events[wire.second].clear()
-    wire.lans[wire.third]._forward(wire.second, [wire.second], datagram.replace(b"web", b"www"))
+    wire.lans[wire.third]._send_envelopes((wire.first, wire.third, wire.second), datagram.replace(b"web", b"www"))
     wire.flush()
     assert wire.events[wire.second] == [] and wire.lans[wire.second].dropped == {"key": 1}
 
 
-@pytest.mark.parametrize("kind", ["for no node", "nested", "empty"])
+@pytest.mark.parametrize("kind", ["for no node", "nested", "empty", "circle"])
 def test_envelope_that_makes_no_sense_goes_no_further(kind):
     wire = Wire()
     wire.send(ASK, 3)
     first = wire.lans[wire.first]
     session = wire.lans[wire.third].replay_filter.session
-    nested = first._encode(wire.third, session, pack_envelope(wire.second, b"frame"))
-    receiver, datagram = {"for no node": ("n99", b"frame"), "nested": (wire.third, nested), "empty": ("", b"")}[kind]
+    onward = pack_envelope((wire.first, wire.third, wire.second), b"frame")
+    envelopes = {
+        "for no node": (["n99"], b"frame"),
+        "nested": ([], first._encode(wire.third, session, onward)),
+        "empty": ([""], b""),
+        "circle": ([wire.second, wire.third, wire.first], b"frame"),
+    }
+    further_stops, datagram = envelopes[kind]
     wire.carried.clear()
-    first._forward(receiver, [wire.third], datagram)
+    first._send_envelopes((wire.first, wire.third, *further_stops), datagram)
     wire.flush()
     assert len(wire.carried) == 1
 
@@ -148,7 +189,11 @@ def test_damaged_envelopes_and_notes_deliver_nothing_and_the_path_recovers():
     wire = Wire(4)
     wire.send(ASK, 3)
     generator = random.Random(1)
-    pieces = [name.encode() for name in wire.names] + [b" "] * 4 + [b"0", b"1", b"\xff", b"\0", b"SDOG", bytes(60_000)]
+    pieces = (
+        [name.encode() for name in wire.names]
+        + [b" "] * 4
+        + [b"0", b"1", b",", b",", b"*", b"\xff", b"\0", b"SDOG", bytes(60_000)]
+    )
     for _ in range(1500):
         sender, receiver = generator.sample(wire.names, 2)
         packed = generator.choice((ENVELOPE_MARK, NOTE_MARK)) + b"".join(
@@ -186,7 +231,7 @@ def test_two_hosts_of_one_name_stay_two_runs_behind_one_forwarder():
     twin = wire._create_links(wire.first, KEY)
     twin.boot_id = "c" * 32
     datagram = twin._encode(wire.second, receiver.replay_filter.session, b"")
-    wire.lans[wire.third]._forward(wire.second, [wire.second], datagram)
+    wire.lans[wire.third]._send_envelopes((wire.first, wire.third, wire.second), datagram)
     wire.flush()
     assert len(receiver.replay_filter.live_runs(wire.first)) == 2
 

@@ -63,6 +63,18 @@ async def member_reaches_only_one_member(room):
     await expect_no_interruption(room)
 
 
+async def nodes_form_a_ring(room):
+    """Each node reaches a majority through its neighbours, but the leader may be four paths away."""
+    room.keep_only(zip(room.names, room.names[1:] + room.names[:1]))
+    await expect_no_interruption(room)
+
+
+async def leader_is_at_the_end_of_a_chain(room):
+    chain = [room.leader, *room.members]
+    room.keep_only(zip(chain, chain[1:]))
+    await expect_no_interruption(room)
+
+
 # ---- one direction
 
 
@@ -192,6 +204,8 @@ CASES = [
     *row(all_reach_only_the_leader),
     *row(one_member_bridges_two_sides, (4, 5, 8)),
     *row(member_reaches_only_one_member, (4, 5, 8)),
+    *row(nodes_form_a_ring, (5, 6, 8)),
+    *row(leader_is_at_the_end_of_a_chain, (4, 5)),
     *row(member_does_not_hear_leader),
     *row(leader_does_not_hear_member),
     *row(leader_hears_only_one_member),
