@@ -125,3 +125,19 @@ def test_nothing_is_forwarded_before_every_node_can(tmp_path, monkeypatch):
 
     monkeypatch.setattr(Feature, "FORWARDING", formats.NEWEST + 1)
     run_room(tmp_path, 3, scene)
+
+
+def test_preview_of_a_change_names_the_node_that_the_leader_chooses(tmp_path):
+    """The preferred node has lost the network of the group's address, which only the leader's conditions say."""
+
+    async def scene(room):
+        cluster = room.cluster
+        path = tmp_path / "new.yaml"
+        path.write_text(cluster.source.replace("[n2, n3, n1]", "[n3, n1]").replace("192.0.2.102", "192.0.2.150"))
+        with room.cabling.pull_cables("n3"):
+            await asyncio.sleep(LASTING_S)
+            (impact,) = (await cluster["n2"].sundog("diff", path, "--json")).json()["groups"]
+            await succeed(cluster["n2"], "apply", path, "--yes")
+            assert impact["to"] == cluster.owner("g2") == "n1"
+
+    run_room(tmp_path, 3, scene)

@@ -75,9 +75,11 @@ def forecast_impacts(
     ledger: Ledger,
     extended: Collection[str],
     times: Mapping[str, GroupDurations],
-    not_ready: Mapping[str, Mapping[str, str]] = {},
+    not_ready: Mapping[str, Mapping[str, str]] = {},  # only for old programs
+    conditions: Optional[NodeConditions] = None,
 ) -> list[ImpactForecast]:
-    """Return the impact on each affected group, the most disruptive first."""
+    """Return the impact on each affected group, the most disruptive first. `conditions` are the leader's."""
+    known = conditions or NodeConditions(not_ready=decode_by_node(not_ready))
     stopped = groups_to_stop(change, ledger, extended)
     waiting = running_dependents(old, ledger, stopped)
     displaced = [
@@ -99,12 +101,12 @@ def forecast_impacts(
         for name in change.changed
         if name in entries and name not in extended
     )
-    unchanged, _ = run_forecast(old, _node_states(old, ledger, not_ready), ledger)
+    unchanged, _ = run_forecast(old, _node_states(old, ledger, known), ledger)
     # A change may repair its group, and node_checks.py reports what the new resources lack.
-    still_not_ready = {node: one.without_reasons(change.changed) for node, one in decode_by_node(not_ready).items()}
+    still_not_ready = {node: one.without_reasons(change.changed) for node, one in known.not_ready.items()}
     later, stop_reasons, placement_reasons = run_forecast_with_stops(
         _with_former_sites(old, new, displaced),
-        _node_states(new, ledger, still_not_ready),
+        _node_states(new, ledger, replace(known, not_ready=still_not_ready)),
         replace(ledger, groups={**entries, **freed}),
     )
 
@@ -190,16 +192,18 @@ def _with_former_sites(old: Cluster, new: Cluster, displaced: Collection[str]) -
     return replace(new, groups={**new.groups, **groups})
 
 
-def _node_states(cluster: Cluster, ledger: Ledger, not_ready: Mapping[str, Mapping[str, str]] = {}) -> NodeConditions:
+def _node_states(cluster: Cluster, ledger: Ledger, known: NodeConditions) -> NodeConditions:
+    """Add what the ledger says, which also covers the nodes and groups that the leader does not know yet."""
     down = {
         name: msg("it is down")
         for name in cluster.nodes
         if name not in ledger.members or not ledger.members[name].joined
     }
-    return NodeConditions(
-        {**down, **maintenance.unavailable_nodes(ledger, cluster.nodes)},
-        decode_by_node(not_ready),
-        blocked_groups=maintenance.held_groups(ledger, cluster.groups),
+    return replace(
+        known,
+        down={**down, **maintenance.unavailable_nodes(ledger, cluster.nodes), **known.down},
+        blocked_groups={**maintenance.held_groups(ledger, cluster.groups), **known.blocked_groups},
+        load=None,
     )
 
 

@@ -22,6 +22,7 @@ from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._release import GroupRelease, Release
 from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
 from sundog.core.placement import pending_restart_marks
+from sundog.core.placement.constraints import NodeConditions
 from sundog.core.recovery._applications import list_optional_resources
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config_changes import impact
@@ -89,10 +90,15 @@ class ChangePlan:
         return _evaluate(rollout, self.old, self.new, self.base, self.diff, self.own_groups, self.keep)
 
     def impacts(
-        self, times: Mapping[str, GroupDurations], not_ready: Mapping[str, Mapping[str, str]] = {}
+        self,
+        times: Mapping[str, GroupDurations],
+        not_ready: Mapping[str, Mapping[str, str]] = {},  # only for old programs
+        conditions: Optional[NodeConditions] = None,
     ) -> list[impact.ImpactForecast]:
         """Forecast the effect on each group. This is slow in a large cluster, so call it in a thread."""
-        found = impact.forecast_impacts(self.old, self.new, self.diff, self.ledger, self.live_groups, times, not_ready)
+        found = impact.forecast_impacts(
+            self.old, self.new, self.diff, self.ledger, self.live_groups, times, not_ready, conditions
+        )
         return [correct_impact(one, self.resources) for one in found]
 
     def list_releases(self) -> dict[str, GroupRelease]:

@@ -3,7 +3,7 @@
 import asyncio
 from contextlib import suppress
 from functools import partial
-from typing import Mapping, Optional, Sequence
+from typing import Optional, Sequence
 
 from sundog._old_keywords import accepts_old_keywords
 from sundog.config.model import Cluster
@@ -82,10 +82,10 @@ async def diff_config(
     refusal = str(plan.refusal or (keep_running and _refuse_stops(plan)) or await _refuse_in_split(daemon, new) or "")
     hosts = await node_checks.check_all_nodes(daemon, new) if check and not same and not refusal else {}
     times = await past_versions_and_durations.group_durations(daemon, old.groups)
-    not_ready: Mapping[str, Mapping[str, str]] = {}
+    conditions = None
     with suppress(NotPermitted):
-        not_ready = (await query_conditions(daemon)).not_ready
-    groups = await in_thread(daemon.loop, partial(plan.impacts, times, not_ready))
+        conditions = await query_conditions(daemon)
+    groups = await in_thread(daemon.loop, partial(plan.impacts, times, conditions=conditions))
     return {
         "ok": True,
         "diff": {
