@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from simulation.groups.test_replica_recovery import offline_with_final
-from simulation.groups.test_replicas import DATASET, await_online, losses, record
+from simulation.groups.test_replicas import DATASET, await_online, described, losses, record
 from simulation.hardware.replication import Copy
 from sundog.core.messages.requests import PauseReplica
 from sundog.core.replica.local_replica import LocalReplica
@@ -126,3 +126,23 @@ def test_a_forced_quorum_forgets_the_source_of_a_removed_replica():
     world.power_off("n2").power_off("n3").run(25)
     assert world.invariants.generations.force("n1") is None
     assert world.run(10).entry("db").removed_replica is None
+
+
+def test_groups_that_exchange_their_datasets_take_no_position_from_an_earlier_report():
+    world = described().group("web", nodes=("n1", "n2")).replicate("web").settle().run(10)
+    for name in ("db", "web"):
+        world.ask("offline", name)
+        world.run(3)
+    db, web = (world.cluster.groups[name] for name in ("db", "web"))
+    exchanged = {
+        "db": replace(db, resources=web.resources, replica=web.replica),
+        "web": replace(web, resources=db.resources, replica=db.replica),
+    }
+    world.lagging.add("n2")
+    world.apply(replace(world.cluster, groups=exchanged), "n1")
+    world.run(3).lagging.clear()
+    world.run(3)
+    for name in exchanged:
+        assert world.await_reply(world.ask("online", name)).ok
+    assert [world.run(5).online(name) for name in exchanged] == ["n1", "n1"]
+    assert record(world).in_step == ("n2",)

@@ -11,7 +11,7 @@ from sundog.config.model import LEDGER_ROOM_GROUPS, REPLICATED_GROUP_WEIGHT
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.lead.replica_records import put_record
 from sundog.core.ledger._features import Feature, supports
-from sundog.core.ledger.ledger import ONLINE, STARTING, GroupEntry, Ledger
+from sundog.core.ledger.ledger import ONLINE, STARTING, Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.messages.replicas import LocalCopy
 
@@ -35,7 +35,7 @@ def record_positions(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None
         if entry.state == STARTING:  # a report may be from before the takeover
             continue
         has_room = number < max_with_positions
-        new = _with_positions(view, name, entry, old) if has_room else replace(old, timeline=0, reached={})
+        new = _with_positions(view, draft.ledger, name, old) if has_room else replace(old, timeline=0, reached={})
         if new == old:
             continue
         records[name] = new
@@ -48,16 +48,17 @@ def record_positions(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None
             put_record(draft, name, record)
 
 
-def _with_positions(view: LeaderView, name: str, entry: GroupEntry, record: ReplicaRecord) -> ReplicaRecord:
+def _with_positions(view: LeaderView, ledger: Ledger, name: str, record: ReplicaRecord) -> ReplicaRecord:
     """Return the record with the source's timeline, and with the txg that each trusted copy has reached on it."""
-    source = _last_copy(view, name, entry, record.source, entry.boot_id)
+    entry = ledger.groups[name]
+    source = _last_copy(view, ledger, name, record.source, entry.boot_id)
     if source.was_source and source.latest_timeline is not None and record.basis:
         if source.latest_timeline != record.timeline:  # the txgs of different timelines cannot be compared
             record = replace(record, timeline=source.latest_timeline, reached={})
         if entry.state == ONLINE and record.is_original and not record.accepted:
             record = replace(record, is_original=False)  # the consent does not cover a later rewind
     group = view.cluster.groups.get(name)
-    copies = {node: _last_copy(view, name, entry, node) for node in (group.nodes if group else ())}
+    copies = {node: _last_copy(view, ledger, name, node) for node in (group.nodes if group else ())}
     reported = {node: copy.latest_txg for node, copy in copies.items() if copy.latest_timeline == record.timeline}
     if record.source in reported and copies[record.source].was_source:
         # ZFS lists a snapshot before its txg is on disk (dsl_pool_sync), so a crash after a stall of the disks may
@@ -73,10 +74,16 @@ def _with_positions(view: LeaderView, name: str, entry: GroupEntry, record: Repl
     return replace(record, reached=reached)
 
 
-def _last_copy(view: LeaderView, name: str, entry: GroupEntry, node: str, boot_id: str = "") -> LocalCopy:
-    """Return the node's last report in the group's epoch, even if the node has failed since."""
+def _last_copy(view: LeaderView, ledger: Ledger, name: str, node: str, boot_id: str = "") -> LocalCopy:
+    """Return the node's last report in the group's epoch, even if the node has failed since.
+
+    A report under another configuration may be about another dataset.
+    """
     peer = view.peers.peers.get(node)
     if peer is None or peer.beat is None or boot_id not in ("", peer.beat.boot_id):
         return LocalCopy()
+    if peer.beat.config != ledger.config_digest:
+        return LocalCopy()
+    entry = ledger.groups[name]
     beat = peer.beat.replicas.get(name)
     return beat.copy if beat is not None and beat.copy is not None and beat.epoch == entry.epoch else LocalCopy()
