@@ -22,6 +22,7 @@ from sundog.monitord.check_order import CheckOrder, CheckSpec
 from sundog.monitord.command_cache import CommandCache
 from sundog.monitord.health_state import BAD, GOOD, INSPECT, PROBE, SECONDARY, UNKNOWN, ProbeResult
 from sundog.resource import module
+from sundog.resource.parts._followers import find_follower
 from sundog.solaris.host import Host
 from sundog.solaris.process_contracts import STOPPED
 from sundog.system._known_secrets import quote_safely
@@ -218,7 +219,7 @@ def _inspect(answers: CommandCache, order: CheckOrder) -> ProbeResult:
 
     def read_processes() -> hang_inspection.Processes:
         pids = activity.list_pids(run, spec.resource_instance, spec.resource_zone)
-        return activity.read_activity(run, pids)
+        return activity.read_activity(run, set(pids) - {find_follower(spec.resource_instance)})
 
     try:
         if spec.is_monitor:

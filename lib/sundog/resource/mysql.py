@@ -1,6 +1,6 @@
 """Resource type mysql: a MySQL or MariaDB server, given by its data directory.
 
-The server runs without mysqld_safe, which would restart it behind the cluster's back and hide it from a stop.
+Sundog starts the server without mysqld_safe, which would restart it behind the cluster's back.
 """
 
 import posixpath
@@ -57,6 +57,9 @@ _REFUSED_OPTION = re.compile(r"\[ERROR\].*?(unknown (?:variable|option) '(?:--)?
 _OPTION_PREFIX = re.compile("^(?:skip_|disable_|enable_)?(?:plugin_)?")
 _LIST_NAMES = "show global variables; show plugins"
 _INCLUDE = re.compile(r"(?m)^[ \t]*!include(?:dir)?[ \t]+(/.*\S)")
+_WRAPPER = re.compile(r"(\S*sh )?\S*(mysqld_safe|mariadbd-safe)\b")
+_SHUTDOWN = re.compile("Normal shutdown|Received SHUTDOWN")
+_SEARCHED_LOG_BYTES = 32 * 1024
 #: Prints those of the files, and of the option files in the directories, that exist and cannot be read.
 _FIND_UNREADABLE = 'for p; do for f in "$p" "$p"/*.cnf; do [ ! -e "$f" ] || [ -r "$f" ] || echo "$f"; done; done'
 
@@ -211,9 +214,18 @@ class MySQLServer(Application):
         places = (installation.sibling(f"{directory}/{name}") for directory in ("../bin", ".") for name in names)
         return self.require_program(*map(posixpath.normpath, places))
 
+    def select_processes(self, everything: Sequence[ServerProcess]) -> list[ServerProcess]:
+        """Include the mysqld_safe of a server that was started by hand, because it would undo a kill."""
+        own = super().select_processes(everything)
+        parents = {process.parent for process in own}
+        return own + [process for process in everything if process.pid in parents and _is_wrapper(process)]
+
     def find_main(self, running: Sequence[ServerProcess], setup: Optional[ServerSetup]) -> list[ServerProcess]:
         """Use no pid file, because the server writes it only after its crash recovery."""
-        return [process for process in running if process.name in self.PROGRAMS][:1]
+        return [process for process in running if process.name in self.PROGRAMS and not _is_wrapper(process)][:1]
+
+    def locate_pid_file(self, setup: ServerSetup) -> str:
+        return f"{self.user_directory}/mysqld.pid"
 
     def read_settings(self, setup: ServerSetup) -> Mapping[str, Any]:
         config = self.params.config
@@ -225,7 +237,7 @@ class MySQLServer(Application):
         configured = self.read_options(setup, options)
         socket = self.params.socket or configured.get("socket") or f"{self.user_directory}/mysql.sock"
         socket = posixpath.join(self.subject, socket)
-        options += [f"--datadir={self.subject}", f"--socket={socket}", f"--pid-file={self.user_directory}/mysqld.pid"]
+        options += [f"--datadir={self.subject}", f"--socket={socket}", f"--pid-file={self.locate_pid_file(setup)}"]
         if self.params.port is not None:
             options.append(f"--port={self.params.port}")
         log = configured.get("log-error", "")
@@ -313,7 +325,7 @@ class MySQLServer(Application):
                 msg("stop that server, or give this one its own socket and port"),
             )
         self.shell.create_volatile_directory(posixpath.dirname(socket), setup.user)
-        stale = [socket, f"{socket}.lock", f"{self.user_directory}/mysqld.pid"]
+        stale = [socket, f"{socket}.lock", self.locate_pid_file(setup)]
         return self.run_in_background(setup, [setup.installation.program, *setup.settings["options"]], stale)
 
     def read_facts(self, setup: ServerSetup) -> ServerFacts:
@@ -338,9 +350,18 @@ class MySQLServer(Application):
         number = int("".join(numbers[-1]))
         if number != CANNOT_CONNECT:
             return _classify_error(number, message)
-        if self.shell.exists(socket):
+        if self.shell.exists(socket) or self._is_restarting(setup):
             return ServerReply(ReplyKind.REFUSED, msg("the server accepts no connection: {output}", output=message))
         return ServerReply(ReplyKind.BROKEN, msg("its socket {socket} does not exist", socket=socket))
+
+    def _is_restarting(self, setup: ServerSetup) -> bool:
+        """The server has no socket from the beginning of a shutdown until its successor is ready."""
+        log = self.shell.read_end(setup.settings["log"] or self.log_file, _SEARCHED_LOG_BYTES)
+        return _SHUTDOWN.search(log.rpartition("ready for connections")[2]) is not None
+
+
+def _is_wrapper(process: ServerProcess) -> bool:
+    return _WRAPPER.match(process.arguments) is not None
 
 
 def _parse_answer(output: str) -> ServerReply:

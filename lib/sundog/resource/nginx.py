@@ -159,6 +159,11 @@ class NginxServer(WebServer):
             "may_request_page": not any(words[0].endswith("_pass") for _, words in directives),
         }
 
+    def read_default_config(self, setup: ServerSetup) -> str:
+        usage = self.shell.run([setup.installation.program, "-h"], setup.user).said
+        default = re.search(r"-c filename.*\(default: (.+)\)", usage)
+        return self._resolve(setup, default[1]) if default else ""
+
     def _resolve(self, setup: ServerSetup, path: str) -> str:
         """Return an absolute path. A relative one begins at the prefix with which nginx was built."""
         if path.startswith("/"):

@@ -202,6 +202,9 @@ class PostgreSQLServer(Application):
     def find_main(self, running: Sequence[ServerProcess], setup: Optional[ServerSetup]) -> list[ServerProcess]:
         return _select_postmaster(running, self.shell.read(self._pid_file))
 
+    def locate_pid_file(self, setup: ServerSetup) -> str:
+        return self._pid_file
+
     def _options(self) -> list[str]:
         options = ["-D", self.subject]
         if self.params.config is not None:

@@ -26,6 +26,8 @@ PLUGINS = {
 }
 #: Gaps in code that no daemon of the latest release can run in that mixture.
 NEVER_REACHED = {
+    # Only the follower, which is a process of its own, waits for a successor.
+    "new sundog.resource.parts.application._follower uses locate_pid_file, which the old classes lack",
     # Only alertd builds the message about an incident, and it has loaded the old alertd.messages at its start.
     "new sundog.alertd.messages uses list_report_paragraphs, which the old classes lack",
     "new sundog.alertd.messages uses sundog.incident.render:list_report_paragraphs, which the old module lacks",

@@ -23,6 +23,7 @@ drill/zone_copy.py:_open_private
 monitor/parts/pool_forecast.py:record_sample
 resource/filesystem.py:is_mounted_at_boot
 resource/nfs_share.py:_list_restored
+resource/parts/_followers.py:_read_record                     Sundog's own run-time file
 resource/parts/exec_environment.py:complete_variables
 resource/parts/exec_environment.py:read_account               Sundog's own run-time file
 resource/parts/exec_environment.py:read_placeholder_pid
@@ -53,6 +54,7 @@ monitor/console.py:_start_zlogin                  reads at most 64 KiB
 monitor/parts/background_command.py:check         writes to monitord's log
 monitor/parts/sql/child_process_driver.py:_start  Sundog's own worker, whose replies are limited
 monitor/parts/zone_shell.py:connect               a connection, with the limits of every connection
+resource/parts/application/_follower.py:start_follower  writes to the log of the instance
 resource/parts/exec_legacy.py:start_placeholder   prints nothing
 resource/parts/exec_shell.py:spawn_shell          writes to the log of the instance
 """

@@ -8,6 +8,7 @@ from typing import Collection, Mapping, Sequence, TypeVar
 from sundog.fmris import split_fmri
 from sundog.messages import msg
 from sundog.method_args import decode_value
+from sundog.resource.parts import _followers
 from sundog.solaris import process_contracts, smf
 from sundog.solaris.host import Host
 from sundog.solaris.storage import fuser, mnttab
@@ -51,6 +52,9 @@ def find_process_groups(host: Host, pids: set[int]) -> dict[int, str]:
     groups = {pid: services.get(owners.get(pid, ""), "") for pid in rest}
     if not all(groups.values()):
         groups = {pid: groups[pid] for pid in rest - list_zone_processes(host, list_cluster_zones(host))}
+    if not all(groups.values()):
+        followed = _followers.map_followed_processes(host.run, owners)
+        groups.update({pid: split_fmri(followed[pid])[1] for pid in groups.keys() & followed.keys()})
     return {**groups, **{pid: group for pid, group in ours.items() if group}}
 
 

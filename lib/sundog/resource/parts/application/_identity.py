@@ -326,16 +326,12 @@ def find_refusal(server: Application) -> Optional[UserRequired]:
 
 def review_resource(type_name: str, params: object) -> "list[ReviewFinding]":
     """Return the findings of `sundog check`. They only warn, because the file may be meant for other hosts."""
-    from sundog import resource
     from sundog.config.host_review import ReviewFinding
     from sundog.config.validation_errors import WARNING
+    from sundog.resource.parts.application._server_classes import find_server_class
     from sundog.solaris.host import Host
 
-    (application,) = (
-        value
-        for value in vars(resource.module(type_name)).values()
-        if isinstance(value, type) and getattr(value, "TYPE", "") == type_name
-    )
+    application, _ = find_server_class(type_name)
     shell = ServerShell(Host(), getattr(params, "zone", None) or "", CHECK_TIMEOUT_S)
     error = find_refusal(application(shell, params))
     return [] if error is None else [ReviewFinding("", error.what, error.remedy, WARNING)]

@@ -59,6 +59,8 @@ def check_server(
     while is_second_look and reply.kind in _NO_REPLY and time.monotonic() + 2 * RETRY_PAUSE_S < deadline:
         time.sleep(RETRY_PAUSE_S)
         reply = server.ask(setup, deadline - time.monotonic())
+    if is_second_look and reply.kind is ReplyKind.BROKEN and _has_exited(server, main[0]):
+        return State(Condition.UNKNOWN, msg("{title} has exited during the check", title=server.title))
     if reply.kind is ReplyKind.SILENT:
         return State(
             hang, msg("{title} did not respond within {timeout_s:g} s", title=server.title, timeout_s=timeout_s)
@@ -75,6 +77,11 @@ def check_server(
         if survey.unavailable is not None:
             return state.as_unavailable(*survey.unavailable)
     return state.as_unavailable(reply.unavailable, reply.warning or reply.text) if reply.unavailable else state
+
+
+def _has_exited(server: Application, main: ServerProcess) -> bool:
+    """A long shutdown may be part of a restart. The next check shows whether the server has come back."""
+    return not server.shell.script('kill -s 0 "$1"', str(main.pid)).ok
 
 
 def _discover_if_safe(server: Application) -> Optional[ServerSetup]:

@@ -204,6 +204,10 @@ class Application(ABC):
         """Return whether only workers are left, which cannot shut the server down cleanly."""
         return not self.find_main(running, setup)
 
+    def locate_pid_file(self, setup: ServerSetup) -> str:
+        """Return the file that names the main process until it exits cleanly, or "" if there is none."""
+        return str(setup.settings.get("pid_file", ""))
+
     def named_in_pid_file(self, running: Sequence[ServerProcess], path: str) -> list[ServerProcess]:
         first_word = self.shell.read(path).split()[:1]
         return [process for process in running if [str(process.pid)] == first_word]

@@ -5,7 +5,7 @@ from typing import Mapping, NamedTuple, Sequence
 
 from sundog.errors import SundogError
 from sundog.messages import msg
-from sundog.resource.parts.application import _identity, discovery, server_log, supervisor
+from sundog.resource.parts.application import _follower, _identity, discovery, server_log, supervisor
 from sundog.resource.parts.application.processes import ProcessTracker, ServerProcess
 from sundog.resource.parts.application.server import Application, ServerSetup
 from sundog.resource.parts.application.stop import stop_processes
@@ -68,9 +68,12 @@ def start_server(server: Application) -> None:
             )
             launched = server.launch(setup)
             tracker.follow(launched)
-        final = _wait_until_ready(server, setup, tracker, launched, log_sizes)
+        final, running = _wait_until_ready(server, setup, tracker, launched, log_sizes)
         if final != setup:
             discovery.save_setup(server, final)
+        main = server.find_main(running, final) if must_be_own else []
+        if main:
+            _follower.start_follower(server, main[0].pid)
     except SundogError:
         # The supervisor ignores the processes of a failed start, and would start the server again beside them.
         stop_processes(server, setup)
@@ -80,7 +83,7 @@ def start_server(server: Application) -> None:
 
 def _wait_until_ready(
     server: Application, setup: ServerSetup, tracker: ProcessTracker, launched: int, log_sizes: Mapping[str, int]
-) -> ServerSetup:
+) -> tuple[ServerSetup, list[ServerProcess]]:
     stretch = server.shell.host.stretch
     timeout_s = server.params.timeout.seconds * stretch
     began_at = progress_at = time.monotonic()
@@ -92,7 +95,7 @@ def _wait_until_ready(
         running = tracker.list_current()
         final = server.finish_start(setup, running)
         if final is not None:
-            return final
+            return final, running
         # One listing may miss a server at the moment when it detaches from its parent.
         had_ended = has_ended
         has_ended = server.has_start_ended(running, launched)

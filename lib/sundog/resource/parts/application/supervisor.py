@@ -1,8 +1,8 @@
 """Everything that the application types need from the service manager.
 
 In the global zone a server stays in the contract of its resource's instance, so SMF notices at once when its last
-process exits. A server in a zone cannot be in that contract (zone_enter), so its instance is transient.
-Under systemd, a server stays in the control group of its unit.
+process and its follower (_follower.py) have exited. A server in a zone cannot be in that contract (zone_enter), so its
+instance is transient. Under systemd, a server stays in the control group of its unit.
 """
 
 import re

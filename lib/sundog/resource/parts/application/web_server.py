@@ -3,7 +3,7 @@
 import posixpath
 import re
 from abc import abstractmethod
-from typing import Annotated, Any, Iterable, NamedTuple, Optional, Sequence
+from typing import Annotated, Any, Iterable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.application_fields import (
     ApplicationTimeout,
@@ -27,6 +27,7 @@ from sundog.resource.parts.application.server import (
     ServerSetup,
 )
 from sundog.resource.parts.application.shell import SH
+from sundog.system.run import CommandResult
 
 #: The server answers this itself, also on a TLS port, so a slow or failed application behind it causes no restart.
 SERVER_REQUEST = "OPTIONS *"
@@ -81,8 +82,8 @@ class WebServerParams(NamedTuple):
 
 
 class WebServer(Application):
-    """Its settings are `pid_file`, `log`, `addresses`, `may_request_page`, and after the start `master` and
-    `request`.
+    """Its settings are `pid_file`, `log`, `addresses`, `may_request_page`, `default` (whether `config` is the
+    program's default), and after the start `master` and `request`.
     """
 
     @property
@@ -102,8 +103,32 @@ class WebServer(Application):
     def select_processes(self, everything: Sequence[ServerProcess]) -> list[ServerProcess]:
         """Include a server that was started by hand with this configuration, unless it is in another zone."""
         own = super().select_processes(everything)
-        by_hand = [one for one in everything if one.name in self.PROGRAMS and one not in own and self._has_config(one)]
-        return own + select_in_directory(self.shell, by_hand, "root", "/")
+        others = [one for one in everything if one.name in self.PROGRAMS and one not in own]
+        by_hand = select_in_directory(self.shell, list(filter(self._has_config, others)), "root", "/")
+        parents = {one.pid for one in (*own, *others)}
+        option = f" {self.SUBJECT_OPTION}"
+        unnamed = [one for one in others if one.parent not in parents and option not in one.arguments]
+        return own + by_hand + self._select_unnamed(unnamed, everything)
+
+    def _select_unnamed(
+        self, candidates: Sequence[ServerProcess], everything: Sequence[ServerProcess]
+    ) -> list[ServerProcess]:
+        """Select among processes whose arguments name no configuration, as after a plain `apachectl start`.
+
+        A master must be in the pid file of the program's default configuration. Workers that have lost their master
+        are still in its process group.
+        """
+        from sundog.resource.parts.application.discovery import load_setup
+
+        setup = load_setup(self) if candidates else None
+        if setup is None:
+            return []
+        master = setup.settings.get("master")
+        found = self.named_in_pid_file(candidates, self.locate_pid_file(setup)) if setup.settings.get("default") else []
+        if not found and master and all(one.pid != master for one in everything):
+            members = self.shell.run(["/usr/bin/pgrep", "-g", str(master)]).out.split()
+            found = [one for one in candidates if str(one.pid) in members]
+        return select_in_directory(self.shell, found, "root", "/")
 
     def _has_config(self, process: ServerProcess) -> bool:
         if _CHECK_OPTIONS.intersection(process.arguments.split()):
@@ -125,6 +150,16 @@ class WebServer(Application):
             return []
         master = [process for process in running if process.pid == setup.settings.get("master")]
         return master or self.named_in_pid_file(running, setup.settings["pid_file"])
+
+    def discover_settings(self, setup: ServerSetup, result: CommandResult) -> Mapping[str, Any]:
+        """The server's own tools cannot restart it unless the configuration names the pid file."""
+        settings = self.read_settings(setup)
+        default = "" if settings["pid_file"] == self.own_pid_file else self.read_default_config(setup)
+        return {**settings, "default": self.shell.script('[ "$1" -ef "$2" ]', default, self.subject).ok}
+
+    def read_default_config(self, setup: ServerSetup) -> str:
+        """Return the file that the program reads without an option, or "" if that is unknown."""
+        return ""
 
     def run_configuration_test(self, setup: ServerSetup) -> None:
         self.read_settings(setup)

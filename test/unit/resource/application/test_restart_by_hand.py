@@ -1,0 +1,124 @@
+"""An operator restarts a real server with its own tools. The follower finds the successor, and a stop ends it."""
+
+import signal
+import subprocess
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+
+from sundog.kinds import Condition
+from sundog.resource.parts.application import _follower, discovery
+from unit.ports import free_port
+from unit.resource.application.servers import POSTGRES, is_running, send, until
+
+pytestmark = [pytest.mark.full, pytest.mark.slow, pytest.mark.xdist_group("application-servers")]
+
+
+def write_wrapper(server):
+    """Like the real script, this one runs the server again unless it has exited cleanly."""
+    wrapper = server.top / "mysqld_safe"
+    wrapper.write_text(f'#!/bin/sh\nuntil "$@" --datadir={server.data} 2>/dev/null; do :; done\n')
+    wrapper.chmod(0o755)
+    return wrapper
+
+
+def restart(server):
+    """Return the process of the operator's command."""
+    old = server.main_pid()
+    program = discovery.load_setup(server.application).installation.program
+    command = {
+        "postgresql": lambda: [f"{POSTGRES}/pg_ctl", "-D", server.data, "-l", server.top / "log", "start"],
+        "mysql": lambda: [write_wrapper(server), program, f"--defaults-file={server.config}"],
+        "apache": lambda: [program, "-f", server.config, "-k", "start"],
+        "nginx": lambda: [program, "-c", server.config],
+    }[server.application.TYPE]()
+    send(signal.SIGINT if server.application.TYPE == "postgresql" else signal.SIGTERM, old)
+    until(lambda: not is_running(old))
+    return subprocess.Popen(command, user=getattr(server, "user", "root"), cwd="/", stdout=subprocess.DEVNULL)
+
+
+@pytest.fixture(autouse=True)
+def patient(monkeypatch):
+    monkeypatch.setattr(_follower, "SUCCESSOR_WAIT_S", 60)
+
+
+@pytest.mark.parametrize("type_name", ["postgresql", "mysql", "apache", "nginx"])
+def test_the_successor_is_followed_checked_and_stopped(create, type_name):
+    server = create(type_name)
+    server.start()
+    old = server.main_pid()
+    if type_name == "postgresql":
+        server.configure(f"port={free_port()}")
+    with restart(server):
+        successor = _follower._await_successor(server.application, old)
+        assert successor in server.pids()
+
+        def is_online():
+            condition = server.probe().condition
+            assert condition in (Condition.ONLINE, Condition.UNKNOWN)
+            return condition is Condition.ONLINE
+
+        until(is_online)
+        pids = server.pids()
+        server.stop()
+    until(lambda: not any(map(is_running, pids)))
+
+
+@pytest.mark.parametrize("type_name", ["postgresql", "mysql", "nginx"])
+def test_the_follower_does_not_wait_after_a_crash(create, monkeypatch, type_name):
+    server = create(type_name)
+    server.start()
+    old = server.main_pid()
+    server.crash()
+    monkeypatch.setattr(_follower, "polling", Mock(spec=[]))
+    assert _follower._await_successor(server.application, old) is None
+
+
+def test_mysqld_safe_does_not_undo_the_kill_of_a_server(create):
+    server = create("mysql")
+    server.start()
+    with restart(server) as wrapper:
+        until(lambda: server.probe().condition is Condition.ONLINE)
+        server.keys["stop_timeout"] = "1s"
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(type(server.application), "request_stop", lambda *_: True)
+            server.stop()
+        assert wrapper.wait(10) == -signal.SIGKILL
+    assert server.pids() == []
+
+
+def test_workers_of_a_restarted_nginx_are_stopped_after_their_master_has_crashed(create):
+    server = create("nginx")
+    server.start()
+    old = server.main_pid()
+    with restart(server):
+        master = _follower._await_successor(server.application, old)
+    workers = until(lambda: set(server.pids()) - {master})
+    send(signal.SIGKILL, master)
+    until(lambda: not Path(f"/proc/{master}").exists())
+    server.stop()
+    assert not any(map(is_running, workers))
+
+
+@pytest.mark.parametrize("is_default", [True, False])
+def test_a_server_without_arguments_counts_only_if_the_configuration_is_the_default(create, monkeypatch, is_default):
+    server = create("nginx")
+    if is_default:
+        monkeypatch.setattr(type(server.application), "read_default_config", lambda self, setup: self.subject)
+    server.start()
+    server.stop()
+    (server.top / "nginx").symlink_to("/bin/sleep")
+    with subprocess.Popen([server.top / "nginx", "1000"]) as master:
+        server.pid_file.write_text(f"{master.pid}\n")
+        found = server.pids()
+        master.kill()
+    assert found == ([master.pid] if is_default else [])
+
+
+@pytest.mark.parametrize(
+    "type_name, path", [("apache", "/etc/apache2/apache2.conf"), ("nginx", "/etc/nginx/nginx.conf")]
+)
+def test_the_program_names_its_default_configuration(create, type_name, path):
+    application = create(type_name).application
+    assert application.read_default_config(discovery.discover_setup(application)) == path
