@@ -57,6 +57,9 @@ _WAIT_FOR_STATE = (
     "case $text in *[[:cntrl:]]$word*) left=1;; esac; done; "
     'left=$((left - 1)); [ $left = 0 ] || sleep 0.02; done; printf "%s\\n" "$text"'
 )
+#: The fourth field of pg_control (ControlFileData), and its values "shut down" and "shut down in recovery".
+_READ_CONTROL_STATE = f"{{ {READ_STARTS}; }} | od -A n -t d4 -j 16 -N 4"
+_SHUT_DOWN_STATES = ("1", "2")
 _END_OF_VALUE = "sundog-end-of-value"
 _START_PARAMETERS = ("data_directory", "unix_socket_directories", "port")
 #: Takes the data's major version, the names of parameters as one argument, and the server's command line. Prints the
@@ -308,6 +311,10 @@ class PostgreSQLServer(Application):
             return None
         text = self.shell.script(_WAIT_FOR_STATE, self._pid_file, str(STATE_READS)).out
         return setup if _parse_state(text) in READY_STATES and _select_postmaster(running, text) else None
+
+    def is_data_closed(self) -> bool:
+        state = self.shell.script(_READ_CONTROL_STATE, str(START_BYTES), f"{self.subject}/global/pg_control").out
+        return state.strip() in _SHUT_DOWN_STATES
 
     def list_logs(self, setup: ServerSetup) -> list[str]:
         current = re.findall(r"(?m)^stderr (.+)$", self.shell.read(f"{self.subject}/current_logfiles"))

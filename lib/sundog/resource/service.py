@@ -38,7 +38,7 @@ WARNS_ON_STANDBY = True
 METHODS_S = (service_control.BOOT_TIMEOUT_S + 600, 600)
 #: Longer than any method of the service should take, and shorter than the resource's own methods.
 TRANSITION_TIMEOUT_S = 570.0
-#: How often a start looks for a reason why its service stays offline.
+#: How often a start looks for a reason why its service does not start, and a stop why it does not stop.
 DEPENDENCY_CHECK_S = 10.0
 #: For this long, a kill goes on while the service is starting.
 _REPEATED_STARTS_S = 10.0
@@ -361,14 +361,22 @@ def wait_for_state(host: Host, params: Params, *states: str) -> None:
         stuck = is_settled(instance, smf.MAINTENANCE) and (smf.DISABLED not in states or polls >= len(POLL_INTERVALS_S))
         if stuck or time.monotonic() > deadline:
             raise _describe_wrong_state(params, instance, states[0])
-        if smf.ONLINE in states and is_settled(instance, smf.OFFLINE) and time.monotonic() >= check_at:
+        if not instance.moving and time.monotonic() >= check_at:
             check_at = time.monotonic() + DEPENDENCY_CHECK_S * host.stretch
-            for problem in find_dependency_problems(host, params):
-                if problem.code != _NOT_CHECKED:
-                    raise ConfigProblem(*problem)
+            _require_reachable(host, params, instance, states[0])
         time.sleep(POLL_INTERVALS_S[min(polls, len(POLL_INTERVALS_S) - 1)])
         polls += 1
         instance = read_state(host, params)
+
+
+def _require_reachable(host: Host, params: Params, instance: smf.InstanceState, wanted: str) -> None:
+    """Raise an error if SMF will not bring the service to this state, as after a start method has disabled it."""
+    if instance.state == smf.OFFLINE and wanted == smf.ONLINE:
+        for problem in find_dependency_problems(host, params):
+            if problem.code != _NOT_CHECKED:
+                raise ConfigProblem(*problem)
+    elif smf.is_enabled(_smf_of(host, params), params.service) == (wanted == smf.DISABLED):
+        raise _describe_wrong_state(params, instance, wanted)
 
 
 def _describe_wrong_state(params: Params, instance: smf.InstanceState, wanted: str) -> ServiceFailed:

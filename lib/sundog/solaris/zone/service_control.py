@@ -9,6 +9,7 @@ from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.solaris import smf
 from sundog.solaris.host import Host
+from sundog.solaris.smf_dependencies import DependencyGraph
 from sundog.solaris.zone import halt_detection, services, zones
 from sundog.system.log import log
 from sundog.system.run import CommandFailed, CommandResult, Run
@@ -17,6 +18,7 @@ from sundog.system.run import CommandFailed, CommandResult, Run
 BOOT_TIMEOUT_S = 300
 MULTI_USER = "svc:/milestone/multi-user:default"
 _POLL_INTERVAL_S = 0.3
+_POLLS_PER_DEPENDENCY_CHECK = 20
 
 
 def make_runner(run: Run, zone: str) -> Run:
@@ -33,19 +35,29 @@ def make_runner(run: Run, zone: str) -> Run:
     return run_for_zone
 
 
-def wait_for_boot(host: Host, zone: str) -> None:
-    """Wait until a zone that boots or reboots has its file systems and services, at most for `BOOT_TIMEOUT_S`.
+def wait_for_boot(host: Host, zone: str, timeout_s: Optional[float] = None) -> None:
+    """Wait until a zone that boots or reboots has its file systems and services, or cannot get them.
 
     Raises SundogError if the zone has halted.
     """
-    for _ in polling.attempts(BOOT_TIMEOUT_S * host.stretch, _POLL_INTERVAL_S):
+    run = make_runner(host.run, zone)
+    for polls, _ in enumerate(polling.attempts(timeout_s or BOOT_TIMEOUT_S * host.stretch, _POLL_INTERVAL_S), 1):
         with contextlib.suppress(CommandFailed):
-            milestone = smf.read_states(make_runner(host.run, zone), MULTI_USER).get(MULTI_USER)
+            milestone = smf.read_states(run, MULTI_USER).get(MULTI_USER)
             if milestone is not None and milestone.state in (smf.ONLINE, smf.DEGRADED, smf.MAINTENANCE):
                 return
+            if polls % _POLLS_PER_DEPENDENCY_CHECK == 0 and _is_boot_stuck(run):
+                break
         if zones.read_running_id(host.run, zone) is None and halt_detection.has_halted(host, zone):
             raise SundogError(msg("zone {zone} is not running", zone=zone), "zoneadm list -cv")
     log(f"sundog: {MULTI_USER} is not online in zone {zone}; starting the resource anyway")
+
+
+def _is_boot_stuck(run: Run) -> bool:
+    """Return whether the milestone waits only for services in maintenance. The boot may still enable a disabled one."""
+    graph = DependencyGraph(run, [MULTI_USER])
+    blockers = graph.list_blockers(MULTI_USER) if MULTI_USER in graph.instances else []
+    return {blocker.state for blocker in blockers} == {smf.MAINTENANCE}
 
 
 def describe_early_start(run: Run, zone: str, fmri: str) -> str:

@@ -174,6 +174,54 @@ def test_server_that_ignores_its_stop_is_killed_with_its_children(create):
     assert not server.pids() and not is_running(sleeper[0])
 
 
+@pytest.mark.timeout(120)
+def test_stop_does_not_wait_for_the_archiver_once_the_data_is_closed(create):
+    server = create("postgresql")
+    server.configure("archive_mode=on\narchive_command='sleep 1000'")
+    server.keys["stop_timeout"] = "1h"
+    server.start()
+    server.sql("create table t (); select pg_switch_wal()")
+    server.stop()
+    assert "state:               shut down\n" in run_as("postgres", f"{POSTGRES}/pg_controldata", server.data)
+    assert list((server.data / "pg_wal/archive_status").glob("*.ready"))
+
+
+def test_data_of_a_running_postgresql_is_not_closed(create):
+    server = create("postgresql")
+    server.start()
+    assert not server.application.is_data_closed()
+
+
+def wrap_mariadb(server):
+    """Give the server a child that ignores all requests, and outlives it."""
+    (server.top / "mariadbd").write_text(
+        '#!/bin/sh\ncase $* in *--datadir*) trap "" TERM; sleep 1000 & trap - TERM; sleep 1;; esac\n'
+        'exec /usr/sbin/mariadbd "$@"\n'
+    )
+    (server.top / "mariadbd").chmod(0o755)
+    (server.top / "mariadb").symlink_to("/usr/bin/mariadb")
+    server.keys.update(bin=str(server.top), timeout="1h", stop_timeout="1h")
+
+
+@pytest.mark.timeout(120)
+def test_stop_does_not_wait_for_a_child_that_outlives_the_server(create):
+    server = create("mysql")
+    wrap_mariadb(server)
+    server.start()
+    pids = server.pids()
+    server.stop()
+    assert len(pids) == 2 and "Shutdown complete" in server.log()
+    until(lambda: not any(map(is_running, pids)))
+
+
+@pytest.mark.timeout(120)
+def test_start_does_not_wait_for_a_child_that_outlives_the_server(create):
+    server = create("mysql")
+    wrap_mariadb(server)
+    server.configure("no_such_option=1")
+    assert "has failed to start" in failed_start(server).what
+
+
 @pytest.mark.parametrize("type_name", ["postgresql", "mysql"])
 def test_full_database_is_unavailable_and_not_restarted(create, type_name):
     server = create(type_name)

@@ -249,7 +249,7 @@ class Application(ABC):
 
     def has_start_ended(self, running: Sequence[ServerProcess], launched: int) -> bool:
         """Return whether waiting for a server that is not ready has become pointless."""
-        return not running
+        return all(process.pid != launched for process in running) and not self.select_processes(running)
 
     def list_logs(self, setup: ServerSetup) -> list[str]:
         """Return the files besides `log_file` in which the server may report errors."""
@@ -262,6 +262,10 @@ class Application(ABC):
     def read_facts(self, setup: ServerSetup) -> ServerFacts:
         """Return the paths, addresses and restrictions of a server that answers (survey/)."""
         return ServerFacts()
+
+    def is_data_closed(self) -> bool:
+        """Return whether a server that is stopping has shut its data down cleanly."""
+        return False
 
     def request_stop(
         self, stage: StopStage, running: Sequence[ServerProcess], setup: Optional[ServerSetup], timeout_s: float

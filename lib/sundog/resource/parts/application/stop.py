@@ -1,7 +1,7 @@
 """Stops a server in stages, and confirms that none of its processes is left."""
 
 import time
-from typing import Optional
+from typing import Optional, Sequence
 
 from sundog import platforms
 from sundog.errors import SundogError
@@ -16,6 +16,8 @@ from sundog.system.log import log
 KILL_TIMEOUT_S = 30.0
 #: Workers without their main process have nothing to save.
 ORPHANS_TIMEOUT_S = 3.0
+#: Once the data is closed, a server only does what its next start can do too, such as archiving its last logs.
+CLOSED_DATA_TIMEOUT_S = 3.0
 FIRST_PAUSE_S = 0.05
 LONGEST_PAUSE_S = 1.0
 
@@ -48,6 +50,7 @@ def stop_processes(server: Application, setup: Optional[ServerSetup], began_at: 
     running = tracker.list_current()
     if running and server.is_orphaned(running, setup):
         timeout_s = min(timeout_s, ORPHANS_TIMEOUT_S * shell.host.stretch)
+    main = server.find_main(running, setup) if running else []
     for stage in server.STOP_STAGES:
         if not running:
             return
@@ -61,7 +64,7 @@ def stop_processes(server: Application, setup: Optional[ServerSetup], began_at: 
             is_requested = False
         if is_requested:
             log(f"sundog: {server.title}: {stage.name}")
-            running = _wait_for_exit(server, tracker, deadline, stage != server.STOP_STAGES[-1])
+            running = _wait_for_exit(server, tracker, main, deadline, stage != server.STOP_STAGES[-1])
         else:
             running = tracker.list_current()
     deadline = time.monotonic() + KILL_TIMEOUT_S * shell.host.stretch
@@ -81,12 +84,15 @@ def stop_processes(server: Application, setup: Optional[ServerSetup], began_at: 
 
 
 def _wait_for_exit(
-    server: Application, tracker: ProcessTracker, deadline: float, has_next_stage: bool
+    server: Application, tracker: ProcessTracker, main: Sequence[ServerProcess], deadline: float, has_next_stage: bool
 ) -> list[ServerProcess]:
-    """Wait until all processes have exited, and return those that remain at the deadline.
+    """Wait until all processes have exited, and return those that remain when nothing is left to wait for.
 
     Once only foreign programs are left, such as a CGI script, no request to the server would end them.
     """
+    stretch = server.shell.host.stretch
+    # The server is an object of an earlier release if a running daemon loads this module after an upgrade.
+    is_data_closed = getattr(server, "is_data_closed", lambda: False)
     pause_s = FIRST_PAUSE_S
     while True:
         time.sleep(pause_s)
@@ -95,4 +101,8 @@ def _wait_for_exit(
             return running
         if has_next_stage and not server.select_processes(running):
             return running
+        if main and {process.pid for process in main}.isdisjoint(process.pid for process in running):
+            deadline = min(deadline, time.monotonic() + ORPHANS_TIMEOUT_S * stretch)
+        elif has_next_stage and pause_s >= LONGEST_PAUSE_S and is_data_closed():
+            deadline = min(deadline, time.monotonic() + CLOSED_DATA_TIMEOUT_S * stretch)
         pause_s = min(pause_s * 1.5, LONGEST_PAUSE_S)

@@ -23,7 +23,6 @@ from sundog.solaris.host import Host
 from sundog.system.log import log
 from sundog.system.run import CommandMissing, CommandResult, Run
 
-MULTI_USER = "svc:/milestone/multi-user:default"
 _OWN_SERVICES = "svc:/system/sundog/"
 _POLL_INTERVAL_S = 0.2
 
@@ -67,12 +66,10 @@ def kill_remaining(host: Host, unit: str) -> None:
 
 def wait_for_zone_services(shell: ServerShell, timeout_s: float) -> None:
     """Wait until a booting zone has its file systems and addresses. After the timeout, the start is tried anyway."""
-    if not shell.exists(smf.SVCS):
-        return
-    for _ in polling.attempts(timeout_s, _POLL_INTERVAL_S):
-        if shell.run([smf.SVCS, "-H", "-o", "state", MULTI_USER]).out.strip() in (smf.ONLINE, smf.DEGRADED):
-            return
-    log(f"sundog: {MULTI_USER} is not online {shell.where}; starting the server anyway")
+    from sundog.solaris.zone import service_control
+
+    if shell.exists(smf.SVCS):
+        service_control.wait_for_boot(shell.host, shell.zone, timeout_s)
 
 
 def disable_competing_services(server: Application, timeout_s: float) -> None:
