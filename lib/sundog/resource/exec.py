@@ -51,7 +51,7 @@ from sundog.scripts.shell_line import shell_line
 from sundog.scripts.unavailable_line import find_unavailable_reason
 from sundog.solaris.host import Host
 from sundog.solaris.process_contracts import STOPPED
-from sundog.system import process
+from sundog.system import _accounts, process
 from sundog.system._known_secrets import remove_known
 from sundog.system._secret_scope import secrets_of
 from sundog.system.log import log
@@ -293,8 +293,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         return
     if params.environment == CLUSTERPRO:
         exec_environment.save_variables(fmri, host.variables)
-    if params.user is not None and params.stop is not None and not params.zone:
-        exec_environment.save_account(fmri, look_up_user(params.user))
+    look_up_user(None if params.zone else params.user)  # a start that cannot run leaves no marker
     try:
         with StartMarker(fmri).starting() if _may_leave_effects(host, params) else contextlib.nullcontext():
             _start_instance(host, params, fmri, permit)
@@ -432,7 +431,7 @@ def _run(host: Host, action: str, command: Command, params: Params, fmri: str) -
         if params.environment == CLUSTERPRO:
             variables["CLP_PID"] = variables.get("SUNDOG_PID", "")
     if action == "stop" and _has_lost_user(params):
-        account = exec_environment.read_account(fmri, params.user)
+        account = _accounts.recall_user(params.user or "")
         return run_command(action, command, params, host.stretch, variables, account)
     if not params.zone:
         return run_command(action, command, params, host.stretch, variables)
@@ -572,8 +571,8 @@ def _has_lost_user(params: Params) -> bool:
 
 
 def _cannot_run_stop(params: Params, fmri: str) -> bool:
-    """Return whether only signals can stop the resource, because not even its start has found its user."""
-    return _is_exec_unit(fmri) and _has_lost_user(params) and not exec_environment.read_account(fmri, params.user)
+    """Return whether only signals can stop the resource, because its user is unknown and has never run a command."""
+    return _is_exec_unit(fmri) and _has_lost_user(params) and not _accounts.recall_user(params.user or "")
 
 
 def _remove_reused_pidfile(host: Host, params: Params, fmri: str) -> None:
@@ -835,6 +834,7 @@ def _check_user(user: str, known: Mapping[str, str]) -> list[Problem]:
         uid = str(look_up_user(user).pw_uid)
     except ConfigProblem as error:
         return [CodedProblem("user-missing", error.what, error.remedy)]
+    _accounts.prepare_record(user)
     owner_uid = known.get(_uid_key(user), uid)
     if uid == owner_uid or not any(key.startswith(("pool ", "dataset ")) for key in known):
         return []

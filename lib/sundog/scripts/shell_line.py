@@ -59,11 +59,11 @@ def _copy_for_user(script: str, user: str) -> str:
 
     The directories stay root's, so that the user cannot redirect what root writes.
     """
-    import pwd
+    from sundog.system._accounts import find_user
 
     top = os.path.join(USER_COPIES, user)
     try:
-        uid = pwd.getpwnam(user).pw_uid
+        uid = find_user(user).pw_uid
         for folder, _, names in os.walk(installed_path(os.path.dirname(script))):
             copy = os.path.join(top, os.path.relpath(folder, CARRIED))
             make_directory(copy, 0o755)

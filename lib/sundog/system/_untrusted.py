@@ -302,10 +302,6 @@ def _require_access(path: str, status: os.stat_result, users: set[int], access: 
 
 
 def _is_in_group(uid: int, gid: int) -> bool:
-    import pwd
+    from sundog.system._accounts import list_groups
 
-    try:
-        user = pwd.getpwuid(uid)
-    except KeyError:
-        return False
-    return gid in os.getgrouplist(user.pw_name, user.pw_gid)
+    return gid in list_groups(uid)

@@ -122,7 +122,7 @@ def start_as(
         user=user.pw_uid,
         group=user.pw_gid,
         start_new_session=True,
-        extra_groups=os.getgrouplist(user.pw_name, user.pw_gid),
+        extra_groups=None if user.pw_uid == os.geteuid() else os.getgrouplist(user.pw_name, user.pw_gid),
     )
     child.returncode = 0  # `wait` reaps it, not subprocess
     restore_child_class(child.pid)

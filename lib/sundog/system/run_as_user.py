@@ -4,16 +4,16 @@ The command gets the environment that SMF gives its methods, not the one in whic
 """
 
 import os
-import sys
+import pwd
 from typing import Any, Mapping, Optional, Sequence
 
-from sundog.system import _untrusted, process
+from sundog.system import _accounts, _untrusted, process
 from sundog.system.run import CommandResult, run, spawn
 
 #: A command that prints this much is killed.
 MAX_OUTPUT_BYTES = _untrusted.Report.MAX_BYTES
 PATH = "/usr/sbin:/usr/bin"
-LOGIN_SCRIPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "login.py")
+LOGIN_SCRIPT = _accounts.LOGIN_SCRIPT
 
 
 def start_as(
@@ -28,13 +28,9 @@ def start_as(
 
     If the host refuses the project or the privileges, the process prints the reason and exits with status 126.
     """
-    if not sys.platform.startswith("sunos"):
-        return process.start_as(user, folder, argv, environment, streams)
-    import pwd
-
     locale = f"LC_CTYPE={environment['LC_CTYPE']}" if "LC_CTYPE" in environment else "-"
-    login_argv = [sys.executable, "-IS", LOGIN_SCRIPT, user.pw_name, locale, *argv]
-    return process.start_as(pwd.getpwuid(os.geteuid()), folder, login_argv, environment, streams)
+    own = pwd.struct_passwd(("root", "x", os.geteuid(), os.getegid(), "", "/", ""))
+    return process.start_as(own, folder, [*_accounts.build_login(user.pw_name, locale), *argv], environment, streams)
 
 
 def spawn_as(user: Any, argv: Sequence[str], stdin: Optional[int], out: int, err: int) -> int:

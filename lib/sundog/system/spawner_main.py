@@ -57,7 +57,8 @@ def execute(kind: bytes, setup: int, streams: "list[int]") -> None:
         os.chdir(command["folder"])
     if command["user"] is not None:
         name, uid, gid = command["user"]
-        os.initgroups(name, gid)
+        if uid != os.geteuid():  # initgroups(3C) asks the name service even for root
+            os.initgroups(name, gid)
         os.setgid(gid)
         os.setuid(uid)
     for number in _IGNORED:

@@ -10,6 +10,7 @@ import pytest
 from sundog.errors import SundogError
 from sundog.resource import exec as exec_
 from sundog.resource.parts._start_marker import StartMarker
+from sundog.system import _accounts
 from unit.resource.test_exec_scripts import APP, host_with, top, until  # noqa: F401
 from unit.resource.test_types import PERMIT
 
@@ -57,7 +58,8 @@ def test_stop_beside_a_running_start_proves_nothing(tmp_path):
 
 
 @pytest.mark.full
-def test_stop_command_runs_as_its_user_although_the_name_service_has_failed(monkeypatch):
+def test_stop_command_runs_as_its_user_although_the_name_service_has_failed(monkeypatch, tmp_path):
+    monkeypatch.setattr(_accounts, "DIRECTORY", str(tmp_path / "logins"))
     uid = pwd.getpwnam("nobody").pw_uid
     assert uid != os.getuid()
     params = exec_.Params("/bin/true", stop=f"/usr/bin/test $(id -u) = {uid}", user="nobody", oneshot="true")

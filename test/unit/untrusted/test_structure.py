@@ -25,7 +25,6 @@ resource/filesystem.py:is_mounted_at_boot
 resource/nfs_share.py:_list_restored
 resource/parts/_followers.py:_read_record                     Sundog's own run-time file
 resource/parts/exec_environment.py:complete_variables
-resource/parts/exec_environment.py:read_account               Sundog's own run-time file
 resource/parts/exec_environment.py:read_placeholder_pid
 resource/parts/exec_environment.py:read_zone_id
 resource/parts/iscsi/access.py:secret_problems             the operator's secret

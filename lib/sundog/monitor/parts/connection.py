@@ -12,6 +12,7 @@ from contextlib import suppress
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from sundog._missing_facet import MissingFacet
+from sundog.errors import ConfigProblem
 from sundog.messages import join, msg, strerror
 from sundog.monitor.parts import name_lookup, zone_shell
 from sundog.monitor.parts._tls_contexts import choose_context
@@ -204,10 +205,12 @@ class CheckContext:
 
 
 def _find_account(user: str) -> Any:
-    import pwd
+    from sundog.system._accounts import find_user
 
     try:
-        return pwd.getpwnam(user) if user else None
+        return find_user(user) if user else None
+    except ConfigProblem as error:
+        raise CheckInconclusive(error.what, error.remedy, tells=True) from None
     except KeyError:
         raise CheckInconclusive(
             msg("there is no user {user} on this host", user=user),

@@ -6,7 +6,6 @@ script saves them.
 
 import contextlib
 import os
-import pwd
 from typing import Mapping, Optional
 
 from sundog.atomic_files import write_atomically
@@ -46,20 +45,6 @@ def read_placeholder_pid(fmri: str) -> int:
     with contextlib.suppress(OSError, ValueError), open(_path(fmri, "placeholder"), encoding="ascii") as file:
         return int(file.read())
     return 0
-
-
-def save_account(fmri: str, account: pwd.struct_passwd) -> None:
-    """Keep the user's IDs for the stop command, which must run while a name service is down. Raises SundogError."""
-    _write(_path(fmri, "account"), f"{account.pw_name}:{account.pw_uid}:{account.pw_gid}:{account.pw_dir}")
-
-
-def read_account(fmri: str, user: Optional[str]) -> Optional[pwd.struct_passwd]:
-    """Return the account with which this user has last started the instance, or None."""
-    with contextlib.suppress(OSError), open(_path(fmri, "account"), encoding="utf-8") as file:
-        name, uid, gid, home = file.read().split(":", 3)
-        if name == user:
-            return pwd.struct_passwd((name, "x", int(uid), int(gid), "", home, ""))
-    return None
 
 
 def save_zone_id(fmri: str, zone_id: int) -> None:

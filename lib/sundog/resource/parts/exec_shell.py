@@ -9,7 +9,7 @@ from typing import Mapping, Optional
 from sundog.errors import ConfigProblem
 from sundog.kinds import CommandAbsent, CommandRefused, CommandStatus
 from sundog.messages import msg, msg_in
-from sundog.system import process
+from sundog.system import _accounts, process
 from sundog.system.run_as_user import start_as
 
 SHELL = "/sbin/sh" if os.path.exists("/sbin/sh") else "/bin/sh"
@@ -80,7 +80,7 @@ def spawn_shell(
 ) -> int:
     """Start a shell that runs `command`, as `user` if one is given, and return its pid. Raises ConfigProblem.
 
-    `account` stands in for a user whom the host no longer knows, and who therefore has no project or privileges.
+    `account` stands in for a user whom the host no longer knows.
     """
     argv = [SHELL, "-c", command]
     environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTHON")}
@@ -89,8 +89,7 @@ def spawn_shell(
     if entry is None:
         return process.start(argv, environment)
     environment.update(HOME=entry.pw_dir, LOGNAME=entry.pw_name, USER=entry.pw_name)
-    start = start_as if account is None else process.start_as
-    return start(entry, entry.pw_dir if os.path.isdir(entry.pw_dir) else "/", argv, environment)
+    return start_as(entry, entry.pw_dir if os.path.isdir(entry.pw_dir) else "/", argv, environment)
 
 
 def look_up_user(user: Optional[str]):  # type: ignore[no-untyped-def]
@@ -98,7 +97,7 @@ def look_up_user(user: Optional[str]):  # type: ignore[no-untyped-def]
     if user is None:
         return None
     try:
-        return pwd.getpwnam(user)
+        return _accounts.find_user(user)
     except KeyError:
         raise ConfigProblem(
             msg("there is no user {user} on this host", user=user),

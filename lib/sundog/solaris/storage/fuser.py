@@ -11,6 +11,7 @@ from sundog.system.run import CommandFailed, Run
 FUSER = "/usr/sbin/fuser"
 PS = "/usr/bin/ps"
 QUERY_TIMEOUT_S = 20.0
+_NAMES_TIMEOUT_S = 3.0
 #: The usage letters and the user of a process, as in "co(ann)" (fuser.c, report_process).
 _PROCESS_ENTRY = re.compile(r"([a-z]*)\(([^)]*)\)")
 #: Nothing follows the letters if the user has no name, so only their fixed order shows where the next entry begins.
@@ -40,7 +41,9 @@ def find_processes(run: Run, mountpoints: Sequence[str]) -> list[FileSystemUser]
     """
     if not mountpoints:
         return []
-    result = run([FUSER, "-cu", *mountpoints], timeout_s=host_speed.scale(QUERY_TIMEOUT_S))
+    result = run([FUSER, "-cu", *mountpoints], timeout_s=host_speed.scale(_NAMES_TIMEOUT_S))
+    if result.timed_out:  # the names of the users may come from a name service that hangs
+        result = run([FUSER, "-c", *mountpoints], timeout_s=host_speed.scale(QUERY_TIMEOUT_S))
     # The status is 1 for such a path, but also if fuser runs out of memory before it prints the next (fuser.c, main).
     has_given_up = result.rc != 0 and bool(result.err) and f"{mountpoints[-1]}:" not in result.err
     if result.timed_out or result.rc < 0 or has_given_up:

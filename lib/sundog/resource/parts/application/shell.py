@@ -92,10 +92,10 @@ class ServerShell:
             return self._run_in_zone(argv, account, timeout_s)
         if account is None:
             return self.host.run(argv, timeout_s=timeout_s / self.host.stretch)
-        import pwd
+        from sundog.system._accounts import find_user
 
         try:
-            entry = pwd.getpwnam(account.name)
+            entry = find_user(account.name)
         except KeyError:
             raise ConfigProblem(
                 msg("there is no user {user} on this host", user=account.name), msg("create the user again")

@@ -17,6 +17,7 @@ from sundog.resource.parts.application.server import Application, Installation
 from sundog.resource.parts.application.survey.host_paths import find_missing, record_key
 from sundog.resource.parts.exec_program_checks import ON_HOST, ON_SHARED_STORAGE
 from sundog.resource.parts.local_storage import local_paths
+from sundog.system import _accounts
 
 _CONNECT_TIMEOUT_S = 1.0
 
@@ -116,6 +117,8 @@ def _check_user_and_programs(server: Application, required: Optional[ServerRequi
             msg("there is no user {user} on this host", user=name),
             f"useradd {option}{name}",
         )
+    if user is not None and not server.shell.zone:
+        _accounts.prepare_record(user.name)
     if required is None or user is None:
         # Before the first start, a configured directory may be on storage that is not here yet.
         if server.program_directory is None:

@@ -13,7 +13,7 @@ from sundog.system.run import CommandFailed
 _TRACE = (
     'for p; do if [ -e "$p" ]; then printf 1; else printf 0; fi; n=0; while [ $n -lt 16 ]; do n=$((n+1)); d=$p; l=; '
     'while [ -n "$d" ]; do [ -h "$d" ] && l=$d; d=${d%/*}; done; [ -n "$l" ] || break; '
-    'printf "\\t%s\\t%s" "$l" "$p"; t=$(/bin/ls -ld "$l"); t=${t#*"$l -> "}; '
+    'printf "\\t%s\\t%s" "$l" "$p"; t=$(/bin/ls -ldn "$l"); t=${t#*"$l -> "}; '
     'case $t in *[[:cntrl:]]*) t=$(printf %s "$t" | tr "\\011\\012" "\\001\\001");; esac; '
     'case $t in /*) ;; *) t=${l%/*}/$t;; esac; p=${t%/}${p#"$l"}; done; printf "\\t%s\\n" "${p:-/}"; done'
 )
