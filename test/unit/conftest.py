@@ -9,7 +9,7 @@ from sundog import platforms
 from sundog.daemon import main
 from sundog.replication.zfs import hidden_properties
 from sundog.resource import nfs_share, zone
-from sundog.resource.parts import _start_marker, smb_server_state
+from sundog.resource.parts import _file_comparison, _start_marker, smb_server_state
 from sundog.solaris import virtual_machine
 from sundog.solaris.net import address_conflicts
 from sundog.solaris.storage import pool_disk_cache
@@ -34,6 +34,7 @@ def notes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
         patch.setattr(_known_secrets, "DIRECTORY", str(folder / "secrets"))
         patch.setattr(_known_secrets, "_files", {})
         patch.setattr(_known_secrets, "_remembered", {})
+        patch.setattr(_file_comparison, "KEY_PATH", __file__)  # any text serves as the cluster key
         patch.setattr(main, "reset_host", lambda how: None)
         patch.setattr(virtual_machine, "SMBIOS", str(folder / "smbios"))  # the tests' own host may be virtual
         patch.setattr(virtual_machine, "VIRTINFO", str(folder / "virtinfo"))

@@ -15,6 +15,7 @@ from sundog.kinds import BOOT_PREFIX, CARRIED, STOPPING_PREFIX, Activity, Condit
 from sundog.messages import msg, text_of
 from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import host_dependencies
+from sundog.resource.parts._file_comparison import KEY_PATH
 from sundog.resource.parts._zone import zone_edits, zone_file, zone_update, zone_vnic_cleanup
 from sundog.resource.parts._zone.guest_files import list_guest_files
 from sundog.resource.parts._zone.host_config import CONFIG_COPIES_DIR as CONFIG_COPIES_DIR  # for daemons of 0.5.0
@@ -552,7 +553,9 @@ def has_changed(host: Host, params: Params) -> bool:
     """Return whether a file has changed from which `known` is derived. This runs no command."""
     text = zone_file.read_text(config_path(params)) or ""
     files = [one.path for one in list_guest_files(zone_file.zone_resources(text))]
-    times = [os.path.getmtime(path) for path in (DLADM_DIR, *files) if os.path.exists(path)]
+    times = [
+        os.path.getmtime(path) for path in (DLADM_DIR, *files, *([KEY_PATH] if files else [])) if os.path.exists(path)
+    ]
     previous = _last_inputs.get(params.zone)
     _last_inputs[params.zone] = (text, times)
     return previous not in (None, (text, times))

@@ -178,12 +178,15 @@ class _Entry(NamedTuple):
     users: set[int]
 
 
-def read_start(path: str, count: int = START_BYTES, trusts_links: bool = False) -> tuple[bytes, os.stat_result]:
+def read_start(
+    path: str, count: int = START_BYTES, trusts_links: bool = False, uid: int = 0
+) -> tuple[bytes, os.stat_result]:
     """Return the first `count` bytes of a regular file, and its status. Raises OSError.
 
-    With `trusts_links`, the file may be one of root's, so neither its text nor the error may be shown.
+    With `trusts_links`, the file may be one of root's, so neither its text nor the error may be shown. The modes must
+    also let the user `uid` read it.
     """
-    with _open_file(path, trusts_links) as (fd, status):
+    with _open_file(path, trusts_links, uid) as (fd, status):
         return read_open_file(path, fd, count), status
 
 
@@ -195,8 +198,8 @@ def read_end(path: str, count: int) -> bytes:
 
 
 @contextlib.contextmanager
-def _open_file(path: str, trusts_links: bool = False) -> Iterator[tuple[int, os.stat_result]]:
-    with _look_up(os.path.realpath(path) if trusts_links else path, follows_last=True) as entry:
+def _open_file(path: str, trusts_links: bool = False, uid: int = 0) -> Iterator[tuple[int, os.stat_result]]:
+    with _look_up(os.path.realpath(path) if trusts_links else path, follows_last=True, uid=uid) as entry:
         if not stat.S_ISREG(entry.status.st_mode):
             raise NotRegularFile(path)  # opening a device may already have an effect
         fd = os.open(entry.name, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_NOCTTY, dir_fd=entry.directory)
@@ -243,10 +246,10 @@ def remove_file(path: str) -> None:
 
 
 @contextlib.contextmanager
-def _look_up(path: str, follows_last: bool) -> Iterator[_Entry]:
+def _look_up(path: str, follows_last: bool, uid: int = 0) -> Iterator[_Entry]:
     """Resolve a path one name at a time, so that nobody can replace a directory that has been checked."""
     pending = (path if path.startswith("/") else f"{os.getcwd()}/{path}").split("/")
-    users: set[int] = set()
+    users = {uid}
     links = 0
     with contextlib.ExitStack() as stack, _naming(path):
 

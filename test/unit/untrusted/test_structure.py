@@ -38,7 +38,6 @@ resource/parts/_pool/mount_record.py:list_expected
 resource/parts/_pool/pool_mount_check.py:_load_expected
 resource/parts/smb_server_state.py:load_start_time
 resource/parts/tsig_key.py:_read_text                      the operator's secret
-resource/parts/_zone/guest_files.py:_read_checksum            named in the zone's file, and read by the brand as root
 resource/parts/_zone/host_config.py:ensure_file_with_text
 resource/parts/_zone/root_snapshot.py:_select_recorded        Sundog's marker, beside the zone's root
 resource/parts/_zone/zone_file.py:read_text

@@ -98,6 +98,23 @@ def test_links_to_the_data_and_to_its_log_are_both_needed(in_group, outside, top
     assert judge_standby(server, outside) == judge_standby(server, top / "link") == "not ready"
 
 
+@pytest.mark.parametrize("type_name, line", [("nginx", "auth_basic_user_file @;"), ("postgresql", "hba_file = '@'")])
+def test_standby_warns_of_a_file_that_differs_from_the_owners(in_group, outside, type_name, line):
+    server = in_group(type_name)
+    file = outside / "access"
+    file.write_text("local all all peer\n")
+    line = line.replace("@", str(file))
+    server.replace("server {", f"server {{ {line}") if type_name == "nginx" else server.configure(line)
+    server.start()
+    assert warning(server) == ""
+    arguments = (server.host, server.params, server.type.known(server.host, server.params))
+    assert server.type.standby_warnings(*arguments) == []
+    file.write_text("local all all trust\n")
+    (problem,) = server.type.standby_warnings(*arguments)
+    assert problem.code == "file-differs" and str(file) in problem.what and server.type.preflight(*arguments) == []
+    assert warning(server) == "" and server.type.is_other(*arguments)
+
+
 def test_mariadb_table_outside_the_storage_is_recorded_and_reported(in_group, outside):
     server = in_group("mysql")
     server.start()

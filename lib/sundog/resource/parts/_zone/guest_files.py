@@ -9,10 +9,11 @@ from typing import Iterable, Iterator, Mapping, NamedTuple
 
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
+from sundog.resource.parts._file_comparison import FileComparison
 
 _PREFIX = "file:"
+_RECORD_PREFIX = "digest:"
 _ATTRIBUTES = ("password", "sshkey", "cloud-init")
-_MAX_BYTES = 1 << 20
 
 
 class GuestFile(NamedTuple):
@@ -36,34 +37,23 @@ def list_guest_files(resources: Iterable[tuple[str, Mapping[str, str]]]) -> list
 
 
 def describe_files(files: Iterable[GuestFile]) -> list[str]:
-    """Return one word for each of the owner's files. A value that names no file there may be the password itself."""
-    return [f"{_PREFIX}{one.attribute}|{_read_checksum(one)}" for one in files if os.path.isfile(one.path)]
+    """Return words that name the owner's files, and compare them. A value that names no file may be the password."""
+    existing = [one for one in files if os.path.isfile(one.path)]
+    # The boot ROM changes with the host's packages.
+    record = FileComparison().describe(one.path for one in existing if one.attribute != "bootrom")
+    return [*(f"{_PREFIX}{one.attribute}|" for one in existing), *(_RECORD_PREFIX + word for word in record.split())]
 
 
 def compare_files(zone: str, files: Iterable[GuestFile], recorded: str) -> Iterator[CodedProblem]:
     """Yield a problem for each file among the words of `recorded` that this host lacks, or has with other contents."""
-    words = (word.removeprefix(_PREFIX).partition("|") for word in recorded.split() if word.startswith(_PREFIX))
-    checksums = {attribute: checksum for attribute, _, checksum in words}
-    for one in (one for one in files if one.attribute in checksums):
+    words = recorded.split()
+    record = " ".join(word.removeprefix(_RECORD_PREFIX) for word in words if word.startswith(_RECORD_PREFIX))
+    for one in (one for one in files if any(word.startswith(f"{_PREFIX}{one.attribute}|") for word in words)):
         remedy = msg("copy it from the owner, or keep it on the group's pool")
         if not os.path.isfile(one.path):
             text = msg("zone {name} uses {path}, which does not exist on this host", name=zone, path=one.path)
             # A guest that has booted before can do without the data of cloud-init. Its console must not be opened.
             yield CodedProblem("file-missing", text, remedy, is_doubtful=one.attribute in _ATTRIBUTES)
-        elif checksums[one.attribute] not in ("", _read_checksum(one)):
+        elif FileComparison().find_different([one.path], record):
             text = msg("zone {name} uses {path}, which differs from the owner's", name=zone, path=one.path)
             yield CodedProblem("file-differs", text, remedy, is_latent=True)
-
-
-def _read_checksum(file: GuestFile) -> str:
-    """Return a checksum, or "". That of a password has only one byte, which does not help to guess the password."""
-    import hashlib  # imported late: a start does not need it
-
-    if file.attribute == "bootrom":  # it changes with the host's packages
-        return ""
-    try:
-        with open(file.path, "rb") as opened:
-            contents = opened.read(_MAX_BYTES).strip()
-    except OSError:
-        return ""
-    return hashlib.sha256(contents).hexdigest()[: 2 if file.is_password else 6]

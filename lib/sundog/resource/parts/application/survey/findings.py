@@ -89,6 +89,7 @@ def _survey(host: Host, server: Application, setup: ServerSetup, surroundings: G
                 server.subject, paths, traces, places, surroundings.follows_script, facts.listeners
             )
             record = {host_paths.record_key(server): text}
+            record.update(host_paths.describe_contents(server, text, setup.user.uid, places))
     if not lost_paths:  # last, because the test may use up the survey's time
         warnings.append(describe_refusal(server, setup, paths))
     return ServerSurvey(join("; ", filter(None, dict.fromkeys(warnings))), record, unavailable=unavailable)

@@ -1,4 +1,4 @@
-"""The paths that a server needs outside its group's storage: the owner records them, and the standbys look for them.
+"""The paths that a server needs outside its group's storage: the owner records them, and the standbys compare them.
 
 A missing path makes a standby not ready only if the server would certainly fail to start there, or lack data. In every
 other case a failover is better than none, and the standby only warns. So does the host that made the record: an
@@ -7,11 +7,13 @@ operator may have stopped the server there, and moved its files.
 
 import json
 import os
-from typing import Collection, Iterator, Mapping, NamedTuple, Optional, Sequence
+import re
+from typing import Any, Collection, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.kinds import Problem, accept
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
+from sundog.resource.parts._file_comparison import LOCAL_MARK, FileComparison
 from sundog.resource.parts.application.facts import PathRole, ServerListener, ServerPath
 from sundog.resource.parts.application.server import Application
 from sundog.resource.parts.application.survey.files import PathTrace
@@ -20,6 +22,8 @@ from sundog.resource.parts.application.survey.storage import StorageMap, Storage
 #: The record is part of the ledger. The least important paths are left out of a longer one.
 MAX_RECORD_LENGTH = 1000
 MAX_PORTS = 8
+#: Logs, the keys of one host, and a table that changes with the host's packages.
+_NOT_COMPARED = re.compile(r"^/var/(log|adm)/|([._]log|keytab|/mime\.types)$")
 _FIND_MISSING = (
     'while [ $# -gt 0 ]; do [ -e "$1" ] || { [ $2 = 1 ] && [ -h "$1" ]; } || printf "%s\\n" "$1"; shift 2; done'
 )
@@ -73,6 +77,45 @@ def _encode(paths: Sequence[HostPath], ports: Sequence[int]) -> str:
     return json.dumps(record, separators=(",", ":"))
 
 
+def describe_contents(server: Application, record: str, uid: int, storage: StorageMap) -> dict[str, str]:
+    """Return the hint by which standbys compare the files in the result of `build_record`."""
+    paths = [one.path for one in _parse_paths(json.loads(record)) if not one.may_dangle]
+    local = (path for path in paths if storage.locate(path) is StoragePlace.HOST and not _NOT_COMPARED.search(path))
+    digests = FileComparison(uid, is_configuration=True).describe(local)
+    return {_contents_key(server): f"{uid}:{digests}"} if paths else {}
+
+
+def _find_different(server: Application, known: Mapping[str, str]) -> list[Problem]:
+    uid, _, digests = known.get(_contents_key(server), "").partition(":")
+    if not digests or server.shell.zone:
+        return []
+    paths = [one.path for one in _parse_paths(json.loads(known.get(record_key(server), "{}")))]
+    server.shell.require(_FIND_MISSING, *(word for path in paths for word in (path, "0")))  # fails if storage hangs
+    return [
+        CodedProblem(
+            "file-differs",
+            msg("{title} uses {path}, which differs from the owner's", title=server.title, path=path),
+            msg(
+                "give both hosts the current file with the same permissions, or keep it on the group's storage; if "
+                "they are meant to differ, add a comment with the word {mark}",
+                mark=LOCAL_MARK,
+            ),
+            is_latent=True,
+        )
+        for path in FileComparison(int(uid), is_configuration=True).find_different(paths, digests)
+    ]
+
+
+def _contents_key(server: Application) -> str:
+    from sundog.core.group.readiness import hint_key  # imported late: a start does not need it
+
+    return hint_key(f"contents {server.name}")
+
+
+def _parse_paths(record: Mapping[str, Any]) -> list[HostPath]:
+    return [HostPath(*fields[:3]) for fields in record.get("paths", ())]
+
+
 def _is_same_everywhere(trace: Optional[PathTrace], data_links: Collection[str], storage: StorageMap) -> bool:
     """A local link may select another file on each host, unless it leads to the data."""
     if trace is None or not storage.is_movable(trace.target):
@@ -94,16 +137,16 @@ def _list_host_parts(role: PathRole, trace: PathTrace, storage: StorageMap) -> I
 
 
 def find_missing(server: Application, known: Mapping[str, str], is_essential: bool) -> list[Problem]:
-    """Return a problem for each missing path, of those that make a standby not ready or of the others."""
+    """Return the missing paths that make a standby not ready, or else the other ones, and the files that differ."""
     record = json.loads(known.get(record_key(server), "{}"))
-    recorded = (HostPath(*fields[:3]) for fields in record.get("paths", ()))
     is_foreign = record.get("host") != read_host_name()
-    wanted = [one for one in recorded if (is_foreign and one.role <= PathRole.START) == is_essential]
-    if not wanted or server.shell.zone:
+    wanted = [one for one in _parse_paths(record) if (is_foreign and one.role <= PathRole.START) == is_essential]
+    if server.shell.zone:
         return []
     arguments = (word for one in wanted for word in (one.path, str(one.may_dangle)))
-    missing = server.shell.require(_FIND_MISSING, *arguments).splitlines()
-    return [_describe_missing(server, one) for one in wanted if one.path in missing]
+    missing = server.shell.require(_FIND_MISSING, *arguments).splitlines() if wanted else []
+    problems = [_describe_missing(server, one) for one in wanted if one.path in missing]
+    return problems if is_essential else problems + _find_different(server, known)
 
 
 def _describe_missing(server: Application, missing: HostPath) -> Problem:
