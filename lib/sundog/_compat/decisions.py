@@ -17,7 +17,7 @@ from sundog.core.placement.group_placement import list_retry_nodes
 from sundog.core.placement.standby_forecast import StandbyForecast
 from sundog.core.recovery._applications import list_optional_resources
 from sundog.core.recovery._rounds import DisplacingRounds, Rounds
-from sundog.core.recovery.retries import LONGEST_PAUSE_S, has_working_part
+from sundog.core.recovery.retries import LONGEST_PAUSE_S, Pauses, has_working_part
 from sundog.core.vote.paxos import PaxosWriter
 from sundog.core.vote.voter_view import VoterView
 from sundog.json_types import Plain
@@ -61,6 +61,15 @@ def list_dispensable(group: Group, entry: GroupEntry, node: str) -> tuple[str, .
     return list_optional_resources(group)
 
 
+def pause_s(retries: int, longest_s: float = LONGEST_PAUSE_S) -> float:
+    return Pauses(longest_s=longest_s, retries=retries).length_s
+
+
+def sort_by_oldest_failure(nodes: Iterable[str], entry: GroupEntry) -> list[str]:
+    order = {failure.node: position for position, failure in enumerate(entry.failures)}
+    return sorted(nodes, key=lambda node: order.get(node, -1))
+
+
 def first_round_pause_s(group: Group, failed: str, has_working_follower: bool) -> float:
     return float("inf") if has_working_follower or has_working_part(group, [failed]) else LONGEST_PAUSE_S
 
@@ -82,15 +91,16 @@ class GroupRetries(Rounds):
         return self._failover_pauses[host_fault]
 
     def record_unhealthy(self, entry: GroupEntry, members: Mapping[str, Member]) -> None:
-        self.record_failure(self.failed_at, entry, entry.cause.resource, has_served=False)
+        self.record_failure(self._failed_at, entry, has_served=False)
 
     def choose_move(
         self, now: float, entry: GroupEntry, able: Sequence[str], spared_s: Optional[float], has_served: bool
     ) -> Optional[str]:
-        self.record_failure(now, entry, entry.cause.resource, has_served)
-        if spared_s is not None and spared_s > LONGEST_PAUSE_S and self.has_moved(entry) and not has_served:
+        self.record_failure(now, entry, has_served)
+        has_moved = any(node != entry.owner for node in entry.used_moves.values())
+        if spared_s is not None and spared_s > LONGEST_PAUSE_S and has_moved and not has_served:
             return None
-        return self.choose_target(now, entry, able, is_down=spared_s is None)
+        return self.choose_target(now, entry, sort_by_oldest_failure(able, entry), is_down=spared_s is None)
 
 
 def find_sole_owner(ledger: Ledger) -> Optional[str]:

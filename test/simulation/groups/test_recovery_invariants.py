@@ -42,7 +42,7 @@ def test_r2_detects_endless_failovers(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_r2_detects_endless_retries_of_a_running_group(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Rounds, "choose_target", lambda self, now, entry, able, *_: able[0])
-    with pytest.raises(InvariantViolation, match="^R2: web fails over 4 times"):
+    with pytest.raises(InvariantViolation, match="^R2: web fails over 5 times"):
         test_resource_failures.make_unhealthy(checked_world()).run(90)
 
 

@@ -192,16 +192,18 @@ def test_ledger_fits_although_every_group_has_many_failures_and_a_long_message(a
         assert replace(entry, failures=entries[name].failures).with_causes(*entries[name].causes) == entries[name]
 
 
-def test_ledger_keeps_the_host_loss_of_every_group(after_loss):
+def test_ledger_keeps_the_host_loss_and_the_move_of_every_group(after_loss):
     random = Random(1)
     entries = {}
     for name, entry in after_loss[1].groups.items():
         loss = HostLoss(entry.owner, entry.epoch, 2, True, PAUSED, detail=random.randbytes(50).hex())
-        entries[name] = replace(entry, host_loss=loss)
+        entries[name] = replace(entry, host_loss=loss, used_moves={"data": random.choice(large_cluster.HOSTS)})
     ledger = with_power_offs(with_fence_records(replace(after_loss[1], groups=entries, format=formats.NEWEST)))
     ledger = ledger_size.fit_ledger(ledger, measure_ledger)
     assert len(pack_body(Write(1, Block("n1", ledger=ledger)))) < min(SLOT_BYTES, serial_link.MAX_MESSAGE_BYTES)
-    assert all(entry.host_loss.restraint == PAUSED for entry in ledger.groups.values())
+    assert all(entry.host_loss.restraint == PAUSED and entry.used_moves for entry in ledger.groups.values())
+    older = replace(ledger, format=formats.SIXTH).reduced_to_format()
+    assert all(entry.host_loss and not entry.used_moves for entry in older.groups.values())
     older = replace(ledger, format=formats.FIFTH).reduced_to_format()
     assert not any(entry.host_loss for entry in older.groups.values())
 

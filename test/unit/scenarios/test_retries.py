@@ -19,7 +19,9 @@ full = pytest.mark.full
         pytest.param(NO_ANSWER, "", marks=full),
     ],
 )
-def test_group_returns_to_the_node_of_an_earlier_failure(tmp_path, fault, more):
+def test_group_returns_to_the_node_of_an_earlier_failure(tmp_path, monkeypatch, fault, more):
+    monkeypatch.setattr("sundog.core.lead._used_moves._HEALTHY_S", 60.0)  # instead of ten minutes
+
     async def scene(shop):
         # Each of two restarts has its `start_wait`. Beside another application, a failed start is repeated for 30 s.
         within_s = {NO_ANSWER: 120, NO_START: 50 if more else 20}.get(fault, 20)

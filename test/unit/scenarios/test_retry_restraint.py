@@ -53,6 +53,21 @@ def test_application_that_works_moves_once_although_the_failures_expire(tmp_path
     play(tmp_path, 3, scene, (SIDECAR if group == "web" else partner) + "recovery: {window: 2m}\n")
 
 
+def test_new_leader_does_not_move_the_group_again(tmp_path):
+    async def scene(shop):
+        shop.break_on(NO_START)
+        await sleep(90)
+        node = shop.cluster["n2"].run.node
+        assert shop.runs("n2", "side") and not node.ledger.groups["web"].failures
+        leader = node.leader
+        shop.cluster[leader].kill()
+        await shop.cluster.until(lambda: shop.cluster[leader].is_member, 60)
+        await sleep(60)
+        assert shop.runs("n2", "side") and shop.count_starts("side") == 2
+
+    play(tmp_path, 3, scene, SIDECAR + "recovery: {window: 30s}\n")
+
+
 def test_short_fault_of_a_start_interrupts_no_neighbour(tmp_path):
     async def scene(shop):
         shop.break_on(NO_START)

@@ -6,7 +6,8 @@ group stays, the ledger records why, and the configured final action is taken.
 A running copy is never stopped for a failover that has no target.
 
 A move interrupts the applications that still serve, in this group and in those that move with it. While there are any,
-the group moves only once for a failure. For a resource that is not critical, it does not move at all.
+the group moves only once for a failure (core/lead/_used_moves.py). For a resource that is not critical, it does not
+move at all.
 
 A group is not blamed for a failure that the cluster can explain. After a fault of its host it fails over regardless of
 its limit, and no final action is taken. While a group that it depends on is not serving, it gets neither a failover nor
@@ -23,7 +24,7 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import dependencies
 from sundog.core.group.service_verdict import SERVING
-from sundog.core.lead import _moves_by_hand, config_change_probation, fence_requests, replica_records
+from sundog.core.lead import _moves_by_hand, _used_moves, config_change_probation, fence_requests, replica_records
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import failure_causes, state_change_causes
 from sundog.core.ledger._features import Feature, supports
@@ -55,7 +56,7 @@ def recover_group(view: LeaderView, draft: PlanDraft, group: Group, nodes: group
     elif report.cause == failure_causes.COPY_ELSEWHERE:
         draft.put(group.name, _moves_by_hand.follow_copy(view, draft, group, nodes, report.finding))
     elif report.action != RecoveryAction.WAIT and not nodes.awaited:
-        view.retries[group.name].record_failure(view.now, entry, report.finding.resource, report.has_served)
+        view.retries[group.name].record_failure(view.now, entry, report.has_served)
         draft.put(group.name, _decide_recovery(view, draft, group, nodes, report))
 
 
@@ -124,9 +125,7 @@ def _decide_recovery(
     if may_move:
         moving, reason = _plan_move(view, draft, group, nodes, report, steps)
         if moving is not None:
-            if is_own_failure:
-                view.retries[group.name].record_move(entry.owner)
-            return moving
+            return _used_moves.with_move(moving, finding.resource) if is_own_failure else moving
     if may_move and entry.replica is not None and _lacks_only_consent(view, draft, group, nodes, action):
         reason = join(
             "; ",
@@ -163,15 +162,14 @@ def _find_reason_to_stay(view: LeaderView, draft: PlanDraft, group: Group, repor
     resource = report.finding.resource
     if not _applications.is_critical(group, resource):
         return msg("{resource} is not critical", resource=resource)
-    if _risks_serving_part(view, draft, group, report):
+    if not _would_interrupt(view, draft, group, report):
+        return ""
+    entry = draft.entry(group.name)
+    if _host_losses.has_lost_host_by_stop(entry):
         return msg("its stop has cost a host, and other applications serve here")
-    rounds = view.retries[group.name]
-    is_new_failure = report.has_served and bool(report.outage) and not rounds.has_moved_in_vain(view.now, resource)
-    has_moved = rounds.has_moved(draft.entry(group.name))
-    if has_moved and not is_new_failure and _would_interrupt(view, draft, group, report):
+    if _used_moves.has_used_move(entry, report, draft.ledger.format):
         return msg("it has moved once already, and other applications serve")
-    may_be_repaired = rounds.is_just_cleared(view.now) and retries.can_retry_restart(steps)
-    if may_be_repaired and _would_interrupt(view, draft, group, report):
+    if view.retries[group.name].is_just_cleared(view.now) and retries.can_retry_restart(steps):
         return msg("its failures were just cleared, and other applications serve")
     return ""
 
@@ -216,18 +214,18 @@ def _choose_retry_target(
 ) -> Optional[str]:
     entry = draft.entry(group.name)
     ledger = draft.ledger.with_group(group.name, failure_records.drop_for_retry(entry, group.nodes))
-    able = list(group_placement.find_targets(group, nodes, ledger))
+    targets = set(group_placement.find_targets(group, nodes, ledger))
     would_interrupt = _would_interrupt(view, draft, group, report)
-    if not able and not would_interrupt:
-        able = list(group_placement.find_targets(group, constraints.assume_last_resort(group, nodes), ledger))
+    if not targets and not would_interrupt:
+        targets = set(group_placement.find_targets(group, constraints.assume_last_resort(group, nodes), ledger))
     if report.cause == failure_causes.HOST_FAULT and not report.has_served:
         # A fault that a node has had from the group's arrival may affect all hosts. Their preflights show when it
         # ends, but do not clear a failure with another cause.
         alike = (failure_causes.HOST_FAULT, failure_causes.PREFLIGHT)
-        unrelated = {failure.node for failure in entry.failures if failure.cause not in alike}
-        able = [node for node in able if node in unrelated]
+        targets &= {failure.node for failure in entry.failures if failure.cause not in alike}
+    able = [node for node in group_placement.other_nodes(group, nodes, draft.ledger) if node in targets]
     if would_interrupt:
-        return next(iter(retries.sort_by_oldest_failure(able, entry)), None)
+        return next(iter(able), None)
     return view.retries[group.name].choose_target(view.now, entry, able, report.outage == retries.DOWN)
 
 

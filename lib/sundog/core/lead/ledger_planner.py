@@ -19,6 +19,7 @@ from sundog.core.lead import (
     _host_loss_records,
     _releases,
     _resource_stops,
+    _used_moves,
     abandoned_takeover,
     cluster_stop,
     config_change_probation,
@@ -113,6 +114,7 @@ def make_plan(
     _expire_failures(view, draft, learned)
     failure_clearing.update_failures(view, draft, ledger)
     _host_loss_records.update_losses(view, draft)
+    _used_moves.end_records(view, draft)
     _reset_removed_groups(view, draft)
     draft.ledger = maintenance.prune_maintenance(view.cluster, draft.ledger)
     draft.ledger = split_brain.record_in_ledger(draft.ledger, view.me, view.fork)

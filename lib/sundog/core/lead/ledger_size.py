@@ -113,4 +113,7 @@ def _without_failures(entry: GroupEntry) -> GroupEntry:
 
 
 def _without_host_loss(entry: GroupEntry) -> GroupEntry:
-    return replace(entry, host_loss=None, open_failures=()) if entry.host_loss or entry.open_failures else entry
+    """Drop the records that keep a group's fault from harming others, and so are dropped last."""
+    if not (entry.host_loss or entry.open_failures or entry.used_moves):
+        return entry
+    return replace(entry, host_loss=None, open_failures=(), used_moves={})

@@ -131,7 +131,7 @@ def _choose_disruptive_retry(
         return None
     node = view.retries[group.name].disruptive.choose_node(
         view.now,
-        retries.sort_by_oldest_failure(choices, entry),
+        list(choices),
         displaces=any(choice.displaced for choice in choices.values()),
     )
     return None if node is None else choices[node]

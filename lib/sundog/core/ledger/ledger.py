@@ -195,6 +195,8 @@ class GroupEntry:
     open_failures: tuple[Cause, ...] = field(default=(), metadata=formats.IN_SIXTH)
     # By resource: who has stopped it, and why (_resource_stops.py). Read them with `list_stop_records`.
     stop_records: Mapping[str, StopRecord] = field(default_factory=dict, metadata=formats.IN_SEVENTH)
+    # Each resource for whose failure the group has moved -> the node that it left (core/lead/_used_moves.py).
+    used_moves: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SEVENTH)
 
     @property
     def causes(self) -> Causes:

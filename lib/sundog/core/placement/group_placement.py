@@ -206,16 +206,18 @@ def expected_standbys(group: Group, entry: GroupEntry) -> list[str]:
 
 
 def list_retry_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) -> list[str]:
-    """Return the nodes on which an unplaced group could start now, but for its failures."""
+    """Return the nodes on which an unplaced group could start now but for its failures, best first."""
     entry = ledger.groups.get(group.name, NEW_ENTRY)
     if constraints.groups_to_wait_for(group, ledger):
         return []
     nodes = constraints.assume_last_resort(group, nodes)
     without_failures = ledger.with_group(group.name, failure_records.clear_failures(entry))
+    failed = {failure.node for failure in entry.failures}
     able = [
         node
-        for node in data_placement.rank_by_data(entry, [failure.node for failure in entry.failures])
-        if objection(group, node, nodes, without_failures) is None
+        for node in ranking.rank_nodes(group, nodes, ledger)
+        if node in failed
+        and objection(group, node, nodes, without_failures) is None
         and not data_placement.awaits_final(entry, node)
         and not data_placement.awaits_source(entry, node)
         and not pool_ties.start_waits_for(group, node, ledger)

@@ -47,6 +47,9 @@ def rank_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) -> Sequence[
     for partner in partners:
         if partner.failback != "manual":  # it would take the group there anyway
             order = [node for node in (*partner.nodes, *order) if node in group.nodes]
+    if entry.failures:  # a retry begins with the nodes that have no failure, and then with the oldest failure
+        positions = {failure.node: position for position, failure in enumerate(entry.failures)}
+        order = sorted(order, key=lambda node: positions.get(node, -1))
     if entry.state == OFFLINE and entry.cause.code == codes.NODE_REBOOTED:
         # The group goes where a slower boot would have sent it, because the cause of the reboot may still be there.
         order = sorted(order, key=lambda node: node in nodes.last_arrivals)
@@ -158,11 +161,12 @@ def list_disruptive_retries(group: Group, nodes: NodeConditions, ledger: Ledger)
     if nodes.load is None or group.rules.is_independent or constraints.groups_to_wait_for(group, ledger):
         return []
     entry = ledger.groups[group.name]
+    order = rank_nodes(group, nodes, ledger)
     cleared = ledger.with_group(group.name, failure_records.clear_failures(entry))
     load = nodes.load.update(cleared.groups)
     choices = [
         _choose_with_constraints(group, [node], nodes, load, cleared)
-        for node in group.nodes
+        for node in order
         if constraints.constraint_objection(group, node, nodes, cleared)
         and not data_placement.is_lossy_failover(entry, node)
     ]

@@ -21,15 +21,15 @@ from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.ledger._host_loss import ALONE, IDLE_HOST, PAUSED, HostLoss
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOP_FAILED, GroupEntry, Ledger
+from sundog.core.recovery.retries import DAY_S, Pauses
 from sundog.durations import format_duration
 from sundog.messages import join, msg, msg_plural
 
 _FIRST_PAUSE_S = 900.0
-_LONGEST_PAUSE_S = 86400.0
 
 
 def pause_s(loss: HostLoss) -> float:
-    return min(_FIRST_PAUSE_S * 2.0 ** min(loss.pauses, 20), _LONGEST_PAUSE_S)
+    return Pauses(_FIRST_PAUSE_S, DAY_S, loss.pauses).length_s
 
 
 def has_lost_host_by_stop(entry: GroupEntry) -> bool:

@@ -6,25 +6,26 @@ A limit of 0 forbids its retries, and a written `final` forbids both kinds.
 The owner retries each failed resource (core/recovery/_resource_history.py). The further steps depend on whether a
 move would interrupt anybody (`has_working_part`):
 
-* While an application serves, the group moves once, and then stays (core/lead/failover.py).
+* While an application serves, the group moves once, and then stays (core/lead/_used_moves.py).
 * While nothing serves, the leader tries every node in rounds (core/recovery/_rounds.py).
 
 The pauses double from FIRST_PAUSE_S to LONGEST_PAUSE_S. A pause counts from the beginning of an attempt, so a slow
 attempt does not lengthen the time until the next. Only a server that runs but fails its check gets longer pauses,
 because it may be slow, or the check may be wrong, unless it is known to start quickly (start_speed.py).
 
-All state is in memory, and times are seconds on one node's clock. A new leader or coordinator begins with the shortest
-pause.
+The pauses are in memory, and times are seconds on one node's clock. A new leader or coordinator begins with the
+shortest pause.
 """
 
-from typing import Collection, Iterable
+from typing import Collection
 
 from sundog.config.model import Group, Resource, Steps
-from sundog.core.ledger.ledger import GroupEntry
 
 FIRST_PAUSE_S = 5.0
 #: This leaves a third of a minute for the start, and for the groups that wait for it.
 LONGEST_PAUSE_S = 40.0
+#: The longest pause between retries that harm other groups, or that stop a server which still runs.
+DAY_S = 86400.0
 #: A resource or group that has worked for this long has recovered, so its next failure is a new one.
 STABLE_S = 60.0
 NEVER = float("-inf")
@@ -33,29 +34,31 @@ NEVER = float("-inf")
 #: may still serve.
 DOWN = "down"
 IMPAIRED = "impaired"
-#: The pauses begin anew after this long without a retry.
 _FORGET_S = 300.0
 
 
-def pause_s(retries: int, longest_s: float = LONGEST_PAUSE_S) -> float:
-    """Return the pause that follows this many retries."""
-    return min(FIRST_PAUSE_S * 2.0 ** min(retries, 20), longest_s)
-
-
 class Pauses:
-    """The growing pauses between the retries of one resource or group."""
+    """The pauses between the retries of one resource or group. Each retry doubles the pause, up to `longest_s`."""
 
-    def __init__(self) -> None:
-        self._count = 0
+    def __init__(self, first_s: float = FIRST_PAUSE_S, longest_s: float = LONGEST_PAUSE_S, retries: int = 0) -> None:
+        self._first_s = first_s
+        self._longest_s = longest_s
+        self._retries = retries
         self._began_at = NEVER
 
+    @property
+    def length_s(self) -> float:
+        return min(self._first_s * 2.0 ** min(self._retries, 20), self._longest_s)
+
     def record_retry(self, now: float) -> None:
-        self._count = self._count + 1 if now < self._began_at + _FORGET_S else 1
+        """Count a retry. The pauses begin anew if the last one was long ago."""
+        is_consecutive = now < self._began_at + max(_FORGET_S, 2 * self._longest_s)
+        self._retries = self._retries + 1 if is_consecutive else 1
         self._began_at = now
 
     def is_due(self, now: float, failed_at: float = NEVER) -> bool:
         """The rest after a failure lets the leader move the group first, and lets commands report the failure."""
-        return now >= max(self._began_at + pause_s(self._count), failed_at + FIRST_PAUSE_S)
+        return now >= max(self._began_at + self.length_s, failed_at + FIRST_PAUSE_S)
 
 
 def can_retry_restart(steps: Steps) -> bool:
@@ -94,9 +97,3 @@ def has_working_part(group: Group, stopped: Collection[str]) -> bool:
 
 def _may_only_prepare(resource: Resource) -> bool:
     return resource.recovery_role == "container" or getattr(resource.params, "oneshot", None) == "true"
-
-
-def sort_by_oldest_failure(nodes: Iterable[str], entry: GroupEntry) -> list[str]:
-    """Return the nodes in the order in which they are tried. Those without a failure come first."""
-    order = {failure.node: position for position, failure in enumerate(entry.failures)}
-    return sorted(nodes, key=lambda node: order.get(node, -1))
