@@ -20,6 +20,7 @@ from sundog.monitor.parts.host_checks import (
     unparsable_output_error,
 )
 from sundog.monitor.parts.linux_checks import read_linux
+from sundog.system._answers import require_answer
 
 TITLE = "root disk"
 EXAMPLE = "{type: root-disk, slow: 2s}"
@@ -92,7 +93,8 @@ def _percent_full(call: CheckContext) -> int:
 
 def _list_disks(params: Params, call: CheckContext) -> list[str]:
     """Return the raw devices of the root pool. The list is empty if the root file system is not ZFS."""
-    pool = params.pool or run_command(call, ZFS, "list", "-H", "-o", "name", "/").out.strip().partition("/")[0]
+    query = (ZFS, "list", "-H", "-o", "name", "/")
+    pool = params.pool or require_answer(run_command(call, *query), "not a ZFS").out.strip().partition("/")[0]
     status = read_output(call, ZPOOL, "status", pool) if pool else ""
     return [os.path.join("/dev/rdsk", disk + (part or "s0")) for disk, part in DISK.findall(status)]
 

@@ -16,6 +16,7 @@ from sundog.resource.parts import host_dependencies, mount_operations
 from sundog.resource.parts.mount_operations import FileSystemBusy, MountOptions, Mountpoint
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab
+from sundog.system._answers import is_cut_off, require_end
 from sundog.system.log import log
 from sundog.system.run import CommandFailed, CommandResult
 
@@ -122,7 +123,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
 def run_fsck(host: Host, params: Params) -> None:
     """Run fsck if its sanity check (-m) asks for that. A file system type without that check is left to mount(8)."""
     command = [FSCK, "-F", params.fstype or "ufs"]
-    if host.run([*command, "-m", params.device.raw], timeout_s=QUERY_TIMEOUT_S).rc != FSCK_NEEDS_CHECK:
+    if require_end(host.run([*command, "-m", params.device.raw], timeout_s=QUERY_TIMEOUT_S)).rc != FSCK_NEEDS_CHECK:
         return
     log(f"sundog: {params.device} was not cleanly unmounted; running fsck")
     options = ["-y"] if params.repair == "all" else ["-o", "p"]
@@ -195,7 +196,7 @@ def probe(host: Host, params: Params) -> State:
     if state.condition is not Condition.ONLINE:
         return state
     result = read_first_block(host, params)
-    if result.timed_out:
+    if is_cut_off(result):
         return State(Condition.UNKNOWN, msg("{device} does not respond", device=params.device))
     return state if result.ok else unreadable_state(params)
 
@@ -303,7 +304,7 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
         ]
     fstype = params.fstype or "ufs"
     result = host.run([FSTYP, params.device.raw], timeout_s=QUERY_TIMEOUT_S)
-    if not result.timed_out and result.out.strip() != fstype:
+    if require_end(result).out.strip() != fstype:
         problems.append(
             CodedProblem(
                 "storage-unusable",

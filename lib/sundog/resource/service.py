@@ -24,6 +24,7 @@ from sundog.solaris._stop_method import StopMethod
 from sundog.solaris.host import Host
 from sundog.solaris.smf_dependencies import DependencyGraph
 from sundog.solaris.zone import service_control, zones
+from sundog.system._answers import is_cut_off, require_answer
 from sundog.system.log import log
 from sundog.system.run import CommandFailed, Run
 
@@ -392,7 +393,7 @@ def find_dependency_problems(host: Host, params: Params, enables_them: bool = Fa
         graph = DependencyGraph(_smf_of(host, params), [params.service])
         managed = smf.read_property_of_instances(host.run, "sundog/fmri", SERVICE_INSTANCES).values()
     except CommandFailed as failed:
-        if failed.done.timed_out:
+        if is_cut_off(failed.done) or not params.zone:  # a zone does not run on a standby
             yield CodedProblem(_NOT_CHECKED, failed.what, failed.remedy, is_doubtful=True)
         return
     expected = {name for fmri in (*managed, *STARTED_BY_OTHER_TYPES) for name in (fmri, fmri.rpartition(":")[0])}
@@ -563,8 +564,10 @@ def standby_warnings(host: Host, params: Params, known: Mapping[str, str]) -> li
 
     owners = None if params.zone else known.get(_record_key(params.service))
     groups: list[str] = []
-    with contextlib.suppress(CommandFailed):  # the preflight reports a missing service
+    try:
         groups = list_differences(describe_properties(host.run, params.service), owners) if owners else []
+    except CommandFailed as failed:
+        require_answer(failed.done, "doesn't match any entities")  # the preflight reports a missing service
     if not groups:
         return []
     what = msg(

@@ -51,6 +51,7 @@ from sundog.solaris.zone._root_descendants import can_detach
 from sundog.solaris.zone.brands import Brand, get_brand
 from sundog.solaris.zone.zones import ZoneFailed
 from sundog.system import lock
+from sundog.system._answers import require_end
 from sundog.system._zone_selector import select_zones
 from sundog.system.log import log
 from sundog.system.prefetch import Query
@@ -416,7 +417,7 @@ def probe(host: Host, params: Params) -> State:
         return State(Condition.ONLINE, existing.state).as_unavailable("not-ready", detail)
     try:
         milestone = read_lowered_milestone(host, params.zone) if get_brand(existing.brand).smf else ""
-    except CommandFailed:
+    except (CommandFailed, CommandNotRun):
         # One command serves all zones, so its timeout is no reason to restart this one.
         unchecked = msg(
             "the services of zone {zone} could not be checked in time: zlogin {zone} svcs", zone=params.zone
@@ -456,22 +457,16 @@ def _describe_waiting_change(host: Host, params: Params) -> str:
 def read_lowered_milestone(host: Host, zone: str) -> str:
     """Return the milestone below multi-user to which the zone was taken, as by `init s`, or else "".
 
-    A configured boot milestone does not count. Raises CommandFailed after a timeout.
+    A configured boot milestone does not count. Raises CommandFailed, CommandNotRun.
     """
     from sundog.solaris import smf
     from sundog.solaris.zone import services
 
     def run(argv: Sequence[str], *, timeout_s: float) -> CommandResult:
-        result = host.run(argv, timeout_s=timeout_s)
-        if result.timed_out:
-            raise CommandFailed(result)
-        return result
+        return require_end(host.run(argv, timeout_s=timeout_s))
 
-    try:
-        is_disabled = services.read_state(run, zone, MULTI_USER) == smf.DISABLED
-        milestone = services.temporary_milestone(run, zone) if is_disabled else ""
-    except CommandNotRun:
-        return ""
+    is_disabled = services.read_state(run, zone, MULTI_USER) == smf.DISABLED
+    milestone = services.temporary_milestone(run, zone) if is_disabled else ""
     return "" if milestone == "all" else milestone
 
 

@@ -30,6 +30,7 @@ from sundog.resource.parts._pool import (
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab, pool_disk_cache, zfs, zpool
 from sundog.system import host_speed
+from sundog.system._answers import is_cut_off
 from sundog.system.run import CommandFailed, CommandNotRun
 
 if TYPE_CHECKING:
@@ -359,11 +360,10 @@ def check_working_pool(host: Host, params: Params, health: str, others_hang: boo
     if not others_hang:  # `zfs get` goes through all pools, and would wait for them
         try:
             percent = zfs.pool_usage_percent(host.run).get(params.pool, 0)
-        except SundogError as error:
-            if isinstance(error, CommandFailed) and error.done.timed_out:
-                warnings.append(
-                    msg("the free space of pool {pool} could not be checked in time: zfs list {pool}", pool=params.pool)
-                )
+        except SundogError:
+            warnings.append(
+                msg("the free space of pool {pool} could not be checked: zfs list {pool}", pool=params.pool)
+            )
     level = next((level for level in FULL_WARNING_PERCENTS if percent >= level), 0)
     if health == "DEGRADED":
         warnings.append(msg("pool {pool} is DEGRADED, not all its disks work: zpool status {pool}", pool=params.pool))
@@ -422,7 +422,7 @@ def check_disk(host: Host, disk: str) -> Condition:
     """Read a disk's first block. A timeout counts against it only if the host was responsive before and after."""
     was_responsive = is_responsive(host)
     read = host.run([DD, f"if={disk}", "of=/dev/null", "bs=8k", "count=1"], timeout_s=host_speed.scale(READ_TIMEOUT_S))
-    if read.timed_out and not (was_responsive and is_responsive(host)):
+    if is_cut_off(read) and not (read.timed_out and was_responsive and is_responsive(host)):
         return Condition.UNKNOWN
     return Condition.ONLINE if read.ok else Condition.FAILED
 

@@ -18,6 +18,7 @@ from sundog.platforms.processes import STOPPED as STOPPED
 from sundog.platforms.processes import ProcessStuck as ProcessStuck
 from sundog.platforms.processes import ProcessTracker, send_signal
 from sundog.platforms.processes import describe_stopped as describe_stopped
+from sundog.system._answers import require_rows
 from sundog.system.run import CommandFailed, Run
 
 CTSTAT = "/usr/bin/ctstat"
@@ -98,7 +99,7 @@ def _read_states(run: Run) -> dict[str, str]:
     result = run([PS, "-e", "-o", "pid=", "-o", "s="], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
-    return _parse_states(result.out)
+    return require_rows(result, _parse_states(result.out))
 
 
 @lru_cache(2)  # a monitor parses the same output for each of hundreds of instances
@@ -111,7 +112,8 @@ def list_contracts(run: Run) -> list[Contract]:
     result = run([CTSTAT, "-v", "-t", "process"], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
-    return list(_parse_contracts(result.out))
+    contracts = list(_parse_contracts(result.out))
+    return contracts if "CTID" in result.out else require_rows(result, contracts)
 
 
 @lru_cache(2)

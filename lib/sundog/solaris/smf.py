@@ -6,6 +6,7 @@ from typing import NamedTuple, Sequence
 
 from sundog.messages import msg
 from sundog.system import host_speed
+from sundog.system._answers import require_answer, require_rows
 from sundog.system.run import CommandFailed, CommandResult, Run
 
 SVCS = "/usr/bin/svcs"
@@ -60,6 +61,9 @@ class RestarterProperties(NamedTuple):
         return self.reason in ("restart_request", "clear_request", "enable_request")
 
 
+_NO_MATCH = "doesn't match any entities"
+#: After these errors svcprop continues with the other instances.
+_OMISSIONS = (_NO_MATCH, "Couldn't find property")
 _RESTARTER_FIELDS = {
     "state": "state",
     "next_state": "next_state",
@@ -75,8 +79,7 @@ def read_restarter_properties(run: Run, fmris: Sequence[str]) -> dict[str, Resta
     Raises CommandFailed.
     """
     result = run([SVCPROP, "-f", "-p", "restarter", *fmris], timeout_s=host_speed.scale(COMMAND_TIMEOUT_S))
-    if result.timed_out or (not result.ok and not result.out):
-        raise CommandFailed(result)
+    require_answer(result, *(_OMISSIONS if result.out else ()))
     properties: dict[str, dict[str, str]] = {}
     for row in (line.split(None, 2) for line in result.out.splitlines()):
         fmri, _, name = row[0].partition("/:properties/restarter/") if len(row) == 3 else ("", "", "")
@@ -93,7 +96,7 @@ def read_states(run: Run, *patterns: str) -> dict[str, InstanceState]:
     result = run([SVCS, "-H", "-o", "state,nstate,fmri", *patterns], timeout_s=host_speed.scale(COMMAND_TIMEOUT_S))
     if not result.ok and not (result.rc == 1 and has_only_unmatched_patterns(result.err)):
         raise CommandFailed(result)
-    return dict(_parse_states(result.out))
+    return require_rows(result, dict(_parse_states(result.out)))
 
 
 @lru_cache(2)  # a monitor parses the same output for each of hundreds of resources
@@ -171,8 +174,7 @@ def read_property_of_instances(run: Run, prop: str, pattern: str, *, current: bo
         [SVCPROP, *(["-c"] if current else []), "-f", "-p", prop, pattern],
         timeout_s=host_speed.scale(COMMAND_TIMEOUT_S),
     )
-    if result.timed_out or (not result.ok and not result.out and "doesn't match any entities" not in result.err):
-        raise CommandFailed(result)
+    require_answer(result, *(_OMISSIONS if result.out else (_NO_MATCH,)))
     return dict(_parse_properties(result.out))
 
 
@@ -207,7 +209,7 @@ def is_enabled(run: Run, fmri: str) -> bool:
             run, fmri, "general/enabled", current=True
         )
     except CommandFailed as error:
-        if "doesn't match any entities" not in error.done.err:
+        if _NO_MATCH not in error.done.err:
             raise
         return False
     return value == "true"

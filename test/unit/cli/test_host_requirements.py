@@ -138,7 +138,8 @@ def test_solaris_host_meets_every_requirement(name: str) -> None:
             "-:web1:installed:/nowhere/web1:u:ipkg:excl\n",
             "web1 counts as installed",
         ),
-        ("svcs", "svcs -H", f"online {RESTARTER}\n", "not listed"),
+        ("svcs", "svcs -H", f"online {RESTARTER}\n", "not understood"),
+        ("svcs", "svcs -H", "", "not listed"),
         (
             "ctstat",
             "ctstat -v -t process",

@@ -25,7 +25,7 @@ def host(tmp_path, monkeypatch):
     def run(argv, timeout_s):
         if argv[0] == drill_site.UMOUNT:
             mounts.clear()
-        return SimpleNamespace(ok=True, timed_out=False, out=f" {SERVER} ?\n {SHELL} pts/1\n")
+        return SimpleNamespace(ok=True, rc=0, timed_out=False, out=f" {SERVER} ?\n {SHELL} pts/1\n")
 
     def call_zfs(action, *_, **__):
         if action == "destroy" and host.stays_busy and host.pids:

@@ -169,9 +169,20 @@ def test_address_of_the_zone_acquits_a_standby_if_the_owner_is_wrong():
     assert compare(with_vnic(TWO_PORTS, "net1"), with_vnic(TWO_PORTS, "net0"), text) == []
 
 
-def test_failed_query_makes_no_standby_unfit():
+def test_failed_query_is_a_warning_and_makes_no_standby_unfit():
     failure = {"dladm show-vnic": (1, "", "dladm: unknown output field\n")}
-    assert compare(with_vnic(TWO_PORTS, "net0"), with_vnic(TWO_PORTS, "net1"), **failure) == []
+    [problem] = compare(with_vnic(TWO_PORTS, "net0"), with_vnic(TWO_PORTS, "net1"), **failure)
+    assert problem.code == "not-checked" and problem.is_latent and not problem.is_doubtful
+
+
+@pytest.mark.parametrize("vid, differences", [(0, 0), (7, 1)])
+def test_vlan_is_read_from_the_column_of_solaris(vid, differences):
+    answers = {
+        "dladm show-vnic -p -o link,vid,macaddrtype,macaddress": (1, "", "dladm: unknown output field\n"),
+        "dladm show-vnic -p -o link,ids,macaddrtype,macaddress": (0, f"mail0:VID\\:{vid}:random:2\n", ""),
+    }
+    problems = compare(with_vnic(TWO_PORTS, "net0"), with_vnic(TWO_PORTS, "net0"), **answers)
+    assert [problem.code for problem in problems] == ["link-differs"] * differences
 
 
 def test_files_in_the_attributes_of_a_guest_are_compared(tmp_path):

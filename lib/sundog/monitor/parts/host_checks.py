@@ -6,6 +6,7 @@ from sundog.config.fields import DIGITS, Field, strangers
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
 from sundog.monitor.parts.connection import CheckContext
+from sundog.system._answers import require_end
 from sundog.system._zone_selector import select_zones
 from sundog.system.run import CommandFailed, CommandResult, run
 from sundog.text import clean
@@ -117,7 +118,7 @@ def tightest_limit(call: CheckContext, control: str, used: int, size: int) -> tu
     """Return the usage and limit of the host, or of the zone's resource control if that is closer to its limit."""
     if not call.zone:
         return used, size
-    statistics = _parse_kstats(run_command(call, KSTAT, "-p", f"caps::{control}_zone_*").out)
+    statistics = _parse_kstats(require_end(run_command(call, KSTAT, "-p", f"caps::{control}_zone_*")).out)
     for name, value in statistics.items():
         if name.endswith(":zonename") and value == call.zone:
             usage, cap = (int(statistics.get(name.replace(":zonename", key), 0)) for key in (":usage", ":value"))

@@ -16,6 +16,7 @@ from sundog.solaris.storage.dataset_trees import is_in_tree
 from sundog.solaris.storage.path_sets import PathSet
 from sundog.solaris.storage.pool_disk_cache import is_below
 from sundog.solaris.zone import zones
+from sundog.system._answers import require_answer
 from sundog.system._zone_selector import select_zones
 from sundog.system.run import CommandFailed
 
@@ -76,8 +77,7 @@ def _list_host_services(host: Host) -> dict[str, str]:
     try:
         zone_names = smf.read_property_of_instances(host.run, "sundog/zone", SERVICE_INSTANCES) if services else {}
     except CommandFailed as failed:
-        if failed.done.timed_out:
-            raise
+        require_answer(failed.done, "Couldn't find property")
         zone_names = {}  # the instances of an earlier release do not have the property
     return {fmri: split_fmri(instance)[1] for instance, fmri in services.items() if not zone_names.get(instance)}
 
@@ -94,8 +94,7 @@ def _read_groups(host: Host, key: str, instances: str) -> dict[str, str]:
             if not fmri.startswith(f"{SUNDOG_PREFIX}resource/nfs-share:")
         }
     except CommandFailed as failed:
-        if failed.done.timed_out or "Couldn't find property" not in failed.done.err:
-            raise
+        require_answer(failed.done, "Couldn't find property")
         return {}
 
 

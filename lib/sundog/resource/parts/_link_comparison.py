@@ -3,7 +3,7 @@
 The names of lower links prove little: hosts differ in their hardware, and one may aggregate what the other does not.
 The evidence is therefore the subnets in which each host has addresses. A link that evidently leads to another network
 makes the standby not ready. It remains the last resort of a failover, because the comparison is no proof, and the
-group's other resources may work there. Any other difference is a warning, and a failed query is no finding at all.
+group's other resources may work there. Any other difference is a warning, and so is a failed query.
 """
 
 import contextlib
@@ -47,13 +47,9 @@ class LinkRecord(NamedTuple):
 
 
 def describe_links(layout: LinkLayout, names: Iterable[str]) -> list[str]:
-    """Return one word for each of these links of the owner."""
-    words = []
-    for name in list(dict.fromkeys(names))[:_MAX_LINKS]:
-        with contextlib.suppress(SundogError):
-            if name in layout.links:
-                words.append(_PREFIX + "|".join(_read_record(layout, name)).rstrip("|"))
-    return words
+    """Return one word for each of these links of the owner. Raises SundogError, so that the last record stays."""
+    present = [name for name in list(dict.fromkeys(names))[:_MAX_LINKS] if name in layout.links]
+    return [_PREFIX + "|".join(_read_record(layout, name)).rstrip("|") for name in present]
 
 
 def parse_records(text: str) -> dict[str, LinkRecord]:
@@ -90,13 +86,16 @@ def compare_link(
 
     `user` names the zone or VNIC that needs the link, and `addresses` are those that it is known to have there.
     """
-    with contextlib.suppress(SundogError):
+    try:
         if aggregation := layout.find_aggregation(owner.name):  # it holds its ports exclusively (aggr_port.c)
             what = msg("{user} uses link {link}, which is a port of {aggregation} on this host")
             text = what.format(user=user, link=owner.name, aggregation=aggregation)
             yield CodedProblem("network-unusable", text, _RENAME_REMEDY)
         elif owner.name in layout.links:
             yield from _compare(layout, owner, user, addresses)
+    except SundogError as error:
+        text = msg("link {link} cannot be compared with the owner's: {what}", link=owner.name, what=error.what)
+        yield CodedProblem("not-checked", text, error.remedy, is_latent=True)
 
 
 def _compare(layout: LinkLayout, owner: LinkRecord, user: str, addresses: Collection[str]) -> Iterator[CodedProblem]:

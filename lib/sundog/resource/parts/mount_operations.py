@@ -19,6 +19,7 @@ from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import stop_blockers
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab
+from sundog.system._answers import is_cut_off
 from sundog.system.run import CommandFailed, CommandResult
 
 UMOUNT = "/usr/sbin/umount"
@@ -197,7 +198,7 @@ def check_mount(host: Host, source: str, mountpoint: str) -> State:
             ),
         )
     result = host.run([DF, "-k", mountpoint], timeout_s=DF_TIMEOUT_S)
-    if result.timed_out:
+    if is_cut_off(result):
         return State(
             Condition.UNKNOWN, msg("{source} does not respond on {mountpoint}", source=source, mountpoint=mountpoint)
         )

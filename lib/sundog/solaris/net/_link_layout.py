@@ -7,6 +7,7 @@ from typing import NamedTuple
 from sundog.solaris.net import ipadm
 from sundog.solaris.net.dladm import COMMAND_TIMEOUT_S, DLADM
 from sundog.solaris.parsable_output import split_fields
+from sundog.system._answers import require_answer, require_end, require_rows
 from sundog.system.run import CommandFailed, Run
 
 #: The classes of links that are made over one other link.
@@ -42,8 +43,13 @@ class LinkLayout:
 
     @cached_property
     def _vnics(self) -> dict[str, list[str]]:
-        """Solaris 11.4 calls a VNIC that a zone has borrowed ZONE/NAME."""
-        rows = self._query("show-vnic", "link,vid,macaddrtype,macaddress")
+        """Solaris 11.4 calls a VNIC that a zone has borrowed ZONE/NAME, and shows its VLAN as VID:7."""
+        try:
+            rows = self._query("show-vnic", "link,vid,macaddrtype,macaddress")
+        except CommandFailed as failed:
+            require_end(failed.done)
+            rows = self._query("show-vnic", "link,ids,macaddrtype,macaddress")
+            rows = [[name, ids.removeprefix("VID:"), *mac] for name, ids, *mac in rows]
         return {**{row[0].rpartition("/")[2]: row[1:] for row in rows}, **{row[0]: row[1:] for row in rows}}
 
     @cached_property
@@ -92,9 +98,7 @@ class LinkLayout:
         """Return the link's persistent protection, as the option -p takes it. A zone's boot sets a temporary one."""
         options = ("-P", "-c", "-o", "property,value", "-p", ",".join(_PROTECTION_PROPERTIES))
         result = self._run([DLADM, "show-linkprop", *options, name], timeout_s=COMMAND_TIMEOUT_S)
-        if result.timed_out:
-            raise CommandFailed(result)
-        rows = (split_fields(line) for line in result.out.splitlines())
+        rows = (split_fields(line) for line in require_end(result).out.splitlines())
         return ",".join(
             f"{row[0]}={','.join(sorted(row[1].split(',')))}" for row in rows if row[1:2] and row[1] not in _NOT_SET
         )
@@ -107,10 +111,9 @@ class LinkLayout:
 
     def _query(self, subcommand: str, fields: str) -> list[list[str]]:
         result = self._run([DLADM, subcommand, "-p", "-o", fields], timeout_s=COMMAND_TIMEOUT_S)
-        if not result.ok:
-            raise CommandFailed(result)
+        require_answer(result)
         rows = (["" if field == "--" else field for field in split_fields(line)] for line in result.out.splitlines())
-        return [row for row in rows if len(row) == fields.count(",") + 1]
+        return require_rows(result, [row for row in rows if len(row) == fields.count(",") + 1])
 
 
 def find_subnet(cidr: str) -> str:

@@ -5,6 +5,7 @@ from typing import Mapping, NamedTuple
 from sundog.solaris.host import Host
 from sundog.solaris.net.dladm import COMMAND_TIMEOUT_S, DLADM
 from sundog.solaris.parsable_output import split_fields
+from sundog.system._answers import require_rows
 from sundog.system.run import CommandFailed
 
 
@@ -20,7 +21,7 @@ def list_links(host: Host) -> dict[str, Datalink]:
     if not result.ok:
         raise CommandFailed(result)
     rows = [split_fields(line) for line in result.out.splitlines()]
-    return {row[0]: Datalink(*row[1:4]) for row in rows if len(row) == 4}
+    return require_rows(result, {row[0]: Datalink(*row[1:4]) for row in rows if len(row) == 4})
 
 
 def is_down(datalinks: Mapping[str, Datalink], name: str) -> bool:

@@ -200,7 +200,7 @@ def probe_with_cache(
 ) -> str:
     """Return the result of the probe `ask`, from the cache while that is recent, or "" if the probe fails.
 
-    `mark` is a prefix that separates the cache files of different kinds of probe. Raises CommandFailed after a timeout.
+    `mark` is a prefix that separates the cache files of different kinds of probe. Raises CommandFailed.
     """
     path = f"{CACHE_DIRECTORY}/{mark}{address.replace(':', '.')}"
     try:
@@ -217,8 +217,8 @@ def probe_with_cache(
         make_directory(CACHE_DIRECTORY, 0o700)
         with open(path, "w", encoding="ascii") as file:
             file.write(result)
-    except (OSError, SundogError) as error:
-        if isinstance(error, CommandFailed) and error.done.timed_out:
-            raise
+    except CommandFailed:
+        raise
+    except (OSError, SundogError):
         return ""
     return result

@@ -6,6 +6,7 @@ from typing import NamedTuple
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.solaris.parsable_output import split_fields
+from sundog.system._answers import require_answer, require_rows
 from sundog.system.run import CommandFailed, Run
 
 IPADM = "/usr/sbin/ipadm"
@@ -54,15 +55,14 @@ def list_addresses(run: Run, *names: str) -> list[AddressObject]:
     """Return all address objects, or the named ones; an unknown name gives an empty list. Raises CommandFailed."""
     result = run([IPADM, "show-addr", "-p", "-o", "addrobj,type,state,addr", *names], timeout_s=COMMAND_TIMEOUT_S)
     if not result.ok:
-        if names and "not found" in result.said:
-            return []
-        raise CommandFailed(result)
-    return list(_parse_addresses(result.out))
+        require_answer(result, *(("not found",) if names else ()))
+        return []
+    return require_rows(result, list(_parse_addresses(result.out)))
 
 
 @lru_cache(2)  # a monitor parses the same output for each of hundreds of addresses
 def _parse_addresses(text: str) -> list[AddressObject]:
-    return [AddressObject(*(split_fields(line) + [""] * 4)[:4]) for line in text.splitlines() if line]
+    return [AddressObject(*(split_fields(line) + [""] * 4)[:4]) for line in text.splitlines() if ":" in line]
 
 
 def list_interfaces(run: Run) -> dict[str, str]:
@@ -150,11 +150,9 @@ def ipmp_group_by_interface(run: Run) -> dict[str, str]:
 def ipmp_members(run: Run) -> dict[str, list[str]]:
     """Map each IPMP group to its interfaces: first the active, then the inactive, then the unusable (ipmpstat(8)).
 
-    Raises CommandFailed after a timeout.
+    Raises CommandFailed. A host without IPMP does not run in.mpathd.
     """
-    result = run(IPMP_GROUPS_COMMAND, timeout_s=COMMAND_TIMEOUT_S)
-    if result.timed_out:
-        raise CommandFailed(result)
+    result = require_answer(run(IPMP_GROUPS_COMMAND, timeout_s=COMMAND_TIMEOUT_S), "in.mpathd")
     rows = [split_fields(line) for line in result.out.splitlines() if line] if result.ok else []
     # All except the active interfaces are in brackets.
     return {row[0]: [name.strip("()[]") for name in row[1].split()] for row in rows if len(row) == 2}

@@ -1,6 +1,6 @@
 """Lists the volumes of a pool, and the files and devices that the kernel holds open: swap, dump and lofi devices.
 
-An open volume holds its pool (zvol.c, zvol_first_open). Each function raises CommandFailed after a timeout. Any other
+An open volume holds its pool (zvol.c, zvol_first_open). Each function raises CommandFailed if it is cut off. Any other
 failure gives an empty result, because the export itself decides whether the pool is busy.
 """
 
@@ -10,7 +10,8 @@ from typing import Sequence
 
 from sundog.solaris.storage._listing import ZFS
 from sundog.solaris.storage.fuser import FUSER
-from sundog.system.run import CommandFailed, Run
+from sundog.system._answers import require_end
+from sundog.system.run import Run
 
 SWAP = "/usr/sbin/swap"
 DUMPADM = "/usr/sbin/dumpadm"
@@ -52,7 +53,4 @@ def list_lofi_devices(run: Run) -> dict[str, str]:
 
 
 def _query(run: Run, argv: Sequence[str]) -> str:
-    result = run(argv, timeout_s=QUERY_TIMEOUT_S)
-    if result.timed_out:
-        raise CommandFailed(result)
-    return result.out
+    return require_end(run(argv, timeout_s=QUERY_TIMEOUT_S)).out

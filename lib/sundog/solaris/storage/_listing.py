@@ -17,6 +17,7 @@ import os
 import re
 from typing import Iterator, NamedTuple, Optional, Sequence
 
+from sundog.system._answers import is_cut_off
 from sundog.system.run import CommandFailed, CommandResult, Run
 
 ZFS = "/usr/sbin/zfs"
@@ -105,15 +106,11 @@ def _read_lines(
 ) -> tuple[Optional[list[Row]], CommandResult]:
     """Return each line as a row, or None if one has the wrong number of columns."""
     result = run([ZFS, *query.options, ",".join(columns), *query.operands], timeout_s=timeout_s)
-    if _is_cut_off(result) or not result.out:
+    if is_cut_off(result) or not result.out:
         return [], result
     # str.splitlines would also break at a carriage return, a form feed and several other characters.
     rows = [tuple(line.split("\t")) for line in result.out.removesuffix("\n").split("\n")]
     return (rows if all(len(row) == len(columns) for row in rows) else None), result
-
-
-def _is_cut_off(result: CommandResult) -> bool:
-    return result.timed_out or result.rc < 0
 
 
 def _make_listing(rows: Optional[list[Row]], result: CommandResult, skipped_columns: int = 0) -> Listing:
@@ -183,4 +180,4 @@ def _get_values(
 def _lacks_only_descendants(result: CommandResult, query: _Query) -> bool:
     """Return whether the only failures are datasets that a recursive listing had found, and that have gone since."""
     gone = [re.fullmatch("cannot open '(.*)': .*does not exist", line) for line in result.err.splitlines()]
-    return not _is_cut_off(result) and bool(gone) and all(match and match[1] not in query.operands for match in gone)
+    return not is_cut_off(result) and bool(gone) and all(match and match[1] not in query.operands for match in gone)

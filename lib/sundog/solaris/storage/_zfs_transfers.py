@@ -10,6 +10,7 @@ import zlib
 from typing import NamedTuple, Optional, Sequence
 
 from sundog.system import _untrusted
+from sundog.system._answers import require_end
 from sundog.system.run import CommandFailed, Run
 from sundog.text import clean
 
@@ -44,8 +45,7 @@ def read_transfer(run: Run, pid: int) -> Optional[Transfer]:
     ps(1) would show only the first 80 characters, and the dataset comes last. Raises CommandFailed.
     """
     result = run(_untrusted.Reply([PARGS, "-a", str(pid)]), timeout_s=QUERY_TIMEOUT_S)
-    if result.timed_out:
-        raise CommandFailed(result)
+    require_end(result)
     arguments = _ARGUMENT.findall(result.out)[1:]
     if not arguments or arguments[0] not in _SUBCOMMANDS:
         return None

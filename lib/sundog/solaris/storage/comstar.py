@@ -7,6 +7,7 @@ parsed messages come from stmfadm.c and itadm.c of illumos.
 import os
 from typing import NamedTuple, Optional
 
+from sundog.system._answers import require_end
 from sundog.system.run import CommandFailed, CommandResult, Run
 
 STMFADM = "/usr/sbin/stmfadm"
@@ -37,9 +38,7 @@ def logical_units_of_pool(run: Run, pool: str) -> dict[str, str]:
     if not os.path.exists(STMFADM):
         return {}
     result = run([STMFADM, "list-lu", "-v"], timeout_s=QUERY_TIMEOUT_S)
-    if result.timed_out or result.rc < 0:
-        raise CommandFailed(result)
-    _require_complete(result)
+    _require_complete(require_end(result))
     return {
         volume: unit for volume, unit in _parse_logical_units(result).items() if f"{volume}/".startswith(f"{pool}/")
     }

@@ -6,6 +6,7 @@ from typing import Mapping, NamedTuple, Optional, Sequence
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.system import host_speed
+from sundog.system._answers import require_end
 from sundog.system.run import CommandFailed, Run
 
 FUSER = "/usr/sbin/fuser"
@@ -88,7 +89,7 @@ def select_interactive(run: Run, pids: Sequence[int]) -> list[int]:
     if not pids:
         return []
     result = run([PS, "-o", "pid=", "-o", "tty=", "-p", ",".join(map(str, pids))], timeout_s=QUERY_TIMEOUT_S)
-    if result.timed_out:
+    if require_end(result).rc and result.err:  # ps fails silently if all of them have exited
         raise CommandFailed(result)
     return [int(row[0]) for row in map(str.split, result.out.splitlines()) if len(row) == 2 and row[1] != "?"]
 

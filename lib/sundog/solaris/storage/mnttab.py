@@ -10,7 +10,8 @@ import sys
 from functools import lru_cache
 from typing import NamedTuple
 
-from sundog.system.run import CommandFailed, Run
+from sundog.system._answers import require_answer, require_rows
+from sundog.system.run import Run
 
 MOUNT = "/usr/sbin/mount"
 QUERY_TIMEOUT_S = 20.0
@@ -29,8 +30,7 @@ class Mount(NamedTuple):
 def list_mounts(run: Run) -> list[Mount]:
     """Return the mounts in the order in which they were made. Raises CommandFailed."""
     result = run([MOUNT, "-p"], timeout_s=QUERY_TIMEOUT_S)
-    if not result.ok:
-        raise CommandFailed(result)
+    require_rows(result, _parse_mounts(require_answer(result).out))
     if "zone=" not in result.out or not sys.platform.startswith("sunos"):
         return list(_parse_mounts(result.out))
     from sundog.solaris.storage import _mount_entries  # imported late: most methods should not pay for ctypes

@@ -4,9 +4,9 @@ import re
 from typing import NamedTuple, Sequence
 
 from sundog.solaris.storage.zpool import SUSPENDED_MESSAGE, ZPOOL
-from sundog.system.run import CommandFailed, Run
+from sundog.system._answers import require_answer
+from sundog.system.run import Run
 
-_NO_POOL = re.compile("no such pool|no pools available")
 _ROW = re.compile(r"( +)(\S+) +([A-Z]+) +\d\S* +(\d\S*) +\d\S*(.*)")
 _SCAN = re.compile(r"^ *scan: (.*)", re.MULTILINE)
 _RESILVERING = re.compile(r"\((?:resilvering|awaiting resilver)\)")
@@ -49,8 +49,7 @@ def read_unhealthy_pools(run: Run, timeout_s: float, among: Sequence[str] = ()) 
 
 def _read_status(run: Run, args: Sequence[str], timeout_s: float) -> dict[str, PoolStatus]:
     result = run([ZPOOL, "status", *args], timeout_s=timeout_s)
-    if result.timed_out or not (result.ok or _NO_POOL.search(result.said)):
-        raise CommandFailed(result)
+    require_answer(result, "no such pool", "no pools available")
     blocks = re.split(r"^ *pool: ", result.out, flags=re.MULTILINE)[1:]
     return {block.partition("\n")[0].strip(): parse_status(block) for block in blocks}
 

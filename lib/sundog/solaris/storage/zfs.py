@@ -8,6 +8,7 @@ from sundog.solaris.storage import shares
 from sundog.solaris.storage._listing import ZFS as ZFS
 from sundog.solaris.storage._listing import read_listing
 from sundog.solaris.storage.path_sets import PathSet
+from sundog.system._answers import require_answer
 from sundog.system.run import CommandFailed, Run
 
 QUERY_TIMEOUT_S = 60.0
@@ -92,8 +93,7 @@ def _datasets_with_property(run: Run, top: str, prop: str, value: str) -> list[s
     property.
     """
     listing = read_listing(run, "get", "-H", "-r", "-o", "name,value", prop, top, timeout_s=QUERY_TIMEOUT_S)
-    if not listing.result.ok and "invalid property" not in listing.result.said:
-        raise CommandFailed(listing.result)
+    require_answer(listing.result, "invalid property")
     return [name for name, actual in listing.rows if actual == value]
 
 
@@ -102,8 +102,7 @@ def pool_usage_percent(run: Run) -> dict[str, int]:
     result = run(
         [ZFS, "get", "-H", "-p", "-d", "0", "-o", "name,property,value", "used,available"], timeout_s=SPACE_TIMEOUT_S
     )
-    if not result.ok:
-        raise CommandFailed(result)
+    require_answer(result, "does not exist")  # another pool is being exported
     space: dict[str, dict[str, int]] = {}
     for line in result.out.splitlines():
         name, prop, value = (line.split("\t") + [""] * 3)[:3]
@@ -119,17 +118,14 @@ def pool_usage_percent(run: Run) -> dict[str, int]:
 def dataset_of_path(run: Run, path: str) -> str:
     """Return the name of the file system that holds `path`, or "" if that is not ZFS. Raises CommandFailed."""
     result = run([ZFS, "list", "-H", "-o", "name", path], timeout_s=QUERY_TIMEOUT_S)
-    if not result.ok and "not a ZFS" not in result.said:
-        raise CommandFailed(result)
+    require_answer(result, "not a ZFS")
     return result.out.removesuffix("\n") if result.ok else ""
 
 
 def has_dataset(run: Run, name: str) -> bool:
     """Return whether this host has a file system of that name. Raises CommandFailed."""
     result = run([ZFS, "list", "-H", "-o", "name", name], timeout_s=QUERY_TIMEOUT_S)
-    if not result.ok and "does not exist" not in result.said:
-        raise CommandFailed(result)
-    return result.ok
+    return require_answer(result, "does not exist").ok
 
 
 def creation_time(run: Run, path: str) -> str:

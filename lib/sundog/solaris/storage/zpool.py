@@ -7,6 +7,7 @@ from sundog._cautions import interrupting_users
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import msg
 from sundog.solaris.storage.zfs import ZFS
+from sundog.system._answers import require_answer, require_rows
 from sundog.system.run import CommandFailed, CommandResult, Run
 
 ZPOOL = "/usr/sbin/zpool"
@@ -22,7 +23,8 @@ _OTHER_DEVICE_ROW = re.compile(r"\t *(?:/\S+|\d+)\s+[A-Z]+")
 #: The state of a vdev that cannot be opened. A log that is offline, or faulted for its errors, prevents no import.
 _CANNOT_OPEN = re.compile(r"\sUNAVAIL\b|\sFAULTED\b.*corrupted data")
 _INTERIOR_VDEV = re.compile(r"(?:mirror|replacing|spare)(?:-\d+)?$")
-_NO_POOL = re.compile("no such pool|no pools available")
+_NO_POOL_ERRORS = ("no such pool", "no pools available")
+_NO_POOL = re.compile("|".join(_NO_POOL_ERRORS))
 
 #: Phrases in the first status line of a pool from a later ZFS version (zpool_main.c, show_import).
 _NEWER_VERSION_MESSAGES = (
@@ -36,6 +38,7 @@ _AUXILIARY_SECTIONS = ("logs", "cache", "spares")
 
 #: The message IDs of a pool whose I/O is suspended or failing, or that another host has taken over (illumos.org/msg).
 SUSPENDED_MESSAGE = re.compile(r"ZFS-8000-(?:HC|JQ|MM)\b")
+_USAGE_ERROR = 2
 _RESILVERING = "currently being resilvered"
 
 
@@ -129,10 +132,10 @@ class ImportablePool(NamedTuple):
 def list_imported(run: Run) -> dict[str, ImportedPool]:
     """Return the pools that are imported on this host, by name. Raises CommandFailed."""
     result = run([ZPOOL, "list", "-H", "-o", "name,health,guid"], timeout_s=QUERY_TIMEOUT_S)
-    if not result.ok and not _NO_POOL.search(result.said):
-        raise CommandFailed(result)
+    require_answer(result, *_NO_POOL_ERRORS)
     rows = ((line.split("\t") + [""])[:3] for line in result.out.splitlines() if "\t" in line)
-    return {name: ImportedPool(health, guid) for name, health, guid in rows}
+    pools = {name: ImportedPool(health, guid) for name, health, guid in rows}
+    return pools if _NO_POOL.search(result.out) else require_rows(result, pools)
 
 
 def read_health(run: Run, pool: str) -> Optional[str]:
@@ -147,8 +150,7 @@ def find_unhealthy(run: Run) -> UnhealthyPools:
     `zpool status -x` opens no disk of a healthy pool (zpool_main.c, status_callback). Raises CommandFailed.
     """
     result = run([ZPOOL, "status", "-x"], timeout_s=QUERY_TIMEOUT_S)
-    if not result.ok and not _NO_POOL.search(result.said):
-        raise CommandFailed(result)
+    require_answer(result, *_NO_POOL_ERRORS)
     blocks = re.split(r"^ *pool: ", result.out, flags=re.MULTILINE)[1:]
     block_by_pool = {block.partition("\n")[0].strip(): block for block in blocks}
     return UnhealthyPools(
@@ -163,12 +165,14 @@ def list_suspended(run: Run) -> tuple[str, ...]:
 
 
 def is_io_suspended(run: Run, pool: str) -> Optional[bool]:
-    """Return whether the kernel reports a pool as suspended, or None on timeout.
+    """Return whether the kernel reports a pool as suspended, or None if it gives no answer.
 
     The kernel immediately refuses to open a dataset of a suspended pool (zfs_ioctl.c, POOL_CHECK_SUSPENDED).
     """
     result = run([ZFS, "list", "-H", "-o", "name", pool], timeout_s=SUSPENSION_CHECK_TIMEOUT_S)
-    return None if result.timed_out else "I/O is currently suspended" in result.said
+    if result.ok:
+        return False
+    return True if "I/O is currently suspended" in result.said else None
 
 
 def read_effective_health(run: Run, pool: str) -> Optional[str]:
@@ -218,13 +222,13 @@ def import_pool(
 def has_encryption(run: Run, pool: str) -> bool:
     """Return whether anything in the pool is encrypted. Solaris has no pool feature for that, so its keys are listed.
 
-    Raises CommandFailed on timeout, because a start would otherwise skip locked datasets whose keys are available.
+    Raises CommandFailed, because a start would otherwise skip locked datasets whose keys are available.
     """
     result = run([ZPOOL, "get", "-H", "-o", "value", "feature@encryption", pool], timeout_s=QUERY_TIMEOUT_S)
-    if result.timed_out:
-        raise CommandFailed(result)
     if result.ok:
         return result.out.strip() == "active"
+    if result.rc != _USAGE_ERROR:
+        require_answer(result, "invalid property")
     from sundog.solaris.storage.encryption_keys import list_solaris_keys  # imported late: illumos has the feature
 
     return bool(list_solaris_keys(run, pool))
@@ -364,8 +368,7 @@ def list_importable(run: Run) -> list[ImportablePool]:
     result = run([ZPOOL, "import"], timeout_s=QUERY_TIMEOUT_S)
     if result.rc == 1 and not result.timed_out and not result.said:
         return []  # illumos prints no message if it finds no pool (zpool_main.c, zpool_do_import)
-    if not result.ok and not _NO_POOL.search(result.said):
-        raise CommandFailed(result)
+    require_answer(result, *_NO_POOL_ERRORS)
     return parse_pools(result.out)
 
 

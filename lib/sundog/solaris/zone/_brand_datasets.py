@@ -24,7 +24,7 @@ def reset(run: Run, names: list[str]) -> bool:
     if not names:
         return False
     query = ("get", "-H", "-s", "local,received", "-o", "name,property", "mountpoint,zoned", *names)
-    rows = read_listing(run, *query, timeout_s=QUERY_TIMEOUT_S).rows
+    rows = read_listing(run, *query, timeout_s=QUERY_TIMEOUT_S).checked_rows()
     for name in sorted({name for name, _ in rows}):
         for change in ("set canmount=noauto", "set zoned=off", "inherit mountpoint", "inherit zoned"):
             result = run([ZFS, *change.split(), name], timeout_s=MOUNT_TIMEOUT_S)

@@ -9,16 +9,16 @@ import re
 from sundog.solaris.storage._listing import ZFS, read_listing
 from sundog.solaris.storage.zfs import MOUNT_TIMEOUT_S, QUERY_TIMEOUT_S
 from sundog.solaris.zone import _brand_datasets
+from sundog.system._answers import NO_DATASET_AT_PATH, require_answer
 from sundog.system.run import CommandFailed, Run
 
 
 def list_descendants(run: Run, zonepath: str) -> list[str]:
-    """Return the file systems below the zone's roots. Raises CommandFailed if the listing does not finish."""
+    """Return the file systems below the zone's roots. Raises CommandFailed."""
     listing = read_listing(
         run, "list", "-H", "-r", "-t", "filesystem", "-o", "name", zonepath, timeout_s=QUERY_TIMEOUT_S
     )
-    if listing.result.timed_out or listing.result.rc < 0:
-        raise CommandFailed(listing.result)
+    require_answer(listing.result, *NO_DATASET_AT_PATH)
     names = listing.values  # none if the zonepath is not on ZFS
     return [name for name in names if re.match(f"{re.escape(names[0])}/ROOT/[^/]+/", name)]
 
@@ -47,7 +47,7 @@ def _confine(run: Run, names: list[str]) -> None:
     if not names:
         return
     query = ("get", "-H", "-s", "local,received", "-o", "name", "mountpoint", *names)
-    for name in read_listing(run, *query, timeout_s=QUERY_TIMEOUT_S).values:
+    for (name,) in read_listing(run, *query, timeout_s=QUERY_TIMEOUT_S).checked_rows():
         result = run([ZFS, "set", "zoned=on", name], timeout_s=MOUNT_TIMEOUT_S)
         if not result.ok:
             raise CommandFailed(result)

@@ -11,6 +11,7 @@ from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.solaris.storage._listing import read_listing
 from sundog.solaris.storage.zfs import MOUNT_TIMEOUT_S, QUERY_TIMEOUT_S, ZFS
+from sundog.system._answers import NO_DATASET_AT_PATH, require_answer
 from sundog.system.run import CommandFailed, Run
 
 MOUNT = "/usr/sbin/mount"
@@ -43,12 +44,11 @@ def list_roots(run: Run, zonepath: str) -> list[ZoneRoot]:
 def find_datasets(run: Run, zonepath: str) -> tuple[str, str]:
     """Return the file systems that hold the zonepath and its root. Both are "" unless the zonepath has its own.
 
-    Raises CommandFailed if the listing does not finish. Status 1 is normal: a path may be missing, or not on ZFS.
+    Raises CommandFailed.
     """
     query = ("list", "-H", "-o", "name,mountpoint", zonepath, f"{zonepath}/root")
     mounts, result = read_listing(run, *query, timeout_s=QUERY_TIMEOUT_S)  # one row for each file system
-    if result.timed_out or result.rc < 0:
-        raise CommandFailed(result)
+    require_answer(result, *NO_DATASET_AT_PATH)
     if not mounts or mounts[0][1] != zonepath:
         return "", ""
     return mounts[0][0], mounts[-1][0]

@@ -9,6 +9,7 @@ from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.solaris.parsable_output import split_fields
 from sundog.system import _untrusted
+from sundog.system._answers import require_answer, require_rows
 from sundog.system.run import CommandFailed, Run
 from sundog.text import printable
 
@@ -67,10 +68,9 @@ class Zone(NamedTuple):
 def list_zones(run: Run) -> dict[str, Zone]:
     """Return the non-global zones by name. Raises CommandFailed."""
     result = run([ZONEADM, "list", "-cp"], timeout_s=QUERY_TIMEOUT_S)
-    if not result.ok:
-        raise CommandFailed(result)
+    lines = [line for line in require_answer(result).out.splitlines() if ":" in line]
     by_name = {}
-    for line in result.out.splitlines():
+    for line in require_rows(result, lines):
         row = (split_fields(line) + [""] * 7)[:7]
         if row[1] and row[1] != "global":
             by_name[row[1]] = Zone(row[2], row[3], row[5], row[6])

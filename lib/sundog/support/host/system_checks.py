@@ -24,6 +24,7 @@ from sundog.solaris.storage._state_file_system import find_boot_environment
 from sundog.solaris.zone import zones
 from sundog.solaris.zone.brands import get_brand
 from sundog.support.host.command_checks import CHECK_TIMEOUT_S, global_zone_fields
+from sundog.system._answers import require_answer
 from sundog.system.run import CommandFailed
 
 ZONENAME = "/usr/bin/zonename"
@@ -305,8 +306,8 @@ def check_votes_sync(host: Host) -> str:
     result = (
         host.run([zfs.ZFS, "get", "-H", "-o", "value", "sync", dataset], timeout_s=CHECK_TIMEOUT_S) if dataset else None
     )
-    if result is not None and result.timed_out:
-        raise CommandFailed(result)
+    if result is not None:
+        require_answer(result, "invalid property")
     return (
         msg("sync of {dataset} is disabled", dataset=dataset)
         if result is not None and result.out.strip() == "disabled"

@@ -10,6 +10,7 @@ from sundog.resource.parts._pool.pool_mounting import MAX_LISTED
 from sundog.solaris.storage import zfs, zpool
 from sundog.solaris.storage.dataset_trees import describe_tree
 from sundog.solaris.storage.path_sets import PathSet
+from sundog.system._answers import require_answer
 from sundog.system.run import CommandFailed, Run
 
 
@@ -42,13 +43,12 @@ def find_mount_conflicts(run: Run, pool: str, mountpoints: Sequence[str]) -> lis
 
 
 def _list_host_file_systems(run: Run) -> list[zfs.ZfsFileSystem]:
-    """Return the file systems of all working pools, or none if the listing fails, as it may during an export."""
+    """Return the file systems of all working pools, or none if one of them has just been exported."""
     try:
         working = [name for name, pool in zpool.list_imported(run).items() if pool.health in zpool.WORKING_STATES]
         suspended = zpool.list_suspended(run) if working else ()
         pools = [name for name in working if name not in suspended]
         return zfs.list_file_systems(run, *pools) if pools else []
     except CommandFailed as failed:
-        if failed.done.timed_out:
-            raise
+        require_answer(failed.done, "does not exist", "no such pool")
         return []

@@ -10,6 +10,7 @@ from sundog.resource.parts._pool import blocked_mounts, mount_record, zone_keys
 from sundog.resource.parts._pool.pool_keys import FILE_SCHEME
 from sundog.solaris.storage import encryption_keys, mnttab, zfs, zpool
 from sundog.solaris.storage.encryption_keys import EncryptionKey
+from sundog.system._answers import require_end
 from sundog.system.run import Run
 
 #: The errors of a key file's contents (libzfs_crypto.c).
@@ -71,4 +72,4 @@ def _is_right_key(run: Run, key: EncryptionKey, version: tuple[object, ...]) -> 
     result = run([zfs.ZFS, "load-key", "-n", key.name], timeout_s=zfs.QUERY_TIMEOUT_S)
     if result.ok:
         _verified[key.name] = version
-    return not any(phrase in result.said for phrase in _WRONG_KEY)
+    return not any(phrase in require_end(result).said for phrase in _WRONG_KEY)

@@ -14,6 +14,7 @@ from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.resource.parts.application.shell import SH, ServerShell
 from sundog.system import _untrusted
+from sundog.system._answers import require_answer, require_rows
 from sundog.system.run import CommandFailed
 
 #: illumos prints the line breaks in a program's name, but not those in its arguments (ps.c, print_field). The name is
@@ -28,6 +29,7 @@ _ROW = re.compile(
 #: Takes a width and a command line of ps(1), whose rows it shortens. The last line is its exit status.
 _SHORTEN_ROWS = 'width=$1; shift; { "$@"; echo $?; } | tr -s " " | cut -b 1-$width'
 _MAX_ZONE_PROCESSES = 20_000
+_FIRST_ROWS_LENGTH = 4096
 #: Prints the pids whose /proc entry $1 is the directory $2. On illumos, only the final dot leads to the real directory.
 _IN_DIRECTORY = 'entry=$1; directory=$2; shift 2; for p; do [ /proc/$p/$entry/. -ef "$directory" ] && echo $p; done; :'
 
@@ -67,8 +69,7 @@ def _read_table(shell: ServerShell) -> str:
         result = shell.run(limits([SH, "-c", _SHORTEN_ROWS, "sh", width, *PS]))
         if not result.out.endswith("\n0\n"):
             raise
-    if not result.ok:
-        raise CommandFailed(result)
+    require_rows(result, _ROW.findall(require_answer(result).out[:_FIRST_ROWS_LENGTH]))
     return result.out
 
 

@@ -119,7 +119,8 @@ class ServerShell:
 
     def run(self, argv: Sequence[str], user: Optional[ServerAccount] = None) -> CommandResult:
         result = self.attempt(argv, user, self.timeout_s)
-        if result.timed_out:
+        # A killed test of root would pass for a missing file. The crash of a server's own program is an answer.
+        if result.timed_out or result.rc < 0 and user is None:
             raise CommandFailed(result, msg("check the load and the storage {where}", where=self.where))
         return result
 

@@ -20,6 +20,7 @@ from sundog.resource.parts.application.server import Application
 from sundog.resource.parts.application.shell import ServerShell
 from sundog.solaris import smf
 from sundog.solaris.host import Host
+from sundog.system._answers import require_answer
 from sundog.system.log import log
 from sundog.system.run import CommandMissing, CommandResult, Run
 
@@ -124,7 +125,8 @@ def _find_competing_services(server: Application) -> Iterator[str]:
     for fmri, state in states.items():
         if (state.moving or state.state != smf.DISABLED) and not fmri.startswith(_OWN_SERVICES):
             # svcprop escapes the spaces within a value, and a value may be a path or a whole command line.
-            text = server.shell.run([smf.SVCPROP, fmri]).out.replace("file://localhost", "")
+            result = require_answer(server.shell.run([smf.SVCPROP, fmri]), "doesn't match any entities")
+            text = result.out.replace("file://localhost", "")
             values = [re.sub(r"\\(.)", r"\1", value) for value in re.findall(r"(?:\\.|\S)+", text)]
             words = {word.rstrip("/") for value in values for word in (value, *re.split(r"""[\s="']""", value))}
             if server.is_run_by_service(fmri, words):
