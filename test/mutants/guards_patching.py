@@ -72,7 +72,7 @@ MUTANTS = (
     ),
     Mutant(
         _TURN,
-        "self._compare_packages()",
+        "self._wait(self._compare_packages, _RECHECK_S)",
         "pass",
         _TESTS + "test_run_is_not_complete_if_a_later_node_has_got_newer_packages",
     ),

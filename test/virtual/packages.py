@@ -3,14 +3,20 @@
 from sundog.system.run import CommandResult
 from virtual import threads
 
+_NO_SERVER = "Unable to contact valid package repository: https://pkg.example/\n"
+
 
 class VirtualPackages:
-    """`versions` has the version of the packages in each boot environment, and `offered` that of the publisher."""
+    """`versions` has the version of the packages in each boot environment, and `offered` that of the publisher.
+
+    pkg plans with its catalog, which stays as it is while no server answers.
+    """
 
     def __init__(self, machine):
         self._machine = machine
         self.versions = {"omnios": 1}
         self.offered = 1
+        self._catalog = 1
         self.current = "omnios"
         self.next = "omnios"
         self.once = ""  # boots the next time, in place of `next`
@@ -69,14 +75,23 @@ class VirtualPackages:
 
     def _pkg(self, arguments, over):
         threads.sleep(1.0)
-        if arguments[0] == "refresh":
-            return (0, "", "") if self.reaches_servers else (1, "", "pkg: 0/1 catalogs successfully updated")
-        if self.version == self.offered:
-            return 4, "No updates available for this image.\n", ""
+        if self.reaches_servers and "--no-refresh" not in arguments:
+            self._catalog = self.offered
+        if arguments[0] == "refresh":  # the publisher sundog has no origin, and always counts as updated
+            failure = f"pkg: 1/2 catalogs successfully updated:\n\n{_NO_SERVER}"
+            return (0, "", "") if self.reaches_servers else (3, "", failure)
+        name = next((word.partition("=")[2] for word in arguments if word.startswith("--be-name=")), "")
+        name = arguments[arguments.index("--be-name") + 1] if "--be-name" in arguments else name
+        if name in self.versions:
+            return 1, "", f"pkg update: The boot environment {name} already exists.\n"
+        if self.version == self._catalog:
+            return 4, "No updates available for this image.\n" + ("" if self.reaches_servers else _NO_SERVER), ""
         if "-n" in arguments:
             return 0, "", ""
+        if not self.reaches_servers:
+            return 1, "", _NO_SERVER
         self.updates.append(arguments)
-        clone = f"omnios-{len(self.versions)}"
+        clone = name or f"omnios-{len(self.versions)}"
         self.versions[clone] = self.version
         for _ in range(int(self.update_s)):
             threads.sleep(1.0)
@@ -84,7 +99,7 @@ class VirtualPackages:
                 return -9, "", ""
         if self.update_error:
             return 1, "", self.update_error
-        self.versions[clone] = self.offered
+        self.versions[clone] = self._catalog
         if self.activates:
             setattr(self, "once" if self.is_temporary else "next", clone)
         return 0, "", ""

@@ -17,6 +17,7 @@ _UPDATE_TIMEOUT_S = 4 * 3600.0
 _BEADM_TIMEOUT_S = 120.0
 _NOTHING_TO_DO = 4  # an exit status of pkg(1)
 _MAX_OUTPUT_BYTES = 1 << 28
+_NAME_OPTIONS = ("--be-name", "--backup-be-name")
 _PROGRESS_LINE = re.compile(r"^ ?(Startup|Planning|Download|Actions|Finalize): .*", re.MULTILINE)
 
 
@@ -51,13 +52,24 @@ def refresh_catalogs(run: Run) -> None:
     result = run([PKG, "refresh", "-q"], timeout_s=REFRESH_TIMEOUT_S, most=_MAX_OUTPUT_BYTES)
     if result.timed_out or result.rc not in (0, _NOTHING_TO_DO):
         text = clean(result.said) or CommandFailed(result).what
-        raise SundogError(msg("a zone can start here only with the package servers: {text}", text=text))
+        raise SundogError(
+            msg("pkg cannot refresh its catalogs: {text}", text=text),
+            msg("correct or disable that origin with 'pkg set-publisher', which also sets a proxy"),
+        )
 
 
 def has_updates(run: Run, pkg_args: Sequence[str]) -> bool:
     """Return whether `update` would change anything. Raises SundogError."""
+    if "--no-refresh" not in pkg_args:
+        refresh_catalogs(run)
     # -I leaves out the zones that are attached now. A node is drained before its update.
     return _run_pkg(run, ["-n", "-I", *pkg_args], PLAN_TIMEOUT_S)
+
+
+def omit_environment_names(pkg_args: Sequence[str]) -> list[str]:
+    """Return the arguments without the names of new boot environments, which pkg refuses once they exist."""
+    pairs = zip(["", *pkg_args], pkg_args)
+    return [word for before, word in pairs if {before, word.partition("=")[0]}.isdisjoint(_NAME_OPTIONS)]
 
 
 def update(run: Run, pkg_args: Sequence[str]) -> bool:

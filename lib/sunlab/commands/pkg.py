@@ -1,4 +1,4 @@
-"""pkg(1): install, update, uninstall, list, info, and the commands for publishers and facets (pkg5, client.py)."""
+"""pkg(1): install, update, uninstall, refresh, list, info, and the commands for publishers and facets (pkg5, client.py)."""
 
 import fcntl
 import os
@@ -53,10 +53,24 @@ def install_or_update(is_update: bool, argv: list[str]) -> int:
                 planner.update(pattern)
             else:
                 planner.install(pattern)
+        for error in planner.origin_errors.values():
+            _print_unless_quiet(options, f"WARNING: {error}")
         if not planner.chosen:
             _print_unless_quiet(options, f"No updates {'available' if is_update else 'necessary'} for this image.")
             return NOTHING_TO_DO
         return _execute(installation, options, list(planner.chosen.values()), [], planner.payload)
+
+
+def _refresh(argv: list[str]) -> int:
+    """A publisher without an origin counts as updated."""
+    parse(argv, "q")
+    with _lock_image() as installation:
+        repositories, errors = plan.contact_origins(installation)
+    total = len(installation.publishers)
+    if errors:
+        summary = f"{total - len(errors)}/{total} catalogs successfully updated:"
+        raise PkgError("\n".join([summary, *errors.values()]), PARTIAL if repositories or len(errors) < total else 1)
+    return 0
 
 
 def uninstall(argv: list[str]) -> int:
@@ -259,6 +273,7 @@ def main(argv: list[str]) -> int:
             "install": partial(install_or_update, False),
             "update": partial(install_or_update, True),
             "uninstall": uninstall,
+            "refresh": _refresh,
             "change-facet": _change_facet,
             "facet": _list_facets,
             "list": list_packages,

@@ -56,13 +56,28 @@ def find_installed(installation: Installation, pattern: str) -> list[Fmri]:
     return [manifest.fmri for manifest in installation.packages.values() if manifest.fmri.matches(pattern)]
 
 
+def contact_origins(installation: Installation) -> tuple[list[Repository], dict[str, str]]:
+    """Return the origins that answer, and the error for each publisher with one that does not."""
+    repositories = []
+    errors = {}
+    for name, publisher in installation.publishers.items():
+        for origin in publisher["origins"]:
+            try:
+                repositories.append(Repository(origin))
+            except PkgError as error:
+                errors[name] = f"Unable to contact valid package repository: {origin}\n{error}"
+    return repositories, errors
+
+
 class Planner:
+    """Plans without the origins that do not answer. pkg uses their old catalogs, which the lab does not keep."""
+
     def __init__(self, installation: Installation, temporary_origins: Sequence[str]) -> None:
         self.installation = installation
-        origins = [origin for publisher in installation.publishers.values() for origin in publisher["origins"]]
+        repositories, self.origin_errors = contact_origins(installation)
         self.sources = {
             fmri: repository
-            for repository in map(Repository, [*origins, *temporary_origins])
+            for repository in [*repositories, *map(Repository, temporary_origins)]
             for fmri in repository.fmris()
         }
         self.chosen: dict[str, Manifest] = {}

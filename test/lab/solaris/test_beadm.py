@@ -5,7 +5,8 @@ import os
 import pytest
 
 from lab.site import Site
-from lab.system_packages import prepare_hosts, publish
+from lab.system_packages import REPOSITORY, prepare_hosts, publish
+from sundog.errors import SundogError
 from sundog.solaris._system_update import has_updates, read_boot_environments, update
 from sundog.system.run import CommandResult
 from sunlab.lab import Lab
@@ -37,6 +38,11 @@ def test_an_update_changes_only_a_clone_which_lacks_later_writes():
         assert "sunlab-disk" not in site.sh("n1", "mount -p; df -k")
         assert not has_updates(run, [])
         publish(site, 2)
+        site.sh("n1", f"mv {REPOSITORY} {REPOSITORY}.away")
+        assert run(["pkg", "update", "-n", "-I"]).rc == 4
+        with pytest.raises(SundogError, match=REPOSITORY):
+            has_updates(run, [])
+        site.sh("n1", f"mv {REPOSITORY}.away {REPOSITORY}")
         assert has_updates(run, [])
         update(run, [])
         assert read_boot_environments(run) == ("initial", "initial-1")

@@ -184,6 +184,35 @@ def test_nothing_begins_unless_every_node_can_be_spared(tmp_path):
     play(tmp_path, build_source(2, DISK, web="[n1, n2]", lone="[n1]"), scene)
 
 
+def test_node_without_a_package_server_is_not_called_up_to_date(tmp_path):
+    async def scene(cluster):
+        for machine in cluster.machines:
+            machine.smf.packages.reaches_servers = False
+            ran = await cluster["n1"].sundog("upgrade", "--os")
+            assert ran.status == 1 and "up to date" not in ran.out and read_run(cluster) is None, ran
+            assert f"{machine.name}: " in ran.err and "pkg.example" in ran.err
+            assert not (await cluster["n1"].sundog("upgrade", "--os", "-n", "--pkg-args=--no-refresh")).status
+            machine.smf.packages.reaches_servers = True
+
+    play(tmp_path, PAIR, scene)
+
+
+@pytest.mark.parametrize("pkg_args", ["--be-name june", "--be-name=june -f"])
+def test_run_is_not_complete_until_the_first_node_is_known_to_lack_nothing(tmp_path, pkg_args):
+    async def scene(cluster):
+        await start(cluster, f"--pkg-args={pkg_args}")
+        await reach(cluster, "n1", "drain")
+        cluster["n2"].smf.packages.reaches_servers = False
+        await cluster.until(
+            lambda: "pkg.example" in read_run(cluster).problem or read_run(cluster).state == "done", 200
+        )
+        assert read_run(cluster).state == "running"
+        cluster["n2"].smf.packages.reaches_servers = True
+        await finish(cluster)
+
+    play(tmp_path, PAIR, scene)
+
+
 @pytest.mark.parametrize(("fault", "value"), [("update_error", "No space\nleft"), ("activates", False)])
 def test_failed_update_resumes_its_node_and_a_repeat_continues(tmp_path, fault, value):
     async def scene(cluster):
@@ -416,11 +445,13 @@ def test_zone_is_not_stopped_while_its_attach_would_lack_a_package_server(tmp_pa
         standby.packages.reaches_servers = False
         if case != "same release":
             standby.problems["web"] = [Finding("installation-differs", "app", WARNING, "a later release")]
-            await cluster.until(lambda: "0/1 catalogs" in read_run(cluster).problem or count_moves(cluster, "web"), 200)
+            await cluster.until(lambda: "1/2 catalogs" in read_run(cluster).problem or count_moves(cluster, "web"), 200)
             assert count_moves(cluster, "web") == 0
             assert "n2" in read_run(cluster).problem
-            standby.packages.reaches_servers = case == "server returns"
+        else:
+            await reach(cluster, "n1", "update")
         stops = case == "server stays down"
+        standby.packages.reaches_servers = not stops
         status = await finish(cluster, "failed" if stops else "done")
         assert (cluster.owner(), list_drained(status)) == ("n1" if stops else "n2", [])
         assert_unharmed(cluster, status)

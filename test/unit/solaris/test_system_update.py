@@ -19,6 +19,8 @@ def test_a_refusal_on_the_standard_output_is_quoted(err):
     """pkg reports there that it is outdated (pkg5, client_api.py)."""
 
     def run(argv, **options):
+        if argv[1] == "refresh":
+            return CommandResult(tuple(argv), 0, "", "", False, 0.0)
         return CommandResult(tuple(argv), 1, f"{PROGRESS}WARNING: pkg(7) is out of date\n", err, False, 0.0)
 
     with pytest.raises(SundogError, match="out of date") as raised:

@@ -167,8 +167,7 @@ class Turn:
     def _update_next_group(self) -> None:
         """Update the resources of the next group, or pass the turn to its owner."""
         if self._run.updates_resources and self._run.nodes[-1:] == (self._node,) and not self._run.last_group:
-            with suppress(Refused):  # pkg may not take its arguments twice, for example --be-name
-                self._compare_packages()
+            self._wait(self._compare_packages, _RECHECK_S)
         self._wait(self._find_blockers)
         ledger = self._daemon.node.ledger
         groups = self._daemon.cluster.groups if self._run.updates_resources else {}
@@ -233,14 +232,18 @@ class Turn:
         names = [f"{group}.{name}" for name in applications] or [group]
         return all(self._run.baseline.get(name) == DOWN for name in names)
 
-    def _compare_packages(self) -> None:
-        """Raise SundogError if another node may be behind this last one, so that no updated zone could start there."""
+    def _compare_packages(self) -> Iterable[str]:
+        """Raise SundogError if another node may be behind this last one, so that no updated zone could start there.
+
+        Only the refusal of that node is worth a wait.
+        """
         skipped = [node for node in self._daemon.cluster.nodes if node not in self._run.nodes]
         oldest = (skipped or self._run.nodes)[0]
         control = Control(self._control.path, 3 * _system_update.PLAN_TIMEOUT_S, message_ids=True)
-        pkg_args = list(self._run.pkg_args)
+        pkg_args = _system_update.omit_environment_names(self._run.pkg_args)
         if oldest != self._node and control.ask(op="patch-check", node=oldest, pkg_args=pkg_args)["has_updates"]:
             raise SundogError(msg("{node} lacks packages that were published during the run", node=oldest))
+        return ()
 
     def _find_drain_obstacles(self) -> Iterator[str]:
         yield from self._find_blockers()
