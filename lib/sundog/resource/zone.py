@@ -46,7 +46,7 @@ from sundog.resource.parts._zone.zone_file import ZoneFile
 from sundog.resource.parts._zone.zone_summary import summarise_file as summarise_file
 from sundog.solaris.host import Host
 from sundog.solaris.os_release import is_solaris
-from sundog.solaris.zone import halt_detection, root_datasets, zones
+from sundog.solaris.zone import _core_packages, halt_detection, root_datasets, zones
 from sundog.solaris.zone._root_descendants import can_detach
 from sundog.solaris.zone.brands import Brand, get_brand
 from sundog.solaris.zone.zones import ZoneFailed
@@ -548,9 +548,9 @@ def has_changed(host: Host, params: Params) -> bool:
     """Return whether a file has changed from which `known` is derived. This runs no command."""
     text = zone_file.read_text(config_path(params)) or ""
     files = [one.path for one in list_guest_files(zone_file.zone_resources(text))]
-    times = [
-        os.path.getmtime(path) for path in (DLADM_DIR, *files, *([KEY_PATH] if files else [])) if os.path.exists(path)
-    ]
+    record = _core_packages.record_path(zone_file.zonepath(params.zone, text))
+    paths = (DLADM_DIR, record, *files, *([KEY_PATH] if files else []))
+    times = [os.path.getmtime(path) for path in paths if os.path.exists(path)]
     previous = _last_inputs.get(params.zone)
     _last_inputs[params.zone] = (text, times)
     return previous not in (None, (text, times))

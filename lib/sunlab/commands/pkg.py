@@ -1,4 +1,4 @@
-"""pkg(1): install, update, uninstall, refresh, list, info, and the commands for publishers and facets (pkg5, client.py)."""
+"""pkg(1): the commands for packages, catalogs, publishers and facets (pkg5, client.py)."""
 
 import fcntl
 import os
@@ -6,6 +6,7 @@ import sys
 from contextlib import contextmanager
 from fnmatch import fnmatchcase
 from functools import partial
+from pathlib import Path
 from typing import Callable, Iterator, Sequence
 
 from sunlab.ips import _facets, plan
@@ -163,9 +164,12 @@ def _print_unless_quiet(options: Options, text: str) -> None:
         sys.stdout.write(f"{text}\n")
 
 
-def _select_installed(patterns: Sequence[str], subcommand: str) -> tuple[list[Manifest], int]:
+def _select_installed(patterns: Sequence[str], subcommand: str, image: str = "/") -> tuple[list[Manifest], int]:
     """Return the installed packages that match the patterns, and the exit status."""
-    installation = Installation()
+    installation = Installation(Path(image))
+    if patterns:
+        base = Manifest.parse(f"set name=pkg.fmri value={plan.BASE_PACKAGE}")
+        installation.packages.setdefault(base.fmri.name, base)
     matches = {pattern: plan.find_installed(installation, pattern) for pattern in patterns or ["*"]}
     names = sorted({fmri.name for fmris in matches.values() for fmri in fmris})
     unmatched = [pattern for pattern, fmris in matches.items() if not fmris]
@@ -181,9 +185,9 @@ def _select_installed(patterns: Sequence[str], subcommand: str) -> tuple[list[Ma
     return [installation.packages[name] for name in names], status
 
 
-def list_packages(argv: list[str]) -> int:
+def list_packages(argv: list[str], image: str = "/") -> int:
     options, patterns = parse(argv, "Hqv", ("no-refresh",))
-    manifests, status = _select_installed(patterns, "list")
+    manifests, status = _select_installed(patterns, "list", image)
     if manifests and "-H" not in options:
         _print_unless_quiet(
             options, f"{'FMRI':<76} IFO" if "-v" in options else f"{'NAME (PUBLISHER)':<49} {'VERSION':<26} IFO"
@@ -263,6 +267,8 @@ def unset_publisher(argv: list[str]) -> int:
 
 
 def main(argv: list[str]) -> int:
+    if argv[:1] == ["-R"] and argv[2:3] == ["list"]:
+        return dispatch("pkg", {"list": partial(list_packages, image=argv[1])}, argv[2:])
     if argv[:1] == ["-R"] and len(argv) > 1:
         from sunlab.ips import _zone_image
 

@@ -11,7 +11,7 @@ from pathlib import Path
 from sunlab.ips.command import USAGE, dispatch, parse
 from sunlab.ips.installation import Installation
 from sunlab.ips.manifest import Fmri, Manifest, PkgError
-from sunlab.ips.plan import Planner
+from sunlab.ips.plan import BASE_PACKAGE, Planner
 from sunlab.ips.repository import CONFIGURATION, Repository
 from sunlab.zones.install import _image_publishers
 
@@ -45,6 +45,8 @@ def _update(image: str, argv: list[str]) -> int:
     installation.publishers.clear()
     planner = Planner(installation, options.get("-g") or _list_origins())
     named = {Fmri.parse(pattern).name: pattern for pattern in patterns if pattern != "*"}
+    if BASE_PACKAGE.name not in installation.packages and BASE_PACKAGE.matches(named.get(BASE_PACKAGE.name, "")):
+        del named[BASE_PACKAGE.name]
     others = {name: f"/{name}" for name in installation.packages} if "*" in patterns or not patterns else {}
     for pattern in {**others, **named}.values():
         planner.update(pattern)

@@ -51,14 +51,10 @@ class Installation:
         self._own_directories: set[str] = set(state.get("folders", ()))
 
     def save(self) -> None:
-        (self.folder / "state/installed").mkdir(parents=True, exist_ok=True)
+        (self.folder / "state").mkdir(parents=True, exist_ok=True)
         state = {"publishers": self.publishers, "folders": sorted(self._own_directories), "facets": self.facets}
         (self.folder / _STATE).write_text(json.dumps(state))
-        # This file has the format of pkg5 (doc/catalog-v1.txt).
-        catalog: dict[str, dict[str, Any]] = {}
-        for fmri in (manifest.fmri for manifest in self.packages.values()):
-            catalog.setdefault(fmri.publisher, {})[fmri.name] = [{"version": fmri.version, "metadata": {"states": [2]}}]
-        (self.folder / "state/installed/catalog.base.C").write_text(json.dumps(catalog, separators=(",", ":")))
+        (self.folder / "modified").touch()
 
     def difference(self, install: Sequence[Manifest], remove: Sequence[str]) -> Difference:
         replaced = [*remove, *(manifest.fmri.name for manifest in install)]

@@ -13,6 +13,8 @@ from sunlab.zones.install._image_publishers import SYSTEM_PUBLISHER
 #: Zones of these brands are linked images, children of the global zone (pkg5, client/linkedimage/zone.py).
 LINKED_BRANDS = ("lipkg", "sparse", "pkgsrc", "solaris")
 INSTALLED_STATES = ("installed", "ready", "mounted", "running", "shutting_down", "down")
+#: Every real image has this package. In the lab, it has this version until a test installs another.
+BASE_PACKAGE = Fmri(SYSTEM_PUBLISHER, "SUNWcs", "0.5.11-151054.0:20250101T000000Z")
 
 
 def list_linked_zones() -> list[str]:

@@ -1,29 +1,45 @@
 """The update of a zone by its host: the untrusted image, the download, the rollback, and older standbys."""
 
-import json
+import itertools
 import os
 import time
 from pathlib import Path
 
 import pytest
 
+from sundog.config.fields import ZoneName
 from sundog.errors import SundogError
-from sundog.resource.parts._zone import zone_requirements, zone_update
-from sundog.solaris.zone import _package_data, root_datasets
+from sundog.resource import zone
+from sundog.resource.parts._zone import zone_next_start, zone_requirements, zone_update
+from sundog.solaris.host import Host
+from sundog.solaris.zone import _core_packages, _package_data, root_datasets
+from sundog.system._untrusted import find_limits
 from sundog.system.run import CommandResult
 from unit.scripted import host
 
-OLD = "0.5.11,5.11-151054.0:20260101T000000Z"
-NEW = "0.5.11,5.11-151054.0:20260301T000000Z"
+OLD = "0.5.11-151054.0:20260101T000000Z"
+NEW = "0.5.11-151054.0:20260301T000000Z"
 ROOT = "tank/web1/ROOT/zbe"
+DATABASE = "var/pkg/state/catalog.db"
+TIMES = itertools.count()
 OLD_NAME = "before-pkg-update"
 
 
-def write_catalog(root: Path, version: str, **metadata: object) -> None:
-    entry = [{"metadata": {**metadata, "states": [0, 2, 7]}, "signature-sha-1": "2c02", "version": version}]
-    (root / "var/pkg/state/installed").mkdir(parents=True, exist_ok=True)
-    catalog = {"omnios": {"SUNWcsd": [{"version": "1"}], "SUNWcs": entry}}
-    (root / "var/pkg/state/installed/catalog.base.C").write_text(json.dumps(catalog))
+def install(root: Path, version: str) -> None:
+    """The image has no file that anything but pkg understands, as in pkg's image format 5."""
+    (root / "var/pkg/state").mkdir(parents=True, exist_ok=True)
+    (root / DATABASE).write_text(version)
+    (root / "var/pkg/modified").touch()
+    os.utime(root / "var/pkg/modified", ns=(0, next(TIMES)))
+
+
+def list_packages(root: Path) -> "tuple[int, str, str]":
+    """Return what pkg5 answers for an image without the package `entire`."""
+    if not (root / DATABASE).exists():
+        return 1, "", f"pkg: No image rooted at '{root}'\n"
+    version = (root / DATABASE).read_text()
+    rows = "".join(f"{f'pkg://omnios/{name}@{version}':<76} i--\n" for name in ("SUNWcs", "system/library"))
+    return 3, rows, "\npkg list: no packages matching the following patterns are installed:\n  pkg:/entire\n"
 
 
 class Commands:
@@ -37,6 +53,10 @@ class Commands:
 
     def __call__(self, argv, *, timeout_s, input=None):
         self.lines.append(" ".join(argv))
+        if "pkg:/SUNWcs" in argv:
+            host_root = Path(_core_packages.HOST_ROOT)
+            root = {"-R": Path(argv[2]), "-S": host_root.parent / argv[2] / "root"}.get(argv[1], host_root)
+            return CommandResult(tuple(argv), *list_packages(root), False, 0.0)
         if argv[1] == "create":
             os.mkdir(argv[2])
         if "update" in argv and self.taken_meanwhile:
@@ -61,11 +81,11 @@ class Commands:
 
 @pytest.fixture
 def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    monkeypatch.setattr(_package_data, "HOST_ROOT", str(tmp_path / "host"))
+    monkeypatch.setattr(_core_packages, "HOST_ROOT", str(tmp_path / "host"))
     monkeypatch.setattr(zone_update, "DOWNLOADS_DIR", str(tmp_path / "downloads"))
     monkeypatch.setattr(root_datasets, "find_datasets", lambda run, path: ("tank/web1", "tank/web1/ROOT/zbe"))
-    write_catalog(tmp_path / "host", NEW)
-    write_catalog(tmp_path / "web1/root", OLD)
+    install(tmp_path / "host", NEW)
+    install(tmp_path / "web1/root", OLD)
     (tmp_path / "web1/root/var/pkg/publisher").mkdir()
     return tmp_path / "web1"
 
@@ -81,36 +101,89 @@ def test_pkg_never_gets_the_image_of_a_running_zone(path: Path) -> None:
     assert run.having(f"pkg:/SUNWcs@{NEW}") and not run.having(str(path))
 
 
-def test_the_versions_are_read_if_a_publisher_has_several_origins(path: Path) -> None:
-    """An entry then lists the origins that have the package (pkg5, publisher.py, __rebuild_catalog)."""
-    write_catalog(path / "root", OLD, sources=["https://[2001:db8::1]/core/"])
-    assert _package_data.read_core_versions(str(path / "root")) == {"SUNWcs": OLD}
+@pytest.mark.parametrize("broken", ["host", "web1/root"])
+def test_a_zone_is_not_updated_without_the_versions(path: Path, broken: str) -> None:
+    run = Commands()
+    assert zone_update.download(run, "web1", str(path))
+    (path.parent / broken / DATABASE).unlink()
+    (path.parent / broken / "var/pkg/modified").touch()
+    run.lines.clear()
+    zone_update.apply_download(run, "web1", str(path))
+    with pytest.raises(SundogError, match="No image"):
+        zone_update.finish("web1")
+    with pytest.raises(SundogError, match="No image"):
+        zone_update.download(run, "web1", str(path))
+    assert not run.having(" update ")
 
 
-def test_a_damaged_catalog_does_not_hold_up_the_coordinator(path: Path) -> None:
+def check_owner(path: Path, run: Commands) -> "list[str]":
+    def run_with_zone(argv, **options):
+        if argv[0].endswith("zoneadm"):
+            return CommandResult(tuple(argv), 0, f"1:web1:running:{path}:u:lipkg:excl\n", "", False, 0.0)
+        return run(argv, **options)
+
+    problems = zone_next_start.find_problems(Host(run_with_zone), "web1", "create -b\n", {})
+    return [one.code for one in problems if one.code != "zone-unusable"]  # that depends on who runs the test
+
+
+def test_the_owner_asks_the_zones_own_pkg_and_only_after_a_change(path: Path) -> None:
+    run = Commands()
+    assert check_owner(path, run) == check_owner(path, run) == ["zone-outdated"]
+    assert [line.split()[0] for line in run.having("pkg list")] == ["/usr/sbin/zlogin", "/usr/bin/pkg"]
+    assert _core_packages.read_record(str(path)) == f"SUNWcs@{OLD}"
+    install(path / "root", NEW)
+    assert check_owner(path, run) == []
+    assert _core_packages.read_record(str(path)) == f"SUNWcs@{NEW}"
+
+
+@pytest.mark.parametrize("broken", ["host", "web1/root"])
+def test_unknown_versions_are_reported_until_pkg_answers(path: Path, broken: str) -> None:
+    (path.parent / broken / DATABASE).rename(path / "saved")
+    assert check_owner(path, Commands()) == ["not-checked"]
+    (path / "saved").rename(path.parent / broken / DATABASE)
+    assert check_owner(path, Commands()) == ["zone-outdated"]
+
+
+def test_the_standbys_learn_of_an_update_at_once(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    params = zone.Params(ZoneName("web1"), zone.ZoneFile("web1.cfg"))
+    (path.parent / "web1.cfg").write_text(f"create -b\nset zonepath={path}\n")
+    monkeypatch.setattr(zone, "config_path", lambda params: str(path.parent / "web1.cfg"))
+    monkeypatch.setattr(zone, "_last_inputs", {})
+    assert not zone.has_changed(Host(Commands()), params)
+    restart(path, Commands())
+    assert zone.has_changed(Host(Commands()), params)
+    assert _core_packages.read_record(str(path)) == f"SUNWcs@{NEW}"
+
+
+@pytest.mark.parametrize("row", ["pkg://", "pkg://omnios/SUNWcs@1", "pkg://omnios/SUNWcs@\u0661 \n"])
+def test_a_damaged_answer_does_not_hold_up_the_coordinator(path: Path, row: str) -> None:
     """No other thread runs during the search of a regular expression."""
-    (path / "root/var/pkg/state/installed/catalog.base.C").write_text('"SUNWcs":[{' * 100_000)
+
+    def run(argv, **options):
+        return CommandResult(tuple(argv), 0, (row * 100_000)[: find_limits(argv).MAX_BYTES], "", False, 0.0)
+
     began = time.process_time()
-    assert _package_data.read_core_versions(str(path / "root")) == {}
+    with pytest.raises(SundogError):
+        _core_packages.list_in_zone(run, "web1", str(path))
     assert time.process_time() - began < 0.2
 
 
 def test_the_copy_of_the_package_data_has_no_link_and_no_fifo(path: Path) -> None:
     data = path / "root/var/pkg"
     (data / "directory").symlink_to(path.parent / "host")
-    (data / "secret").symlink_to(path.parent / "host/var/pkg/state/installed/catalog.base.C")
+    (data / "secret").symlink_to(path.parent / "host" / DATABASE)
     os.mkfifo(data / "fifo")
     (data / "publisher/omnios/pkg/file").mkdir(parents=True)
     _package_data.copy_package_data(str(path / "root"), str(path / "copy"))
-    assert sorted(os.listdir(path / "copy/var/pkg")) == ["publisher", "state"]
+    assert sorted(os.listdir(path / "copy/var/pkg")) == ["modified", "publisher", "state"]
     assert (path / "copy/var/pkg/publisher/omnios/pkg/file").is_dir()
 
 
 def test_only_the_zones_own_files_and_directories_are_opened(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Opening a device may already have an effect. A FIFO stands for one."""
-    catalog = path / "root/var/pkg/state/installed/catalog.base.C"
-    catalog.unlink()
-    os.mkfifo(catalog)
+    fifo = path / "root/var/pkg/modified"
+    fifo.unlink()
+    os.mkfifo(fifo)
     (path / "root/var/pkg/directory").symlink_to(path.parent / "host")
     opened = set()
     real_open = os.open
@@ -122,16 +195,15 @@ def test_only_the_zones_own_files_and_directories_are_opened(path: Path, monkeyp
 
     monkeypatch.setattr(os, "open", record)
     monkeypatch.setattr(os, "fwalk", None)  # it opens the target of a link before it rejects it
-    assert _package_data.read_core_versions(str(path / "root")) == {}
-    assert opened and catalog.stat().st_ino not in opened
+    _core_packages.list_in_zone(Commands(), "web1", str(path))
+    assert opened and fifo.stat().st_ino not in opened
     _package_data.copy_package_data(str(path / "root"), str(path / "copy"))
-    assert not opened & {catalog.stat().st_ino, (path.parent / "host").stat().st_ino}
+    assert not opened & {fifo.stat().st_ino, (path.parent / "host").stat().st_ino}
 
 
 def test_a_link_in_place_of_the_package_data_is_not_followed(path: Path) -> None:
     (path / "root/var").rename(path / "root/moved")
     (path / "root/var").symlink_to(path.parent / "host/var")
-    assert _package_data.read_core_versions(str(path / "root")) == {}
     with pytest.raises(SundogError):
         zone_update.download(Commands(), "web1", str(path))
 
@@ -241,16 +313,24 @@ def test_a_zone_that_has_booted_since_an_interrupted_update_is_not_rolled_back(p
     [
         ("r151054", NEW, []),
         ("r151054", OLD, ["last resort"]),
-        ("r151052", "0.5.11,5.11-151052.0:20260401T000000Z", ["not ready"]),
-        ("r151056", "0.5.11,5.11-151056.0:20260201T000000Z", ["warning"]),
+        ("r151052", "0.5.11-151052.0:20260401T000000Z", ["not ready"]),
+        ("r151056", "0.5.11-151056.0:20260201T000000Z", ["warning"]),
     ],
 )
-def test_a_standby_compares_its_packages_with_the_zones(path: Path, release: str, on_host: str, expected) -> None:
-    write_catalog(path.parent / "host", on_host)
-    standby, _ = host(uname=(0, f"omnios-{release}-1a\n", ""))
-    known = {"zone web1": f"omnios-r151054-2b SUNWcs@{NEW}"}
+@pytest.mark.parametrize("build", ["", ",5.11"], ids=["from-pkg-list", "from-0.5.0"])
+def test_a_standby_compares_its_packages_with_the_zones(path: Path, release: str, on_host: str, expected, build):
+    install(path.parent / "host", on_host)
+    standby, _ = host(uname=(0, f"omnios-{release}-1a\n", ""), pkg=list_packages(path.parent / "host"))
+    known = {"zone web1": f"omnios-r151054-2b SUNWcs@{NEW.replace('-', build + '-')}"}
     kinds = {(False, False): "not ready", (True, False): "last resort", (False, True): "warning"}
     problems = zone_requirements.requirement_problems(standby, "web1", known, "create -b\n")
     assert [(one.code, kinds[one.is_doubtful, one.is_latent]) for one in problems] == [
         ("installation-differs", kind) for kind in expected
     ]
+
+
+def test_a_standby_whose_pkg_fails_is_only_the_last_resort(path: Path) -> None:
+    standby, _ = host(uname=(0, "omnios-r151054-1a\n", ""), pkg=list_packages(path))
+    known = {"zone web1": f"omnios-r151054-2b SUNWcs@{NEW}"}
+    problems = zone_requirements.requirement_problems(standby, "web1", known, "create -b\n")
+    assert [(one.code, one.is_doubtful) for one in problems] == [("not-checked", True)]

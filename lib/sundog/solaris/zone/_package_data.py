@@ -1,4 +1,4 @@
-"""Reads the package data (var/pkg) of a host, or of a zone whose root user is not trusted.
+"""Copies and checks the package data (var/pkg) of a zone, whose root user is not trusted.
 
 `pkg -R` runs as root of the global zone. It checks some paths for links before it uses them, but a running zone can
 replace a path after that check. The functions here follow no link below a zone's root, even one that has just appeared.
@@ -6,38 +6,15 @@ replace a path after that check. The functions here follow no link below a zone'
 
 import errno
 import os
-import re
 from typing import Iterator
 
 from sundog.system._untrusted import open_below, read_open_file
 
-#: The attach compares `entire`, which names no versions on OmniOS. The others are built together with the kernel.
-CORE_PACKAGES = ("entire", "SUNWcs", "system/library")
-HOST_ROOT = "/"
-MAX_CATALOG_BYTES = 4 << 20
 MAX_COPY_BYTES = 1 << 30
 MAX_COPY_DEPTH = 9
 MAX_COPY_FILES = 50_000
 #: These directories hold caches, or data about a host. pkg needs none of them to plan an update.
 _NOT_COPIED = ("cache", "file", "history", "linked", "lost+found")
-_MAX_ENTRY_LENGTH = 4096
-_VERSION = re.compile(r'"version": ?"(\d[\d.,:TZ-]{0,80})"')
-
-
-def read_core_versions(root: str) -> dict[str, str]:
-    """Return the versions of the core packages that the image has, or none if its catalog cannot be read.
-
-    pkg takes a second to answer that, and health checks ask often. The catalog is JSON (pkg5, doc/catalog-v1.txt), but
-    is only searched, because parsing would multiply its size.
-    """
-    try:
-        with open_below(root, "var/pkg/state/installed/catalog.base.C") as fd:
-            catalog = read_open_file(root, fd, MAX_CATALOG_BYTES).decode("ascii", "replace")
-    except OSError:
-        return {}
-    # Only the first entry of a name is searched, because no other thread runs during a search.
-    entries = {name: catalog.partition(f'"{name}":')[2][:_MAX_ENTRY_LENGTH] for name in CORE_PACKAGES}
-    return {name: match[1] for name, entry in entries.items() if (match := _VERSION.search(entry))}
 
 
 def copy_package_data(root: str, target: str) -> None:

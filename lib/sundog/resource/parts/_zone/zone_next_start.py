@@ -7,6 +7,7 @@ import re
 import stat
 from typing import Iterator, Mapping, Optional, Sequence
 
+from sundog.errors import SundogError
 from sundog.kinds import Problem
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
@@ -15,7 +16,7 @@ from sundog.resource.parts._zone.guest_files import list_guest_files
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs
 from sundog.solaris.storage._listing import read_listing
-from sundog.solaris.zone import _package_data, zones
+from sundog.solaris.zone import _core_packages, zones
 from sundog.solaris.zone.brands import get_brand
 from sundog.system.run import CommandFailed, CommandNotRun, Run
 
@@ -38,8 +39,8 @@ def find_problems(host: Host, zone: str, text: str, known: Mapping[str, str], ma
     if existing is not None and get_brand(existing.brand).files:
         problems += _check_parent(zone, existing.path)
         problems += filter(None, [zone_requirements.parent_problem(host, zone, known, text)])
-    if existing is not None and zone_update.is_updated_by_host(existing.brand):
-        problems += _compare_packages(zone, existing.path)
+    if existing is not None and existing.state == "running" and zone_update.is_updated_by_host(existing.brand):
+        problems += _compare_packages(host.run, zone, existing.path)
     if _AUTOBOOT.search(zones.read_config_xml(zone)):
         what = msg("zone {zone} has autoboot=true, so the host would boot it on its own", zone=zone)
         problems.append(CodedProblem("starts-outside-cluster", what, f"zonecfg -z {zone} set autoboot=false"))
@@ -60,9 +61,13 @@ def explain_failed_boot(run: Run, zone: str, text: str) -> Optional[zones.ZoneFa
     return None
 
 
-def _compare_packages(zone: str, zonepath: str) -> Iterator[Problem]:
-    on_host = _package_data.read_core_versions(_package_data.HOST_ROOT)
-    in_zone = _package_data.read_core_versions(f"{zonepath}/root")
+def _compare_packages(run: Run, zone: str, zonepath: str) -> Iterator[Problem]:
+    try:
+        in_zone = _core_packages.list_in_zone(run, zone, zonepath)
+        on_host = _core_packages.list_on_host(run)
+    except SundogError as error:  # the zone's other problems still count
+        yield CodedProblem("not-checked", error.what, error.remedy, is_doubtful=True)
+        return
     for name in [name for name in in_zone if on_host.get(name, in_zone[name]) != in_zone[name]][:1]:
         yield CodedProblem(
             "zone-outdated",

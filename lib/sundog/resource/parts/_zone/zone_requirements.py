@@ -6,6 +6,7 @@ from typing import Iterator, Mapping, Optional, Sequence
 
 from sundog._cautions import after_drain
 from sundog._old_keywords import accepts_old_keywords
+from sundog.errors import SundogError
 from sundog.kinds import Problem, accept
 from sundog.messages import msg
 from sundog.platforms.problems import CodedProblem
@@ -18,13 +19,12 @@ from sundog.solaris.host import Host
 from sundog.solaris.net import dladm, ipadm
 from sundog.solaris.net._link_layout import LinkLayout
 from sundog.solaris.storage import mnttab, zfs
-from sundog.solaris.zone import _package_data
+from sundog.solaris.zone import _core_packages
 from sundog.solaris.zone.brands import get_brand
 from sundog.solaris.zone.zones import Zone
 
 ANY_RELEASE = "-"  # the zone's packages do not depend on the host's release
 MAX_PATHS = 8  # limited because the paths are stored in the ledger
-_CORE_PACKAGE = "SUNWcs"  # it changes with every update of the kernel and libc on illumos
 
 
 def describe_requirements(host: Host, zone: Zone, text: str) -> str:
@@ -43,9 +43,7 @@ def describe_requirements(host: Host, zone: Zone, text: str) -> str:
     named_files = _list_guest_files(text)
     local_files = local_paths(host, [file.path for file in named_files])
     files = guest_files.describe_files(file for file in named_files if file.path in local_files)
-    is_updated = zone_update.is_updated_by_host(zone.brand)
-    core = _package_data.read_core_versions(f"{zone.path}/root").get(_CORE_PACKAGE) if is_updated else None
-    packages = [f"{_CORE_PACKAGE}@{core}"] if core else []
+    packages = _core_packages.read_record(zone.path).split() if zone_update.is_updated_by_host(zone.brand) else []
     return " ".join([version, *[name for name in needs if " " not in name][:MAX_PATHS], *links, *files, *packages])
 
 
@@ -77,7 +75,7 @@ def requirement_problems(host: Host, name: str, known: Mapping[str, str], text: 
     """
     wanted, _, rest = known.get(identity_key(name), "").partition(" ")
     if wanted not in ("", ANY_RELEASE):
-        yield from _compare_versions(name, wanted, os_release.read_release(host.run), rest)
+        yield from _compare_versions(host, name, wanted, rest)
     paths = zone_file.host_paths(text)
     datasets = zone_file.datasets(text)
     zonepath = zone_file.zonepath(name, text)
@@ -110,10 +108,15 @@ def requirement_problems(host: Host, name: str, known: Mapping[str, str], text: 
     )
 
 
-def _compare_versions(name: str, release: str, local_release: str, records: str) -> Iterator[Problem]:
+def _compare_versions(host: Host, name: str, release: str, records: str) -> Iterator[Problem]:
     """Compare the zone's packages with this host's. No attach downgrades the core packages."""
-    in_zone = next((word for word in records.split() if word.startswith(f"{_CORE_PACKAGE}@")), "")
-    on_host = _package_data.read_core_versions(_package_data.HOST_ROOT).get(_CORE_PACKAGE) if in_zone else None
+    local_release = os_release.read_release(host.run)
+    in_zone = next((word for word in records.split() if word.startswith(f"{_core_packages.BASE_PACKAGE}@")), "")
+    on_host = ""
+    try:
+        on_host = _core_packages.list_on_host(host.run)[_core_packages.BASE_PACKAGE] if in_zone else ""
+    except SundogError as error:  # the host's other problems still count
+        yield CodedProblem("not-checked", error.what, error.remedy, is_doubtful=True)
     is_later_release = os_release.is_later(release, local_release)
     if is_later_release or on_host and _rank(in_zone) > _rank(on_host):
         yield CodedProblem(

@@ -13,14 +13,14 @@ because an image keeps them in the same layout (pkg5, doc/on-disk-format.txt).
 import contextlib
 import os
 import time
-from typing import Sequence, Union
+from typing import Mapping, Sequence, Union
 
 from sundog import atomic_files
 from sundog.errors import SundogError
 from sundog.messages import join, msg, strerror
 from sundog.resource.parts._zone import root_snapshot, zone_attach, zone_file
 from sundog.solaris.storage.zfs import QUERY_TIMEOUT_S
-from sundog.solaris.zone import _package_data, root_datasets, zones
+from sundog.solaris.zone import _core_packages, _package_data, root_datasets, zones
 from sundog.solaris.zone.brands import get_brand
 from sundog.system import _untrusted
 from sundog.system.log import log
@@ -56,11 +56,12 @@ def download(run: Run, name: str, zonepath: str) -> bool:
         for path in _KEY_FILES:
             os.makedirs(os.path.dirname(f"{image}/{path}"))
             open(f"{image}/{path}", "x").close()
+        versions = _select_versions(run, image)
         # Without a server, an update would use the old catalogs, and might find nothing to do.
         _run_checked(run, [PKG, "-R", image, "refresh", "-q"], DOWNLOAD_TIMEOUT_S)
-        if not _run_checked(run, _build_update(image, "--stage=plan"), DOWNLOAD_TIMEOUT_S):
+        if not _run_checked(run, _build_update(image, versions, "--stage=plan"), DOWNLOAD_TIMEOUT_S):
             return False
-        _run_checked(run, _build_update(image, "--stage=prepare"), DOWNLOAD_TIMEOUT_S)
+        _run_checked(run, _build_update(image, versions, "--stage=prepare"), DOWNLOAD_TIMEOUT_S)
         _run_checked(run, [PKGREPO, "create", repository], QUERY_TIMEOUT_S)
         os.rename(f"{image}/var/pkg/publisher", f"{repository}/publisher")
         _run_checked(run, [PKGREPO, "rebuild", "-s", repository, "--no-index"], DOWNLOAD_TIMEOUT_S)
@@ -76,10 +77,15 @@ def download(run: Run, name: str, zonepath: str) -> bool:
     return True
 
 
-def _build_update(image: str, *options: str) -> list[str]:
-    """Return the command that selects the host's core packages, even older ones, and the newest of all others."""
-    on_host = _package_data.read_core_versions(_package_data.HOST_ROOT)
-    pinned = [f"pkg:/{name}@{on_host[name]}" for name in _package_data.read_core_versions(image) if name in on_host]
+def _select_versions(run: Run, image: str) -> dict[str, str]:
+    """Return the host's versions of the image's core packages. Raises SundogError."""
+    on_host = _core_packages.list_on_host(run)
+    return {name: on_host[name] for name in _core_packages.list_in_image(run, image) if name in on_host}
+
+
+def _build_update(image: str, versions: Mapping[str, str], *options: str) -> list[str]:
+    """Return the command that selects these versions, even older ones, and the newest of all other packages."""
+    pinned = [f"pkg:/{name}@{version}" for name, version in versions.items()]
     return [PKG, "-R", image, "update", "-q", "-f", "--accept", "--no-refresh", *options, "*", *pinned]
 
 
@@ -149,10 +155,12 @@ def _update(run: Run, name: str, zonepath: str) -> None:
     zonepath_dataset, root_dataset = root_datasets.find_datasets(run, zonepath)
     if root_dataset == zonepath_dataset:
         raise SundogError(msg("{path} is not a ZFS file system", path=root))
+    versions = _select_versions(run, root)
     snapshot = root_snapshot.take(run, zonepath, root_dataset)
-    update = _build_update(root, "-g", f"{DOWNLOADS_DIR}/{name}/repository")
+    update = _build_update(root, versions, "-g", f"{DOWNLOADS_DIR}/{name}/repository")
     _run_checked(run, [zones.ENV, *zone_attach.SHORT_PKG_TIMEOUTS, *update], UPDATE_TIMEOUT_S)
     root_snapshot.commit(run, zonepath, snapshot)
+    _core_packages.write_record(zonepath, versions)
 
 
 def undo_unfinished(run: Run, zonepath: str) -> str:
