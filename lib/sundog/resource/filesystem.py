@@ -240,7 +240,10 @@ def force_unmount(host: Host, params: Params) -> Iterator[str]:
 
 def came_up(host: Host, params: Params) -> bool:
     """Return whether this host mounted the file system at boot, without a permit."""
-    return bool(list_mountpoints(host, params))
+    try:
+        return bool(list_mountpoints(host, params))
+    except SundogError:
+        return is_mounted_at_boot(params.device)
 
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:

@@ -58,6 +58,7 @@ BUSY_RETRY_DELAYS_S = (0.05, 0.1, 0.2, 0.4, 0.8, 1.6, 2.0, 2.0, 2.0, 2.0)
 WORKING = zpool.WORKING_STATES
 #: Oracle's advice: below 90 %, up to 95 % where data is mostly added (Storage Pool Practices for Performance, 11.4).
 FULL_WARNING_PERCENTS = (98, 95, 90)
+BOOT_CACHE = "/etc/zfs/zpool.cache"
 DD = "/usr/bin/dd"
 READ_TIMEOUT_S = 5.0
 TRUE = "/usr/bin/true"
@@ -239,14 +240,33 @@ def came_up(host: Host, params: Params) -> bool:
     try:
         if zpool.read_health(host.run, params.pool) is None:
             return False
-    except CommandFailed:
-        # The mount table can be read while ZFS hangs. It can prove an import, but cannot rule one out.
-        datasets = [mount.source for mount in mnttab.list_mounts(host.run) if mount.kind == "zfs"]
-        if not any(name.partition("/")[0] == params.pool for name in datasets):
-            raise
+    except SundogError:
+        if not _is_in_boot_cache(params.pool) and not _has_mounts(host, params.pool):
+            return False
     with contextlib.suppress(SundogError):  # an export also removes the pool from the cache file
         zpool.uncache_pool(host.run, params.pool)
     return True
+
+
+def _is_in_boot_cache(pool: str) -> bool:
+    """Return whether the kernel may have imported the pool at boot. This needs no answer from ZFS.
+
+    The kernel imports only the pools of this file (spa_config.c, spa_config_load), where a null byte follows each name.
+    """
+    try:
+        with open(BOOT_CACHE, "rb") as file:
+            return f"{pool}\0".encode() in file.read()
+    except OSError as error:
+        return not isinstance(error, FileNotFoundError)
+
+
+def _has_mounts(host: Host, pool: str) -> bool:
+    """An earlier coordinator of this boot may have removed the imported pool from the cache file."""
+    try:
+        mounts = mnttab.list_mounts(host.run)
+    except SundogError:
+        return False
+    return any(mount.kind == "zfs" and mount.source.partition("/")[0] == pool for mount in mounts)
 
 
 def refuse_broken(pool: str, health: str) -> None:
@@ -678,12 +698,21 @@ def listing_problems(params: Params, listed: Sequence[zpool.ImportablePool], gui
                     "pool {pool} would be {state} here: {output}",
                     pool=params.pool,
                     state=matches[0].state or msg("unreadable"),
-                    output=matches[0].status,
+                    output=_explain_unusable(matches[0]),
                 ),
                 msg("'zpool import' shows which devices are missing"),
             )
         ]
     return []
+
+
+def _explain_unusable(listed: zpool.ImportablePool) -> str:
+    """ZFS gives only one reason, and the owner's hostid comes before any device (libzfs_status.c, check_status)."""
+    if listed.dead_disks:
+        return msg("this host cannot use {disks}", disks=", ".join(listed.dead_disks))
+    if "last accessed by another system" in listed.status:
+        return msg("not all of its devices are available")
+    return listed.status
 
 
 def _check_all_mountpoints(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:

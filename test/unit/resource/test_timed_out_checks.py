@@ -8,7 +8,7 @@ import pytest
 from sundog._compat.storage import create_views
 from sundog.config.fields import Cidr, Fmri
 from sundog.resource import exec as exec_type
-from sundog.resource import floating_ip, service, zone, zpool
+from sundog.resource import filesystem, floating_ip, service, zone, zpool
 from sundog.resource.parts import network_profile_check
 from sundog.resource.parts._pool import mount_conflicts
 from sundog.resource.parts.iscsi import views
@@ -70,11 +70,31 @@ def test_fuser_may_fail_for_a_path_that_is_no_longer_mounted():
     assert [user.pid for user in fuser.find_processes(host.run, ["/tank", "/tank/home"])] == [312]
 
 
-def test_mount_table_proves_an_import_at_boot_but_rules_none_out():
+def test_mount_table_proves_an_import_at_boot():
     host, _ = scripted.host(zpool=TIMEOUT, mount=(0, "tank/home - /home zfs - no rw\n", ""))
     assert zpool.came_up(host, zpool.Params("tank"))
-    with pytest.raises(CommandFailed):
-        zpool.came_up(host, zpool.Params("tan"))
+    assert not zpool.came_up(host, zpool.Params("tan"))
+
+
+@pytest.mark.parametrize("mount", [(0, "", ""), TIMEOUT])
+@pytest.mark.parametrize("failure", [TIMEOUT, (1, "", "internal error: out of memory\n")])
+def test_pool_in_the_cache_file_counts_as_imported_at_boot_while_zfs_is_silent(failure, mount, tmp_path, monkeypatch):
+    cache = tmp_path / "zpool.cache"
+    cache.write_bytes(b"\0\0\0\x04tank\0\0\0\x13")  # the name of a pair in XDR, and its type
+    monkeypatch.setattr(zpool, "BOOT_CACHE", str(cache), raising=False)
+    host, _ = scripted.host(zpool=failure, mount=mount)
+    assert zpool.came_up(host, zpool.Params("tank"))
+    assert not zpool.came_up(host, zpool.Params("tan"))
+    monkeypatch.setattr(zpool, "BOOT_CACHE", str(tmp_path))  # it cannot be read
+    assert zpool.came_up(host, zpool.Params("tan"))
+
+
+def test_disk_in_vfstab_counts_as_mounted_at_boot_while_the_mounts_are_unread(tmp_path, monkeypatch):
+    (tmp_path / "vfstab").write_text("/dev/dsk/c0t1d0s0 - /u ufs 2 yes -\n")
+    monkeypatch.setattr(filesystem, "VFSTAB", str(tmp_path / "vfstab"))
+    host, _ = scripted.host(mount=TIMEOUT)
+    assert filesystem.came_up(host, Mock(device="/dev/dsk/c0t1d0s0"))
+    assert not filesystem.came_up(host, Mock(device="/dev/dsk/c0t2d0s0"))
 
 
 def test_unread_pool_usage_is_a_warning():

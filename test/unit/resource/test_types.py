@@ -127,6 +127,17 @@ def test_pool_imported_on_its_owner_passes_preflight() -> None:
     assert "would be UNAVAIL" in str(zpool.preflight(here, POOL)[0])
 
 
+@pytest.mark.parametrize("row, reason", [("", "not all"), ("\t  c0t2d0  UNAVAIL  cannot open\n", "c0t2d0")])
+def test_standby_without_a_disk_does_not_blame_the_owner(row: str, reason: str) -> None:
+    listed = (
+        "  pool: tank\n state: UNAVAIL\n status: The pool was last accessed by another system.\n config:\n\n"
+        f"\ttank      UNAVAIL  missing device\n\t  c0t1d0  ONLINE\n{row}"
+    )
+    here, _ = host(zpool_list=AWAY, zpool_import=(0, listed, ""), hostid=(0, "0abc\n", ""))
+    [problem] = zpool.preflight(here, POOL)
+    assert reason in problem.what and "another system" not in problem.what
+
+
 @pytest.mark.parametrize(
     ("changes", "reader_status", "passes"),
     [
