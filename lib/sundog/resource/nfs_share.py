@@ -24,7 +24,14 @@ from sundog.messages import join, msg
 from sundog.platforms.problems import CodedProblem
 from sundog.resource import service
 from sundog.resource.parts import host_dependencies, share_operations, shared_datasets, smb_server_state
-from sundog.resource.parts.nfs_server import SERVER, has_server_started, is_share_changing, share_lock, stop_server
+from sundog.resource.parts.nfs_server import (
+    SERVER,
+    has_server_started,
+    is_share_changing,
+    share_lock,
+    stop_server,
+    without_auto_enable,
+)
 from sundog.resource.parts.share_operations import SharedDirectory, ShareOptions
 from sundog.resource.parts.shared_datasets import SharedDataset
 from sundog.solaris import smf
@@ -324,14 +331,15 @@ def restart_server(host: Host, starting: Optional[Params] = None) -> None:
     datasets = shared_datasets.read_configured(host.run)
     by_zfs = shared_datasets.list_mountpoints(host.run, PathSet(datasets)) - cluster_paths if datasets else set()
     previous = [entry for entry in shares.list_shares() if entry.protocol == "nfs" and entry.path not in by_zfs]
-    stop_server(host)
-    # The stop has deleted the old records that the server read at its last start (nfs4_state.c, rfs4_ss_fini). The
-    # import of another pool may start the server again before they are back.
-    while _restore_all_clients(host, starting) and has_server_started(host.run):
+    of_cluster = [entry for entry in previous if entry.path in cluster_paths]
+    # A server that runs without one of these shares would tell its clients that their files are gone.
+    with without_auto_enable(host.run) if of_cluster else contextlib.nullcontext():
         stop_server(host)
-    # A server that runs without a share would tell its clients that their files are gone. On illumos the first share
-    # enables the server, so later ones race with its start. Only a lasting change of the host (auto_enable) stops that.
-    restore_shares(host, [entry for entry in previous if entry.path in cluster_paths])
+        # The stop has deleted the old records that the server read at its last start (nfs4_state.c, rfs4_ss_fini). The
+        # import of another pool may start the server again before they are back.
+        while _restore_all_clients(host, starting) and has_server_started(host.run):
+            stop_server(host)
+        restore_shares(host, of_cluster)
     share_operations.start_server(host, SERVER)
     # The host's own shares come last: the server restores the persistent ones, and share(8) would overwrite them.
     restore_shares(host, previous)

@@ -81,7 +81,9 @@ def enable_nfs_server() -> None:
 
     A test of ZFS alone has no SMF.
     """
-    if os.path.exists(SVCS) and run([SVCS, "-H", "-o", "state", NFS_SERVER])[1].strip() == "disabled":
+    if not os.path.exists(SVCS) or run([SVCS, "-H", "-o", "state", NFS_SERVER])[1].strip() != "disabled":
+        return
+    if run(["/usr/bin/svcprop", "-c", "-p", "application/auto_enable", NFS_SERVER])[1].strip() != "false":
         run(["/usr/sbin/svcadm", "enable", "-t", NFS_SERVER])
 
 

@@ -195,6 +195,22 @@ def test_import_enables_the_nfs_server_and_sharenfs_applies_to_descendants(host:
 
 
 @illumos
+@row("ZPOOL-SHARES-04", "midlevel.c, is_auto_enabled and scf_simple_prop_get")
+def test_temporary_property_keeps_a_share_from_enabling_the_nfs_server(host: Target, pool: str) -> None:
+    features.require(host, features.NFS_SERVER)
+    server = "svc:/network/nfs/server:default"
+    if host.run("cut -f 3 /etc/dfs/sharetab | grep nfs").out:
+        pytest.skip("the case disables the NFS server, which this host uses")
+    host.do(f"svcadm disable -st {server} && svccfg -s {server} addpg application framework P")
+    try:
+        host.do(f"svccfg -s {server} setprop application/auto_enable = boolean: false")
+        host.do(f"share -F nfs /{pool} && unshare -F nfs /{pool}")
+        assert host.do(f"svcprop -c -p general_ovr/enabled {server}") == "false\n"
+    finally:
+        host.do(f"svccfg -s {server} delpg application")
+
+
+@illumos
 @row("ZPOOL-DEVICE-02", "libzfs_pool.c, zpool_vdev_name and zpool_find_vdev; the disk needs a device ID")
 def test_status_renames_a_disk_whose_path_is_gone(host: Target, pool: str, disk: str) -> None:
     short = disk.rpartition("/")[2]

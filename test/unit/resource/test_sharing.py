@@ -36,6 +36,15 @@ class FakeShareHost:
         self.paths = ""
         self.started_at = "1000.0"
         self.ignores = False  # share(8) does nothing, as for a disabled sharemgr group
+        self.own_setting = ""  # the instance's application/auto_enable
+        self.shared_while_enabling: list[str] = []  # the shares that would have enabled a disabled NFS server
+
+    def configure(self, argv: Sequence[str]) -> CommandResult:
+        batch = Path(argv[-1]).read_text()
+        if "addpg application" in batch and self.own_setting:
+            return CommandResult(tuple(argv), 1, "", "svccfg: Property group already exists.\n", False, 0.0)
+        self.own_setting = batch.partition("auto_enable = boolean: ")[2].strip()
+        return CommandResult(tuple(argv), 0, "", "", False, 0.0)
 
     def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Any = None) -> CommandResult:
         name = os.path.basename(argv[0])
@@ -43,6 +52,8 @@ class FakeShareHost:
         if name == "sh":
             done = subprocess.run(["/bin/sh", *words], capture_output=True, text=True, check=False)
             return CommandResult(tuple(argv), done.returncode, done.stdout, done.stderr, False, 0.0)
+        if name == "svccfg":
+            return self.configure(argv)
         if name not in ("svcs", "svcprop", "ctstat"):
             self.asked.append(" ".join([name, *words]))
         words = [word for word in words if word != "-p" or name == "svcprop"]
@@ -51,6 +62,8 @@ class FakeShareHost:
         if name == "share":
             options = words[words.index("-o") + 1] if "-o" in words else "rw"
             place, *called = [word for word in words[2:] if word not in ("-o", options)]
+            if words[1] == "nfs" and NFS not in self.online and self.own_setting != "false":
+                self.shared_while_enabling.append(place)
             if place == "/gone":
                 return CommandResult(tuple(argv), 32, "", "Could not share: /gone: invalid path\n", False, 0.0)
             if (words[1] == "nfs" or SMB in self.online) and not self.ignores:
@@ -301,6 +314,19 @@ def test_shares_of_other_groups_are_restored_before_the_server_starts(server: Fa
     nfs_share.restart_server(Host(server))
     assert server.asked[1:3] == ["share -F nfs -o ro /mail", f"svcadm enable -rt {NFS}"]
     assert [one.path for one in shares.list_shares()] == ["/mail", "/own"]
+
+
+@pytest.mark.parametrize("setting", ["", "false"])
+def test_restored_share_does_not_enable_the_server_before_the_others(server: FakeShareHost, setting: str) -> None:
+    names = ("mail", "web")
+    server.table.write_text("".join(f"/{name}\t-\tnfs\trw\n" for name in names))
+    instance = nfs_share.INSTANCES[:-1]
+    server.paths = "".join(f"{instance}{name},files/:properties/sundog/path astring /{name}\n" for name in names)
+    server.online.add(NFS)
+    server.own_setting = setting
+    nfs_share.restart_server(Host(server))
+    assert len(shares.list_shares()) == 2 and NFS in server.online
+    assert server.shared_while_enabling == [] and server.own_setting == setting
 
 
 @pytest.mark.parametrize("name", ["", "a@b", "a/b", "-x", "a:b", "x" * 81])

@@ -1,14 +1,17 @@
 """The host's one NFS server, and the lock under which the shares of all groups change."""
 
-from typing import ContextManager
+import contextlib
+from typing import ContextManager, Iterator
 
 from sundog.config.fields import Fmri
+from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.polling import attempts
 from sundog.resource import service
 from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.system import lock
+from sundog.system.log import log
 from sundog.system.run import Run
 
 SERVER = "svc:/network/nfs/server:default"
@@ -30,6 +33,30 @@ def has_server_started(run: Run) -> bool:
     """Return whether the server runs, or may have read the client records on its way up. Raises CommandFailed."""
     instance = smf.read_states(run, SERVER).get(SERVER)
     return instance is not None and (instance.moving or instance.state in service.RUNNING_STATES)
+
+
+@contextlib.contextmanager
+def without_auto_enable(run: Run) -> Iterator[None]:
+    """Keep new shares from enabling the server (midlevel.c, _check_services). A failure is only logged.
+
+    The instance gets a property group that overrides the service's, and that a reboot removes. If the instance has a
+    group of that name already, it is the administrator's, and stays as it is.
+    """
+
+    def configure(*lines: str) -> bool:
+        try:
+            smf.run_svccfg(run, "".join(f"{line}\n" for line in (f"select {SERVER}", *lines)))
+        except (SundogError, OSError) as error:
+            log(f"sundog: cannot change application/auto_enable of {SERVER}: {error}")
+            return False
+        return True
+
+    is_added = configure("addpg application framework P", "setprop application/auto_enable = boolean: false")
+    try:
+        yield
+    finally:
+        if is_added:
+            configure("delpg application")
 
 
 def stop_server(host: Host) -> None:
