@@ -6,10 +6,12 @@ character. Otherwise each value is fetched with a command of its own.
 
 from __future__ import annotations
 
-from typing import Callable
+TYPE_CHECKING = False  # importing `typing` would double the time of each zpool command
+if TYPE_CHECKING:
+    from typing import Callable
 
-#: Runs zfs-fuse's command with these arguments, and returns what it prints.
-Query = Callable[..., str]
+    #: Runs zfs-fuse's command with these arguments, and returns what it prints.
+    Query = Callable[..., str]
 
 
 def _split(output: str, width: int) -> list[list[str]] | None:

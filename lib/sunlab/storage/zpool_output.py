@@ -56,6 +56,7 @@ NEWER_PROPERTIES = {
     "leaked": "0",
     "readonly": "off",
     "comment": "-",
+    "feature@encryption": "disabled",
 }
 ZFS_FUSE_PROPERTIES = (
     "size",
