@@ -16,16 +16,16 @@ csh or /bin/false, removes LD_* from the environment, and writes to its logs at 
 
 The command replaces this process, and keeps its pid, session, descriptors, working directory and environment. This file
 imports nothing from Sundog, because it is run by its path. Each command of a user waits for these imports, so they
-leave out the slow module `typing`.
+leave out the slow modules `typing` and `signal`, which loads `enum`.
 """
 
 from __future__ import annotations
 
+import _signal  # type: ignore[import-not-found]
 import _thread
 import ctypes
 import os
 import pwd
-import signal
 import sys
 import time
 
@@ -233,8 +233,8 @@ def _set_privileges(which: bytes, names: str) -> None:
 
 def undo_python_startup(locale: str) -> None:
     """Undo what Python does at startup: it ignores two signals, and sets LC_CTYPE in the C locale (PEP 538)."""
-    for number in (signal.SIGPIPE, signal.SIGXFSZ):
-        signal.signal(number, signal.SIG_DFL)
+    for number in (_signal.SIGPIPE, _signal.SIGXFSZ):
+        _signal.signal(number, _signal.SIG_DFL)
     if locale == "-":
         os.environ.pop("LC_CTYPE", None)
     else:
