@@ -832,6 +832,9 @@ OPERATIONS: dict[str, Operation] = {
         {"group": TEXT, "resource": TEXT},
         "Between nodes: a standby that has a group's storage asks whether the owner has it too",
     ),
+    "expect-failover": Operation(
+        COMMAND, ROOT, {"node": TEXT}, "Between nodes: the leader tells a standby that an owner has fallen silent"
+    ),
     "network-contacts": Operation(
         COMMAND,
         ROOT,

@@ -342,6 +342,9 @@ class Daemon(LocalNode):
         self._method_server.handle_request(request, group)
         return await self.survey.check_before_request(request, group)
 
+    def expect_failover(self, owner: str) -> None:
+        self._method_server.expect_failover(owner)
+
     async def test_fence_devices(self, node: str) -> Answer:
         return {"ok": True, "fence": await self.fencer.test(node)}
 

@@ -1,6 +1,8 @@
 """When the coordinator starts the method server."""
 
+import asyncio
 from types import SimpleNamespace
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -34,7 +36,8 @@ class Node:
     def __init__(self, leader: str = "n1", **groups: GroupEntry) -> None:
         self.name = "n1"
         self.cluster = CLUSTER
-        self.node = SimpleNamespace(leader=leader, ledger=SimpleNamespace(groups=groups))
+        self.node = SimpleNamespace(leader=leader, ledger=SimpleNamespace(groups=groups, format=6))
+        self.peers = AsyncMock()
         self.now = 0.0
         self.loop = SimpleNamespace(time=lambda: self.now)
         self.node_timestamps = NodeTimestamps(CLUSTER.timing.timeout_s, 0.0)
@@ -83,6 +86,29 @@ def test_a_silent_owner_starts_one_server_on_its_standby(leader, group, owner, s
     for node.now in 0.5, 1.9, 60.0:
         node.control.check_silence(node.now)
     assert node.starts == starts
+
+
+@pytest.mark.parametrize(
+    "leader, group, ledger_format, told",
+    [("n1", "far", 7, ["n3"]), ("n1", "far", 6, []), ("n2", "far", 7, []), ("n1", "script", 7, [])],
+)
+def test_the_leader_tells_the_other_standbys_of_a_silent_owner(leader, group, ledger_format, told):
+    node = Node(leader, **{group: GroupEntry(ONLINE, "n2")})
+    node.node.ledger.format = ledger_format
+    node.start_task = asyncio.run
+    node.node_timestamps.record_heartbeat("n3", 1.9)
+    for _ in range(2):
+        node.control.check_silence(1.9)
+    request = {"op": "expect-failover", "node": "n2"}
+    assert [call.args[:2] for call in node.peers.ask_all.call_args_list] == ([(request, told)] if told else [])
+
+
+def test_a_standby_that_is_told_of_a_silent_owner_starts_a_server():
+    node = Node("n3", web=GroupEntry(ONLINE, "n2"))
+    node.control.expect_failover("n3")
+    assert node.starts == 0
+    node.control.expect_failover("n2")
+    assert node.starts == 1
 
 
 def test_no_server_is_started_while_it_is_turned_off(monkeypatch, tmp_path):

@@ -23,6 +23,7 @@ REQUESTS = (
     {"op": "release-finish"},
     {"op": "released", "group": "web", "resource": "ip"},
     {"op": "network-contacts"},
+    {"op": "expect-failover", "node": "n2"},
 )
 
 

@@ -135,6 +135,7 @@ REPLY_TYPES: dict[str, type] = {
     "drain-status": nodes.DrainStatusReply,
     "check-activity": peers.CheckActivityReply,
     "check-strays": peers.CheckStraysReply,
+    "expect-failover": common.Reply,
     "network-contacts": peers.NetworkContactsReply,
     "probe-facts": peers.ProbeFactsReply,
     "obstacles": forecasts.ObstaclesReply,

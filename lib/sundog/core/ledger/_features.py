@@ -101,6 +101,7 @@ class Feature:
     SEVERAL_SUSPENSIONS = 7  # each caller has its own suspension of a subject
     USED_MOVES = 7  # the ledger records that a group has moved for a resource's failure
     ZONE_EDITS = 7  # every node reports its changes with zonecfg under a code of their own
+    FAILOVER_NOTICES = 7  # the leader tells the standbys of a silent owner, so that they prepare its methods
     VOTES_SET_ASIDE = 7  # an even set of voters does without the vote of a silent one
 
 

@@ -10,6 +10,7 @@ from typing import Collection, Iterable, Protocol
 
 from sundog import resource
 from sundog.config.model import Group
+from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, STARTING, STOPPING, Ledger
 from sundog.core.member.power_readings import SILENT_BEATS
 from sundog.daemon.coordinator_interface import Coordinator
@@ -17,6 +18,7 @@ from sundog.daemon.tasks import in_thread
 from sundog.daemon.timestamps.node_state_times import NodeTimestamps
 from sundog.errors import SundogError
 from sundog.method_server import starter
+from sundog.peer_requests import PeerClient
 
 #: How long the server waits for the first method of a start or stop.
 EXPECTED_WITHIN_S = 5.0
@@ -30,6 +32,7 @@ _GROUP_REQUESTS = ("online", "offline", "move", "restart")
 class MethodServerContext(Coordinator, Protocol):
     is_shutting_down: bool
     node_timestamps: NodeTimestamps
+    peers: PeerClient
 
 
 class MethodServerControl:
@@ -77,7 +80,7 @@ class MethodServerControl:
             starter.keep_running(2 * EXPECTED_WITHIN_S)
 
     def check_silence(self, now: float) -> None:
-        """Expect the groups of a node that has just fallen silent. Only the leader hears all nodes."""
+        """Expect the groups of a node that has just fallen silent. Only the leader hears all, and tells the others."""
         daemon = self._daemon
         leader = daemon.node.leader
         if not self._is_available or leader is None:
@@ -88,10 +91,25 @@ class MethodServerControl:
         silent = {node for node in watched if daemon.node_timestamps.silent_for_s(node, now) >= limit_s}
         newly_silent = silent - self._silent
         self._silent = silent
-        if newly_silent:
-            entries = daemon.node.ledger.groups.items()
-            groups = [group for group, entry in entries if entry.owner in newly_silent and entry.state != OFFLINE]
-            self._expect(groups, timing.timeout_s + EXPECTED_WITHIN_S)
+        for node in sorted(newly_silent):
+            self.expect_failover(node)
+            if leader == daemon.name and supports(daemon.node.ledger.format, Feature.FAILOVER_NOTICES):
+                daemon.start_task(self._notify_standbys(node))
+
+    def expect_failover(self, owner: str) -> None:
+        """Expect the groups of a silent node."""
+        self._expect(self._list_groups(owner), self._daemon.cluster.timing.timeout_s + EXPECTED_WITHIN_S)
+
+    def _list_groups(self, owner: str) -> list[str]:
+        entries = self._daemon.node.ledger.groups.items()
+        return [group for group, entry in entries if entry.owner == owner and entry.state != OFFLINE]
+
+    async def _notify_standbys(self, owner: str) -> None:
+        daemon = self._daemon
+        groups = filter(None, map(daemon.cluster.groups.get, self._list_groups(owner)))
+        standbys = {node for group in groups if list_served_types([group]) for node in group.nodes}
+        if others := sorted(standbys - self._silent - {daemon.name}):
+            await daemon.peers.ask_all({"op": "expect-failover", "node": owner}, others)
 
     def close(self) -> None:
         """Leave no process behind if the coordinator has stopped its groups. After a restart the server is useful."""
