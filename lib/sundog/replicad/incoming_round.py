@@ -169,7 +169,8 @@ class IncomingRound:
             try:
                 self._receive(step)
             except ZfsError as error:
-                if error.failure is ZfsFailure.MODIFIED:
+                # Older ZFS reports a change that is in a snapshot as a wrong base.
+                if error.failure in (ZfsFailure.MODIFIED, ZfsFailure.WRONG_BASE):
                     self._modified.add(step.dataset)
                 elif error.failure is not ZfsFailure.NO_SPACE or not self._lift_quotas(step.dataset):
                     if error.failure is ZfsFailure.NO_SPACE and self._is_beside_old_copy(step):

@@ -1,6 +1,6 @@
 """Compares a standby's pool with the source's manifest of the round that both have. Pure."""
 
-from typing import Iterator, Mapping
+from typing import Container, Iterator, Mapping
 
 from sundog._cautions import interrupting_users
 from sundog.messages import join, msg, msg_in
@@ -8,6 +8,7 @@ from sundog.replication.model import Dataset, Manifest, ManifestDataset, PoolVie
 from sundog.replication.planning.copies import describe_copy
 from sundog.replication.planning.names import ROUND_SNAPSHOT, STAGING_PREFIX, absolute_name, is_round_snapshot
 from sundog.replication.planning.properties import AUTO_SNAPSHOT, replicated_properties, standby_properties
+from sundog.replication.planning.record import read_local_snapshots
 
 MAX_DIFFERENCES = 100
 
@@ -63,10 +64,11 @@ def _find_differences(view: PoolView, manifest: Manifest) -> Iterator[str]:
         yield msg("{root} does not have the complete round", root=root)
     present = {dataset.name: dataset for dataset in view.live.datasets}
     guids = {f"{dataset.name}@{each.name}": each.guid for dataset in present.values() for each in dataset.snapshots}
+    local = read_local_snapshots(view)
     for wanted in manifest.datasets:
         name = absolute_name(root, wanted.name)
         if name in present:
-            yield from _compare_dataset(present.pop(name), wanted, guids)
+            yield from _compare_dataset(present.pop(name), wanted, guids, local)
         else:
             yield msg("{name} is missing", name=name)
     yield from (
@@ -76,7 +78,9 @@ def _find_differences(view: PoolView, manifest: Manifest) -> Iterator[str]:
     )
 
 
-def _compare_dataset(dataset: Dataset, wanted: ManifestDataset, guids: Mapping[str, int]) -> Iterator[str]:
+def _compare_dataset(
+    dataset: Dataset, wanted: ManifestDataset, guids: Mapping[str, int], local: Container[int]
+) -> Iterator[str]:
     for snapshot in wanted.snapshots:
         name = f"{dataset.name}@{snapshot.name}"
         if name not in guids:
@@ -91,8 +95,11 @@ def _compare_dataset(dataset: Dataset, wanted: ManifestDataset, guids: Mapping[s
                 guid=snapshot.guid,
             )
     listed = {snapshot.name for snapshot in wanted.snapshots}
+    is_after_round = False
     for extra in dataset.snapshots:
-        if extra.name not in listed and not is_round_snapshot(extra):
+        is_after_round = is_after_round or extra.guid == wanted.snapshots[-1].guid
+        is_local = extra.guid in local or (is_after_round and not extra.written)
+        if extra.name not in listed and not is_round_snapshot(extra) and not is_local:
             yield msg("{dataset}@{extra} exists only on the standby", dataset=dataset.name, extra=extra.name)
     if dataset.written:
         yield msg(

@@ -2,6 +2,7 @@
 
 import os
 from dataclasses import replace
+from itertools import takewhile
 from typing import Callable, Optional, Sequence
 
 from sundog.errors import SundogError
@@ -10,6 +11,7 @@ from sundog.replication import model
 from sundog.replication.model import HOLD_TAG, Plan, PlanStep, PoolView, Tree
 from sundog.replication.planning.anchor import is_rolled_back, read_anchor
 from sundog.replication.planning.inventory import PoolInventory
+from sundog.replication.planning.names import is_round_snapshot
 from sundog.replication.store import is_of_drill, store_name
 from sundog.replication.zfs.interface import Zfs, ZfsError, ZfsFailure
 from sundog.system.log import log
@@ -56,17 +58,27 @@ def confirm_writes(zfs: Zfs, view: PoolView) -> PoolView:
     The planner would keep such a copy aside, and then its new clone too, without end. The caller holds the copy's
     `ReceiveGuard`.
     """
-    unchanged = {
-        name
-        for name, dataset in PoolInventory(view).working.items()
-        if dataset.written and dataset.snapshots and not zfs.has_changes(dataset)
-    }
+    working = PoolInventory(view).working
 
     def correct(tree: Tree) -> Tree:
-        datasets = (replace(each, written=0) if each.name in unchanged else each for each in tree.datasets)
+        datasets = (_confirm_dataset(zfs, each) if each.name in working else each for each in tree.datasets)
         return replace(tree, datasets=tuple(datasets))
 
     return replace(view, live=correct(view.live), store=correct(view.store))
+
+
+def _confirm_dataset(zfs: Zfs, dataset: model.Dataset) -> model.Dataset:
+    """A user's snapshot takes the intent log's block over, so the probe first begins at the last round."""
+    users = list(takewhile(lambda each: not is_round_snapshot(each), reversed(dataset.snapshots)))[::-1]
+    earlier = dataset.snapshots[: len(dataset.snapshots) - len(users)]
+    written = sum(each.written or 0 for each in users)
+    if earlier and written:
+        since_round = replace(dataset, snapshots=earlier, written=written + (dataset.written or 0))
+        if not zfs.has_changes(since_round):
+            return replace(dataset, snapshots=(*earlier, *(each._replace(written=0) for each in users)), written=0)
+    if dataset.written and dataset.snapshots and not zfs.has_changes(dataset):
+        return replace(dataset, written=0)
+    return dataset
 
 
 def with_all_clones(zfs: Zfs, view: PoolView) -> PoolView:

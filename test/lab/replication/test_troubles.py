@@ -76,9 +76,26 @@ def test_without_any_base_a_full_copy_is_announced_and_the_old_copy_stays_meanwh
     assert replica.checksums() == old
 
 
-def test_a_snapshot_taken_on_the_standby_is_kept_aside(replica):
+def test_snapshots_taken_on_the_standby_stay_there_while_rounds_go_on(replica):
+    begin(replica, "/db")
+    for hour in range(3):
+        for node in (replica.standby, replica.source):
+            replica.run("snapshot", "-r", replica.name(f"@hour{hour}", node))
+        replica.write("/db", f"file{hour}")
+        assert replica.sync() < SMALL
+    assert not replica.kept() and replica.verify().fault is None
+    assert sum(name.startswith("hour") for name in replica.snapshots("/db", replica.standby)) == 6
+    replica.assert_standby_takes_over_all_data()
+
+
+def test_a_snapshot_with_writes_of_the_standby_is_kept_aside(replica):
     begin(replica)
-    replica.run("snapshot", replica.name("@mine", replica.standby))
+    copy = replica.name(node=replica.standby)
+    replica.run("set", "readonly=off", copy)
+    replica.mount(copy)
+    (replica.path(node=replica.standby) / "mine").write_text("mine")
+    replica.unmount(copy)
+    replica.run("snapshot", f"{copy}@mine")
     replica.write("", "second")
     assert replica.sync() < SMALL
     (kept,) = replica.kept()

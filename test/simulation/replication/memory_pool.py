@@ -64,6 +64,7 @@ class StoredDataset:
     properties: dict = field(default_factory=dict)
     is_mounted: bool = False
     partial: Optional[model.PartialReceive] = None
+    partial_follows: Optional[StoredSnapshot] = None  # the latest snapshot when the interrupted receive began
     hidden_origin: Optional[str] = None  # what Solaris may show as the origin, after that has been destroyed
     guid: int = field(default_factory=count(1).__next__)
 
@@ -82,6 +83,10 @@ class Stream(NamedTuple):
 def require(condition, failure, name):
     if not condition:
         raise ZfsError(failure, "change", name)
+
+
+def _latest(dataset):
+    return dataset.snapshots[-1] if dataset.snapshots else None
 
 
 class MemoryPool:
@@ -355,7 +360,10 @@ class MemoryPool:
         return self.key_files.get(properties.get("keysource", "").partition("file://")[2])
 
     def receive(self, step, stream, is_cut=False, excluded=()):
-        """Receive without -F. As in ZFS, snapshots after the base are no obstacle if nothing has changed since."""
+        """Receive without -F. Snapshots after the base are no obstacle if nothing has changed, except to a raw stream.
+
+        A snapshot that is taken after a receive has begun fails it (dsl_dataset_clone_swap_check_impl).
+        """
         if self.is_solaris and stream.is_raw:
             require(self.version >= 50, ZfsFailure.OTHER, step.dataset)
             require(self._read_key(stream.properties) == stream.key, ZfsFailure.OTHER, step.dataset)
@@ -364,6 +372,7 @@ class MemoryPool:
         dataset = self.datasets.get(step.dataset)
         if step.resume_token:
             require(dataset and dataset.partial and dataset.partial.token == token, ZfsFailure.CANNOT_RESUME, label)
+            require(dataset.partial_follows is _latest(dataset), ZfsFailure.OTHER, label)
         elif dataset:
             require(not dataset.partial, ZfsFailure.BUSY, step.dataset)
         if dataset is None:
@@ -373,13 +382,17 @@ class MemoryPool:
             require(all(each.name != label for each in dataset.snapshots), ZfsFailure.EXISTS, step.snapshot)
             base = next((each for each in dataset.snapshots if each.guid == stream.base_guid), None)
             require(base, ZfsFailure.WRONG_BASE, step.dataset)
+            if not self.platform.has_written:  # older ZFS has another error for a change that is in a snapshot
+                require(_latest(dataset).content == base.content, ZfsFailure.WRONG_BASE, step.dataset)
             require(dataset.content == base.content, ZfsFailure.MODIFIED, step.dataset)
+            require(not stream.is_raw or base is _latest(dataset), ZfsFailure.MODIFIED, step.dataset)
             require(stream.is_raw == (dataset.key_root is not None), ZfsFailure.KEY, step.dataset)
         for key in sorted(stream.properties.keys() - set(excluded)):
             dataset.properties.setdefault(key, stream.properties[key])  # a local value hides a received one
         has_room = self._has_room_for(dataset, stream.content.size)
         if (is_cut or not has_room) and self.platform.can_resume:
             dataset.partial = model.PartialReceive(token, stream.guid)
+            dataset.partial_follows = _latest(dataset)
             self.datasets[dataset.name] = dataset
         require(has_room, ZfsFailure.NO_SPACE, step.dataset)
         require(not is_cut, ZfsFailure.BROKEN_STREAM, step.dataset)

@@ -131,7 +131,7 @@ class ReplicaHosts:
             except ZfsError as error:
                 if error.failure is ZfsFailure.CANNOT_RESUME:
                     host.pool.abort_receive(step.dataset)
-                elif error.failure is ZfsFailure.MODIFIED:
+                elif error.failure is ZfsFailure.MODIFIED or is_behind_snapshot(host.pool, step, error):
                     modified = (step.dataset,)
                 else:
                     raise
@@ -325,6 +325,13 @@ class ReplicaHosts:
         guids = [each.guid for each in owner.snapshots]
         is_earlier = wanted.guid in guids and dataset.origin in owner.snapshots[: guids.index(wanted.guid)]
         return is_earlier and bool(ROUND_SNAPSHOT.fullmatch(wanted.name))
+
+
+def is_behind_snapshot(pool, step, error):
+    """Tell whether a receive has failed for a later snapshot. Any other wrong base is the planner's mistake."""
+    if error.failure is not ZfsFailure.WRONG_BASE or error.name != step.dataset:
+        return False
+    return any(each.guid == step.base_guid for each in pool.dataset(step.dataset).snapshots[:-1])
 
 
 def without_unlisted_origins(pool, step):

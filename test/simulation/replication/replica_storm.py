@@ -29,7 +29,7 @@ EVENTS = {
     "rename": 3, "set_property": 3, "destroy_dataset": 2, "destroy_snapshot": 2, "rename_snapshot": 1, "roll_back": 1,
     "crash_job": 3, "cut_stream": 2, "reboot_standby": 1, "restart_service": 1, "step_clock": 1, "use_standby": 1,
     "fail_over_at_random": 2, "move_at_random": 1, "discard_at_random": 1, "settle": 1,
-    "copy_dataset": 0.5,
+    "copy_dataset": 0.5, "run_snapshot_tool": 2,
 }  # fmt: skip
 
 
@@ -163,6 +163,17 @@ class ReplicaStorm(ReplicaHosts):
                 host.user_snapshots.add(host.pool.snapshot(f"{name}@backup-{len(self.steps)}").guid)
             else:
                 host.unsent.add(host.pool.create(f"{name}/mine").content)
+
+    def run_snapshot_tool(self):
+        """Snapshot a standby's whole copy, under a name that the source may use too."""
+        host = self.random.choice(self.standbys)
+        if host.job and not isinstance(self.steps_of(host)[-1], ReceiveSnapshot):
+            return
+        before = host.guids()
+        with suppress(ZfsError):
+            host.pool.snapshot(f"{ROOT}@{self.random.choice([*SNAPSHOT_NAMES, len(self.steps)])}", recursive=True)
+            self.disturbed.add(host)
+        host.user_snapshots |= host.guids() - before
 
     def _pick_dataset(self):
         return self.random.choice(self.source.pool.subtree(ROOT))

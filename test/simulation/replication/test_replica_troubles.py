@@ -195,16 +195,16 @@ def test_without_any_common_snapshot_a_full_copy_replaces_the_old_one(shop):
     assert [each.name for each in shop.second.pool.subtree(STORE)] == [STORE]
 
 
-def test_a_snapshot_on_the_standby_is_kept_aside_and_rounds_go_on(shop):
+def test_a_snapshot_on_the_standby_stays_and_rounds_go_on(shop):
     shop.second.pool.snapshot(f"{DB}@backup")
     shop.sync_and_compare()
     shop.sync_and_compare()
-    assert shop.second.copy.kept == (KEPT,)
-    assert shop.second.pool.locate(f"{KEPT}/db@backup")
+    assert shop.second.copy.kept == ()
+    assert shop.second.pool.locate(f"{DB}@backup")
     assert shop.full_copies() == []
 
 
-def test_a_snapshot_taken_on_the_standby_during_a_receive_is_kept_too(shop):
+def test_a_snapshot_taken_on_the_standby_during_a_receive_stays_too(shop):
     shop.first.pool.write(DB)
     finish(shop.take_round())
     job = shop.send_round(shop.second)
@@ -212,7 +212,7 @@ def test_a_snapshot_taken_on_the_standby_during_a_receive_is_kept_too(shop):
     shop.second.pool.snapshot(f"{DB}@backup")
     finish(job)
     shop.sync_and_compare()
-    assert shop.second.pool.locate(f"{KEPT}/db@backup")
+    assert shop.second.pool.locate(f"{DB}@backup")
 
 
 def test_unsent_writes_of_the_old_owner_stay_under_a_stated_name_until_they_are_discarded(shop):
@@ -734,8 +734,13 @@ def test_a_dataset_created_during_a_round_spoils_only_that_round(shop):
 
 
 def test_only_kept_data_that_nothing_needs_is_discarded(shop):
+    shop.second.pool.clear_property(ROOT, "readonly")
+    shop.second.pool.write(DB)
     shop.second.pool.snapshot(f"{DB}@backup").holds.add("backup")
-    shop.interrupt_round(1)
+    finish(shop.take_round())
+    job = shop.send_round(shop.second)
+    while not shop.second.copy.kept:
+        next(job)
     shop.second.pool.locate(f"{KEPT}/db@backup")[1].holds.clear()
     assert refusal_of(removal.plan_discard, shop.second.view, KEPT) is RefusalCode.KEPT_IN_USE
     shop.sync()

@@ -129,3 +129,14 @@ def test_an_unchanged_dataset_is_probed_once_and_may_then_be_mounted(folder):
 def test_a_probe_that_fails_decides_nothing(folder):
     with pytest.raises(ZfsError):
         confirm_written(CommandZfs(ILLUMOS))
+
+
+@pytest.mark.parametrize(("records", "written"), [((END,), 0), ((OBJECT, END), 8192)])
+def test_a_users_snapshot_counts_as_empty_if_nothing_has_changed_since_the_round(folder, records, written):
+    write_stream(folder, *records)
+    last_round = Snapshot(f"sundog-{1:016x}", 1, written=100)
+    dataset = Dataset("tank/shop", (last_round, Snapshot("hourly", 2, written=8192)), written=0)
+    view = PoolView(Tree("tank/shop", (dataset,)), Tree("tank/shop.sundog"), "illumos")
+    (confirmed,) = confirm_writes(CommandZfs(ILLUMOS), view).live.datasets
+    assert [each.written for each in confirmed.snapshots] == [100, written]
+    assert (folder / "log").read_text() == f"send -L -c -i tank/shop@{last_round.name} tank/shop\n"

@@ -1,13 +1,13 @@
 """Makes the live tree equal to the recorded round, from whatever state the pool is in.
 
 This finishes a round after its commit, and it undoes an incomplete round at a takeover. It needs only the round's
-snapshots, which are never destroyed while the record names them. The dataset that ends with such a snapshot is its
-holder. All other working datasets are extras.
+snapshots, which are never destroyed while the record names them. The dataset that ends with such a snapshot, or with
+empty snapshots of a user after it, is its holder. All other working datasets are extras.
 """
 
 from __future__ import annotations
 
-from typing import Collection, Mapping, Optional
+from typing import Callable, Collection, Mapping, Optional
 
 from sundog.messages import msg
 from sundog.replication.model import (
@@ -44,7 +44,7 @@ from sundog.replication.planning.properties import (
     set_required_properties,
     standby_properties,
 )
-from sundog.replication.planning.record import CompletionRecord
+from sundog.replication.planning.record import CompletionRecord, read_local_snapshots
 from sundog.replication.planning.renames import rename_holders
 
 
@@ -56,13 +56,19 @@ def plan_arrangement(
     inventory: PoolInventory, record: CompletionRecord, *, is_takeover: bool, modified: Collection[str] = ()
 ) -> Plan:
     """Return the next stage. A takeover also rolls back where changes cannot be ruled out, and ends `readonly`."""
-    tips = _locate_tips(inventory, record)
-    used = inventory.lineage(tips.values())
-    retired = inventory.lineage_of_guids(record.retired)
+    retired = inventory.lineage_of_guids(record.retired) - read_local_snapshots(inventory.view)
 
     def is_valuable(snapshot: Snapshot) -> bool:
         return snapshot.guid not in retired and not is_round_snapshot(snapshot)
 
+    def may_stay(snapshot: Snapshot) -> bool:
+        """No receive follows a takeover, so it needs `written` as its proof."""
+        return is_valuable(snapshot) and not (is_takeover and snapshot.written is None)
+
+    exact = _locate_tips(inventory, record)
+    needed = inventory.lineage(exact.values())
+    tips = {name: skip_empty(inventory, tip, may_stay, needed) for name, tip in exact.items()}
+    used = inventory.lineage(tips.values())
     holders = {
         name: tip.dataset
         for name, tip in tips.items()
@@ -105,6 +111,25 @@ def try_properties(inventory: PoolInventory, record: CompletionRecord) -> list[P
         if tips[recorded.name].dataset.name in inventory.working
         for step in set_required_properties(tips[recorded.name].dataset, recorded.properties)
     ]
+
+
+def skip_empty(
+    inventory: PoolInventory, place: SnapshotPlace, may_stay: Callable[[Snapshot], bool], needed: Collection[int]
+) -> SnapshotPlace:
+    """Return the last snapshot that `may_stay` and has the content of `place`, or else `place`.
+
+    ZFS receives past empty snapshots, except into an encrypted dataset. Where it lacks `written`, a snapshot that
+    `may_stay` counts as empty until a receive fails. One that is `needed` may belong to another dataset of the round.
+    """
+    if place.dataset.name not in inventory.working or place.dataset.encryption_root:
+        return place
+    last = place
+    for number, snapshot in enumerate(place.later, place.number + 1):
+        if not snapshot.written and may_stay(snapshot):
+            last = SnapshotPlace(place.dataset, number)
+        elif snapshot.written != 0 or not is_round_snapshot(snapshot) or snapshot.guid in needed:
+            break
+    return last
 
 
 def can_end_with(inventory: PoolInventory, place: SnapshotPlace, protected: Collection[int]) -> bool:

@@ -50,7 +50,7 @@ def replicated_properties(properties: Mapping[str, str]) -> dict[str, str]:
 def standby_properties(properties: Mapping[str, str], is_root: bool) -> dict[str, str]:
     """Make a copy read-only, so that it can be mounted and read: even a new access time would stop the next receive.
 
-    Also turn its automatic snapshots off, because each would make the copy kept data.
+    Also turn its automatic snapshots off, because each would spoil a receive that is running.
     """
     others = {name: value for name, value in properties.items() if name != "readonly"}
     others.update((name, "false") for name in properties if name.startswith(AUTO_SNAPSHOT))

@@ -62,12 +62,20 @@ def check_drop(view: PoolView, manifest: Manifest, kept: Collection[str], group:
                     msg("release the hold with 'zfs release', or destroy the clone"),
                 )
     record = read_record(view) or CompletionRecord()
-    if record.is_source or RoundTransfer(inventory, record, manifest).plan_keeping():
+    transfer = RoundTransfer(inventory, record, manifest)
+    if record.is_source or transfer.plan_keeping():
         raise PlanRefused(
             RefusalCode.KEPT_IN_USE,
             msg("{root} may hold the only copy of some writes", root=inventory.root),
             msg("run 'sundog replica sync {group}', which keeps the standby's own data aside", group=group),
         )
+    for guid in transfer.list_local():
+        for place in (each for each in inventory.find(guid) if each.dataset.name in inventory.working):
+            raise PlanRefused(
+                RefusalCode.KEPT_IN_USE,
+                msg("{name} exists only on the standby", name=place.name),
+                msg("destroy the snapshots that were taken there, if you no longer need them"),
+            )
 
 
 def plan_drop(view: PoolView, kept: Collection[str]) -> Plan:

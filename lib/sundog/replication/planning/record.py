@@ -3,6 +3,9 @@
 One property, the head, is the commit point. It has the role and the round, and as many of the record's sections as fit.
 A longer section is split over further properties, in one of two slots. A changed section goes into the slot that the
 head does not name, so a crash leaves either the old record or the new one. A usual round changes only the head.
+
+The record also lists the *local* snapshots: those that a user took on this host while it was a standby. They stay
+through every change of the role. Releases up to 0.5.0 read and write only the first four sections.
 """
 
 from __future__ import annotations
@@ -10,7 +13,8 @@ from __future__ import annotations
 import base64
 import json
 import zlib
-from typing import Any, Mapping, NamedTuple, Optional
+from itertools import zip_longest
+from typing import Any, Collection, Mapping, NamedTuple, Optional
 
 from sundog.messages import msg
 from sundog.records import dataclass
@@ -39,7 +43,7 @@ ACCEPT_DAMAGE_PROPERTY = "sundog:accept-damage"
 PART_LENGTH = 1000
 INLINE_LENGTH = 700
 #: Those that change most often come first, and so have the first claim to the head.
-SECTIONS = ("tips", "pending", "history", "layout")
+SECTIONS = ("tips", "pending", "history", "layout", "local")
 
 
 class RecordedDataset(NamedTuple):
@@ -107,8 +111,7 @@ def read_record(view: PoolView) -> Optional[CompletionRecord]:
         version, is_source, position, references = json.loads(properties[HEAD_PROPERTY])
         if version != VERSION:
             raise ValueError(msg("a later version of Sundog wrote it"))
-        texts = [_read_section(properties, *each) for each in zip(SECTIONS, references)]
-        tips, pending, history, layout = (json.loads(zlib.decompress(base64.b64decode(text))) for text in texts)
+        tips, pending, history, layout, _ = _decode_sections(properties, references)
         retired, expected, timeline = pending
         datasets = tuple(RecordedDataset(name, tip, origin, own) for tip, (name, origin, own) in zip(tips, layout))
         recorded = None if position is None else decode_round([*position, history])
@@ -130,8 +133,14 @@ def read_record(view: PoolView) -> Optional[CompletionRecord]:
         ) from None
 
 
-def write_record(view: PoolView, record: CompletionRecord) -> list[PlanStep]:
-    """Return the steps that replace the record. The last one commits it."""
+def read_local_snapshots(view: PoolView) -> frozenset[int]:
+    """Return the GUIDs of the local snapshots. Call `read_record` first, which refuses a damaged record."""
+    properties = store_properties(view)
+    return frozenset(_decode_sections(properties, _list_references(properties))[SECTIONS.index("local")])
+
+
+def write_record(view: PoolView, record: CompletionRecord, local: Optional[Collection[int]] = None) -> list[PlanStep]:
+    """Return the steps that replace the record, and the `local` snapshots if given. The last step commits both."""
     if has_foreign_store(view):
         raise PlanRefused(
             RefusalCode.BAD_RECORD,
@@ -141,11 +150,11 @@ def write_record(view: PoolView, record: CompletionRecord) -> list[PlanStep]:
             msg("give it another name with 'zfs rename'"),
         )
     properties = store_properties(view)
-    old_references = json.loads(properties[HEAD_PROPERTY])[-1] if HEAD_PROPERTY in properties else [""] * len(SECTIONS)
+    texts = _encode_sections(record, read_local_snapshots(view) if local is None else local)
     references: list[Any] = []
     parts: dict[str, str] = {}
     room = INLINE_LENGTH
-    for section, text, old in zip(SECTIONS, _encode_sections(record), old_references):
+    for section, text, old in zip_longest(SECTIONS, texts, _list_references(properties), fillvalue=""):
         if len(text) <= room:
             room -= len(text)
             references.append(text)
@@ -165,15 +174,27 @@ def write_record(view: PoolView, record: CompletionRecord) -> list[PlanStep]:
     return [*steps, SetProperties(store, head)]
 
 
-def _encode_sections(record: CompletionRecord) -> list[str]:
+def _encode_sections(record: CompletionRecord, local: Collection[int]) -> list[str]:
     sections = [
         [each.tip for each in record.datasets],
         [sorted(record.retired), sorted(record.expected), record.expected_timeline],
         record.round.history if record.round else [],
         [[each.name, each.origin, dict(each.properties)] for each in record.datasets],
+        sorted(local),
     ]
     texts = (json.dumps(section, separators=(",", ":"), sort_keys=True) for section in sections)
     return [base64.b64encode(zlib.compress(text.encode())).decode() for text in texts]
+
+
+def _list_references(properties: Mapping[str, str]) -> list[Any]:
+    return list(json.loads(properties[HEAD_PROPERTY])[-1]) if HEAD_PROPERTY in properties else []
+
+
+def _decode_sections(properties: Mapping[str, str], references: list[Any]) -> list[Any]:
+    """A section that the writer did not know is empty."""
+    texts = [_read_section(properties, *each) for each in zip(SECTIONS, references)]
+    sections = [json.loads(zlib.decompress(base64.b64decode(text))) for text in texts]
+    return [*sections, *([] for _ in SECTIONS[len(sections) :])]
 
 
 def _read_section(properties: Mapping[str, str], section: str, reference: Any) -> str:

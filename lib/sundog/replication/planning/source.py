@@ -38,7 +38,7 @@ from sundog.replication.planning.names import (
     round_snapshot_name,
 )
 from sundog.replication.planning.properties import replicated_properties
-from sundog.replication.planning.record import read_record
+from sundog.replication.planning.record import read_local_snapshots, read_record
 
 
 class StreamSource(NamedTuple):
@@ -58,8 +58,8 @@ def build_manifest(view: PoolView, needed: Collection[int], token: Optional[int]
 
     Pass the `token` of `plan_snapshot`, or a user's rollback could make an earlier round pass for the new one.
 
-    The manifest lists users' snapshots, origins, and the snapshots of earlier rounds that are `needed` by any copy.
-    Every standby receives those too, so that it can serve the other copies after a takeover.
+    The manifest lists users' snapshots except the local ones, origins, and the snapshots of earlier rounds that are
+    `needed` by any copy. Every standby receives those too, so that it can serve the other copies after a takeover.
     """
     start = _require_source(view)
     check_tree(view)
@@ -141,6 +141,7 @@ def describe_latest_round(inventory: PoolInventory, start: Round, needed: Collec
         ):
             origins[dataset.name] = origin.snapshot.guid
     required = {*needed, *origins.values()}
+    unlisted = read_local_snapshots(inventory.view) - set(origins.values())
     datasets = []
     for dataset in live:
         snapshots = [each for each in dataset.snapshots if (dataset.name, each.guid) not in copied]
@@ -152,7 +153,8 @@ def describe_latest_round(inventory: PoolInventory, start: Round, needed: Collec
         )
         if tip is None:
             raise _tree_changed(dataset.name) if dataset.snapshots else _has_no_snapshot(dataset.name)
-        earlier = (each for each in snapshots[:tip] if each.guid in required or not is_round_snapshot(each))
+        shared = (each for each in snapshots[:tip] if each.guid not in unlisted)
+        earlier = (each for each in shared if each.guid in required or not is_round_snapshot(each))
         datasets.append(
             ManifestDataset(
                 dataset.name[len(inventory.root) + 1 :],

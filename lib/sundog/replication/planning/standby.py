@@ -9,6 +9,7 @@ from sundog._cautions import interrupting_users
 from sundog.config.replica_fields import set_aside_command
 from sundog.messages import msg
 from sundog.replication.model import (
+    Dataset,
     DestroySnapshots,
     Manifest,
     Plan,
@@ -54,6 +55,7 @@ def plan_round(view: PoolView, manifest: Manifest, modified: Collection[str] = (
     if record.is_source and record.round is not None:
         return Plan((*release_reserve(view), *demote_source(inventory, record.round, listed_snapshots(manifest))))
     transfer = RoundTransfer(inventory, record, manifest)
+    local = transfer.list_local()
     steps: list[PlanStep] = []
     # Once the round is committed, matching again would branch off what the arrangement is putting in order.
     if replace(record, retired=frozenset()) != record_of_round(manifest) or not transfer.has_every_tip():
@@ -61,9 +63,9 @@ def plan_round(view: PoolView, manifest: Manifest, modified: Collection[str] = (
         if steps:
             return Plan(tuple(steps))
         record = record_of_round(manifest, transfer.list_retired())
-        steps = [*try_properties(inventory, record), *write_record(view, record)]
+        steps = [*try_properties(inventory, record), *write_record(view, record, local)]
     plan = plan_arrangement(inventory, record, is_takeover=False, modified=modified)
-    pruning = _prune(inventory, transfer.listed) if plan.is_last else []
+    pruning = _prune(inventory, transfer.listed | local) if plan.is_last else []
     return Plan((*steps, *plan.steps), plan.is_last, (*pruning, *plan.cleanup))
 
 
@@ -72,7 +74,8 @@ def needed_snapshots(view: PoolView) -> frozenset[int]:
     record = read_record(view)
     needed = {each.tip for each in record.datasets} if record else set()
     for dataset in PoolInventory(view).working.values():
-        needed.update(each.guid for each in dataset.snapshots[-1:])
+        rounds = list(filter(is_round_snapshot, dataset.snapshots))
+        needed.update(each.guid for each in (*rounds[-1:], *dataset.snapshots[-1:]))
         if dataset.partial:
             needed.add(dataset.partial.guid)
     return frozenset(needed)
@@ -140,17 +143,20 @@ def _is_unchanged_since_round(view: PoolView, start: Round) -> bool:
     if any(each.written is None for each in view.live.datasets):
         # The final round that this source took over from says nothing about its own writes.
         return is_final_snapshot(latest) and latest.guid != start.guid
-    return all(
-        each.written == 0 and each.snapshots and each.snapshots[-1].name == latest.name for each in view.live.datasets
-    )
+    return all(each.written == 0 and _name_last_state(each) == latest.name for each in view.live.datasets)
 
 
-def _prune(inventory: PoolInventory, listed: Collection[int]) -> list[PlanStep]:
-    """Destroy what the source no longer has or needs. All of it came from a source: the rest was kept aside."""
+def _name_last_state(dataset: Dataset) -> str:
+    """Return the name of the last snapshot that is not a user's empty one."""
+    return next((each.name for each in reversed(dataset.snapshots) if each.written or is_round_snapshot(each)), "")
+
+
+def _prune(inventory: PoolInventory, staying: Collection[int]) -> list[PlanStep]:
+    """Destroy what the source no longer has or needs. The snapshots that came from no source are `staying` too."""
     unlisted = tuple(
         f"{name}@{each.name}"
         for name, dataset in inventory.working.items()
         for each in dataset.snapshots
-        if each.guid not in listed and inventory.can_destroy(dataset, each)
+        if each.guid not in staying and inventory.can_destroy(dataset, each)
     )
     return [DestroySnapshots(unlisted)] if unlisted else []

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import Collection, Optional
 
 from sundog.messages import msg
 from sundog.replication.model import (
@@ -21,8 +22,8 @@ from sundog.replication.planning.anchor import has_lost_anchor, require_anchor, 
 from sundog.replication.planning.arrangement import plan_arrangement
 from sundog.replication.planning.copies import latest_round_snapshot
 from sundog.replication.planning.inventory import PoolInventory
-from sundog.replication.planning.names import is_final_snapshot, round_snapshot_name
-from sundog.replication.planning.record import CompletionRecord, read_record, write_record
+from sundog.replication.planning.names import is_final_snapshot, is_round_snapshot, round_snapshot_name
+from sundog.replication.planning.record import CompletionRecord, read_local_snapshots, read_record, write_record
 
 
 def plan_takeover(view: PoolView, token: int, may_adopt: bool = False) -> Plan:
@@ -77,18 +78,22 @@ def plan_new_timeline(view: PoolView, token: int) -> Plan:
     return Plan((*commit, write_anchor(view, guid)), is_last=True)
 
 
-def _mark_as_source(view: PoolView, start: Round) -> list[PlanStep]:
+def _mark_as_source(view: PoolView, start: Round, local: Optional[Collection[int]] = None) -> list[PlanStep]:
     """The anchor precedes the commit, which would otherwise revive the anchor of an earlier time as the source."""
-    *preparation, commit = write_record(view, CompletionRecord(True, start))
+    *preparation, commit = write_record(view, CompletionRecord(True, start), local)
     return [*preparation, write_anchor(view, start.guid), commit]
 
 
 def _take_over_round(view: PoolView, record: CompletionRecord, base: Round, token: int) -> Plan:
-    plan = plan_arrangement(PoolInventory(view), record, is_takeover=True)
+    inventory = PoolInventory(view)
+    plan = plan_arrangement(inventory, record, is_takeover=True)
     if not plan.is_last:
         return plan
     history = (*base.history, BranchPoint(base.guid, base.timeline, base.txg))[-MAX_HISTORY:]
-    commit = _mark_as_source(view, Round(base.guid, token, 0, history))
+    tips = (place for each in record.datasets for place in inventory.find(each.tip))
+    later = (each for tip in tips if tip.dataset.name in inventory.working for each in tip.later)
+    local = read_local_snapshots(view).union(each.guid for each in later if not is_round_snapshot(each))
+    commit = _mark_as_source(view, Round(base.guid, token, 0, history), local)
     # No later attempt would set the quotas and reservations once the copy is the source. They follow the rollbacks,
     # which they could fail.
     limits = (replace(step, is_optional=True) if isinstance(step, SetProperties) else step for step in plan.cleanup)

@@ -22,7 +22,7 @@ from sundog.replication.model import (
     SetProperties,
     Snapshot,
 )
-from sundog.replication.planning.arrangement import can_end_with, drop_snapshots_after
+from sundog.replication.planning.arrangement import can_end_with, drop_snapshots_after, skip_empty
 from sundog.replication.planning.clones import branch_off, can_branch_below, can_move_below, clone_and_promote
 from sundog.replication.planning.copies import is_proven_ancestor
 from sundog.replication.planning.inventory import PoolInventory, SnapshotPlace
@@ -37,14 +37,14 @@ from sundog.replication.planning.names import (
     staging_name,
 )
 from sundog.replication.planning.properties import PROTECTIONS, raise_quotas
-from sundog.replication.planning.record import CompletionRecord, write_record
+from sundog.replication.planning.record import CompletionRecord, read_local_snapshots, write_record
 
 
 class RoundTransfer:
     """The match between a manifest and a standby's pool.
 
-    For each dataset of the manifest, `bases` has the latest of its snapshots that is here. `holders` has the working
-    dataset that can receive what follows it.
+    For each dataset of the manifest, `bases` has the latest of its snapshots that is here, or the last empty snapshot
+    that a user has taken after that one. `holders` has the working dataset that can receive what follows it.
     """
 
     def __init__(self, inventory: PoolInventory, record: CompletionRecord, manifest: Manifest) -> None:
@@ -52,11 +52,11 @@ class RoundTransfer:
         self.record = record
         self.manifest = manifest
         self.listed = set(manifest.by_guid)
-        self.recorded = inventory.lineage_of_guids(each.tip for each in record.datasets)
+        self._local = read_local_snapshots(inventory.view)
+        self.recorded = inventory.lineage_of_guids(each.tip for each in record.datasets) - self._local
         expected = record.expected if record.expected_timeline == manifest.round.timeline else frozenset()
-        self.received = expected | inventory.lineage_of_guids(record.retired)
+        self.received = (expected | inventory.lineage_of_guids(record.retired)) - self._local
         self.is_diverged = record.round is not None and not is_proven_ancestor(record.round, manifest)
-        self.first_foreign = self._find_foreign_snapshots()
         self.bases: dict[str, Optional[SnapshotPlace]] = {}
         self.holders: dict[str, Dataset] = {}
         self.missing: dict[str, int] = {}  # the number of the first snapshot to receive
@@ -95,6 +95,12 @@ class RoundTransfer:
         extras = (each for name, each in self.inventory.working.items() if name not in holder_names)
         return frozenset(each.snapshots[-1].guid for each in extras if each.snapshots)
 
+    def list_local(self) -> frozenset[int]:
+        """Return the snapshots that the source has never had. Once a round follows them, only the record tells."""
+        working = (each for dataset in self.inventory.working.values() for each in dataset.snapshots)
+        foreign = (each.guid for each in working if self._is_foreign(each))
+        return frozenset(filter(self.inventory.find, self._local - self.listed)).union(foreign)
+
     def _is_foreign(self, snapshot: Snapshot) -> bool:
         """Tell whether a user's snapshot was taken on this host, or came from a source that is gone."""
         guid = snapshot.guid
@@ -107,34 +113,13 @@ class RoundTransfer:
             return snapshot.written != 0 or not is_round_snapshot(snapshot)
         return self._is_foreign(snapshot)
 
-    def _find_foreign_snapshots(self) -> dict[str, int]:
-        """Return, by dataset, the number of the first snapshot that is foreign or descends from a foreign one.
-
-        ZFS receives past an empty snapshot. If that stayed in the live tree, it would be pruned as one that a user has
-        destroyed on the source. So nothing after it is used as a base.
-        """
-        first: dict[str, int] = {}
-        waiting = []
-        for dataset in self.inventory.datasets.values():
-            number = next((number for number, each in enumerate(dataset.snapshots) if self._is_foreign(each)), None)
-            if number is not None:
-                waiting.append((dataset, number))
-        while waiting:
-            dataset, number = waiting.pop()
-            if number < first.get(dataset.name, number + 1):
-                first[dataset.name] = number
-                for snapshot in dataset.snapshots[number:]:
-                    waiting += [(clone, 0) for clone in self.inventory.clones_of(dataset, snapshot)]
-        return first
-
     def _find_usable(self, wanted: ManifestDataset, guid: int) -> Optional[SnapshotPlace]:
         """Return the best place of a snapshot from which `wanted` can go on."""
         parent = self._parent_of(wanted)
         places = [
             each
             for each in self.inventory.find(guid)
-            if each.number < self.first_foreign.get(each.dataset.name, each.number + 1)
-            and (not wanted.name or can_branch_below(self.inventory, each.dataset, parent))
+            if not wanted.name or can_branch_below(self.inventory, each.dataset, parent)
         ]
         working = self.inventory.working
         return max(places, key=lambda each: (each.dataset.name in working, not each.later), default=None)
@@ -152,7 +137,7 @@ class RoundTransfer:
         for number in reversed(range(len(wanted.snapshots))):
             base = self._find_usable(wanted, wanted.snapshots[number].guid)
             if base is not None:
-                return base, number + 1
+                return skip_empty(self.inventory, base, self._is_foreign, self.listed), number + 1
         return None, 0
 
     def _roll_back(self) -> list[PlanStep]:
@@ -182,7 +167,8 @@ class RoundTransfer:
                     continue
                 name = f"{holder.name}@{snapshot.name}"
                 if snapshot.name in taken:
-                    if snapshot.guid not in self.listed and self.inventory.can_destroy(holder, snapshot):
+                    is_dropped = snapshot.guid not in self.listed and not self._is_foreign(snapshot)
+                    if is_dropped and self.inventory.can_destroy(holder, snapshot):
                         freeing.append(DestroySnapshots((name,)))
                         continue
                     spare = f"{holder.name}@{displaced_snapshot_name(snapshot)}"
@@ -193,9 +179,12 @@ class RoundTransfer:
         return freeing + naming
 
     def _list_datasets_to_change(self) -> set[str]:
-        """Return the datasets that have to lose snapshots before they can receive any."""
-        bases = ((name, base) for name, base in self.bases.items() if base is not None)
-        return {base.dataset.name for name, base in bases if base.later or name not in self.holders}
+        """Return the datasets that cannot resume a receive: they have to lose snapshots, or a user has taken one."""
+        return {
+            base.dataset.name
+            for name, base in self.bases.items()
+            if base is not None and (base.later or name not in self.holders or self._is_foreign(base.snapshot))
+        }
 
     def _list_unheld(self) -> list[ManifestDataset]:
         """Return the datasets without a holder, except new clones whose origin has yet to arrive."""
