@@ -14,6 +14,7 @@ OTHER_LISTINGS = ("holds", "diff", "userspace", "groupspace", "allow")
 EXEMPT = {
     "solaris/storage/_listing.py": "the reader",
     "replication/zfs/held_space.py": "numbers only; `count_held_bytes` takes the text",
+    "replication/zfs/_user_holds.py": "the rows of each snapshot must be as many as its `userrefs`",
 }
 
 

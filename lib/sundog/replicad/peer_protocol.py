@@ -16,6 +16,7 @@ from sundog.messages import msg
 from sundog.records import dataclass
 from sundog.replicad.faults import FaultError, classify_error
 from sundog.replication.duties import Duty, DutyList, ReplicationFault, TimelineEnd, decode_message, encode_message
+from sundog.replication.model import UserHold
 from sundog.replication.transport.channel import ChannelBroken, PeerChannel
 from sundog.replication.zfs.interface import ZfsError
 
@@ -57,6 +58,8 @@ class ServiceRequest:
     manifest: str = ""  # for ROUND, VERIFY and DROP
     stream: Optional[WantedStream] = None
     kept: tuple[str, ...] = ()  # for DROP: the kept datasets that go too
+    holds: tuple[UserHold, ...] = ()  # this and the next are fields of the manifest that earlier releases would refuse
+    inherited_holds: tuple[UserHold, ...] = ()
 
 
 @dataclass(frozen=True)

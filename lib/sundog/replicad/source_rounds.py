@@ -18,7 +18,7 @@ from sundog.replicad.peer_protocol import ServiceReply
 from sundog.replication.duties import Duty, FaultCode, FinalRequest, ReplicationFault
 from sundog.replication.execution import new_token, run_cleanup, run_step
 from sundog.replication.local_pool import may_have_data_errors, pool_of
-from sundog.replication.model import BranchPoint, Dataset, Manifest, PlanStep, PoolView
+from sundog.replication.model import BranchPoint, Dataset, Manifest, PlanStep, PoolView, UserHold
 from sundog.replication.planning.anchor import is_rolled_back, write_anchor
 from sundog.replication.planning.history import is_rewound
 from sundog.replication.planning.names import round_snapshot_name
@@ -33,6 +33,7 @@ from sundog.replication.planning.source import (
 from sundog.replication.planning.takeover import plan_new_timeline
 from sundog.replication.space_reserve import SpaceReserve
 from sundog.replication.transport.streams import TransferCancelled
+from sundog.replication.zfs._user_holds import read_user_holds
 from sundog.replication.zfs.held_space import read_held_bytes
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
 
@@ -95,7 +96,7 @@ class SourceRounds:
                 elif self._taken_at is None or self._taken_at < not_before or self._final_token:
                     self._take(new_token(), is_final=False)
                 view, needs = self._recall()
-                manifest = build_manifest(view, needs.needed, self._token)
+                manifest = build_manifest(view, needs.needed, self._token, self._read_holds(view))
             except EXPECTED_ERRORS:
                 self.view = self._taken_at = None
                 self._final_token = ""
@@ -103,6 +104,14 @@ class SourceRounds:
             needs.note_offer(standby, manifest)
             assert self._taken_at is not None
             return OfferedRound(manifest, self._taken_at, self._final_token, self._included_changes)
+
+    def _read_holds(self, view: PoolView) -> list[UserHold]:
+        """A hold that cannot be read stays on this node, which is no reason to stop the rounds."""
+        try:
+            return read_user_holds(view.live)
+        except ZfsError as error:
+            self._copy.log_cleanup_error(f"{error}; the holds on its snapshots do not move with the group")
+            return []
 
     def note_acknowledgement(self, standby: str, manifest: Manifest, kept_bases: Collection[int] = ()) -> None:
         with self._copy.lock:

@@ -25,6 +25,7 @@ from sundog.replication.execution import (
 from sundog.replication.local_pool import note_dropped_copy
 from sundog.replication.manifest_codec import decode_manifest
 from sundog.replication.model import DestroySnapshots, Plan, PoolView, SetProperties
+from sundog.replication.planning._holds import with_holds
 from sundog.replication.planning.rebuild import check_drop, plan_drop
 from sundog.replication.planning.standby import needed_snapshots
 from sundog.replication.transport.channel import KEEPALIVE_INTERVAL_S, ChannelBroken, PeerChannel
@@ -132,13 +133,14 @@ class StandbyRole:
         log_line(f"{self._copy.dataset} was discarded on an operator's request")
 
     def _apply_round(self, job: _StandbyJob, is_cancelled: Callable[[], bool]) -> None:
-        manifest = decode_manifest(job.request.manifest.encode())
+        request = job.request
+        manifest = with_holds(decode_manifest(request.manifest.encode()), request.holds, request.inherited_holds)
         source = next((peer for peer in self._duty.peers if peer.node == self._duty.source), None)
         if source is None:
             raise refusal(
                 msg("{node} has no address of {source}", node=self._context.duties.node, source=self._duty.source)
             )
-        incoming = IncomingRound(self._context, self._copy, source, job.request.replica, manifest, is_cancelled)
+        incoming = IncomingRound(self._context, self._copy, source, request.replica, manifest, is_cancelled)
         try:
             cleanup = incoming.apply()
         except EXPECTED_ERRORS:

@@ -318,9 +318,14 @@ class StandbySender:
     def _call(
         self, operation: PeerOperation, manifest: Optional[Manifest] = None, kept: tuple[str, ...] = ()
     ) -> ServiceReply:
-        request = ServiceRequest(
-            operation, self._addressing, encode_manifest(manifest).decode() if manifest else "", kept=kept
-        )
+        request = ServiceRequest(operation, self._addressing, kept=kept)
+        if manifest is not None:
+            request = replace(
+                request,
+                manifest=encode_manifest(manifest).decode(),
+                holds=tuple(manifest.holds),
+                inherited_holds=tuple(manifest.inherited_holds),
+            )
         with self._context.channels.borrow(self._peer) as channel:
             with self._changed:
                 if self._is_stopped:

@@ -8,7 +8,7 @@ from typing import Callable, Optional, Sequence
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.replication import model
-from sundog.replication.model import HOLD_TAG, Plan, PlanStep, PoolView, Tree
+from sundog.replication.model import Plan, PlanStep, PoolView, Tree
 from sundog.replication.planning.anchor import is_rolled_back, read_anchor
 from sundog.replication.planning.inventory import PoolInventory
 from sundog.replication.planning.names import is_round_snapshot
@@ -223,9 +223,9 @@ def run_step(zfs: Zfs, step: PlanStep) -> None:
     elif isinstance(step, model.DestroyDataset):
         zfs.destroy(step.dataset)
     elif isinstance(step, model.HoldSnapshots):
-        zfs.hold(HOLD_TAG, step.snapshots)
+        zfs.hold(step.tag, step.snapshots)
     elif isinstance(step, model.ReleaseSnapshots):
-        zfs.release(HOLD_TAG, step.snapshots)
+        zfs.release(step.tag, step.snapshots)
     else:
         raise TypeError(f"{step} needs a peer")
 

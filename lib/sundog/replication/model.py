@@ -116,12 +116,22 @@ class ManifestDataset:
 
 
 @dataclass(frozen=True)
+class UserHold:
+    """A user's hold on the snapshot with this GUID. It moves to each new source; see planning/_holds.py."""
+
+    guid: int
+    tag: str
+
+
+@dataclass(frozen=True)
 class Manifest:
     """All that a standby needs to know about a round. Parents come before their children. See manifest_codec.py."""
 
     round: Round
     stream_format: str
     datasets: tuple[ManifestDataset, ...]
+    holds: frozenset[UserHold] = frozenset()
+    inherited_holds: frozenset[UserHold] = frozenset()  # those that the source placed when it took over
 
     @cached_property
     def by_guid(self) -> Mapping[int, tuple[ManifestDataset, ManifestSnapshot]]:
@@ -238,16 +248,18 @@ class DestroyDataset:
 
 @dataclass(frozen=True)
 class HoldSnapshots:
-    """Zfs.hold with HOLD_TAG"""
+    """Zfs.hold"""
 
     snapshots: tuple[str, ...]
+    tag: str = HOLD_TAG
 
 
 @dataclass(frozen=True)
 class ReleaseSnapshots:
-    """Zfs.release with HOLD_TAG"""
+    """Zfs.release"""
 
     snapshots: tuple[str, ...]
+    tag: str = HOLD_TAG
 
 
 PlanStep = Union[

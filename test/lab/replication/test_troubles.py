@@ -103,6 +103,18 @@ def test_a_snapshot_with_writes_of_the_standby_is_kept_aside(replica):
     replica.assert_standby_takes_over_all_data()
 
 
+def test_a_backup_tools_hold_moves_with_the_source(replica):
+    begin(replica, "/db")
+    replica.run("snapshot", replica.name("/db@backup"))
+    replica.run("hold", "syncoid_vault", replica.name("/db@backup"))
+    replica.switch_over()
+    replica.run("release", "syncoid_vault", replica.name("/db@backup"))
+    replica.run("destroy", replica.name("/db@backup"))
+    replica.sync()
+    replica.until(lambda: "backup" not in replica.snapshots("/db", replica.standby))
+    assert replica.kept() == []
+
+
 def test_unsent_writes_of_the_old_owner_stay_readable_until_they_are_discarded(replica):
     begin(replica)
     unsent = replica.write("", "unsent")

@@ -12,7 +12,7 @@ from itertools import count
 from typing import NamedTuple, Optional
 
 from sundog.replication import model
-from sundog.replication.planning.names import is_within, parent_of
+from sundog.replication.planning.names import ROUND_SNAPSHOT, is_within, parent_of
 from sundog.replication.store import store_name
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
 
@@ -135,6 +135,11 @@ class MemoryPool:
             for top in (root, store_name(root))
         )
         return model.PoolView(*trees, self.platform.stream_format, self.platform.can_send_raw)
+
+    def read_user_holds(self, root):
+        snapshots = (each for dataset in self.subtree(root) for each in dataset.snapshots)
+        users = (each for each in snapshots if not ROUND_SNAPSHOT.fullmatch(each.name))
+        return [model.UserHold(each.guid, tag) for each in users for tag in sorted(each.holds)]
 
     def _list_clones(self):
         origins = {each.origin for each in self.datasets.values() if each.origin}
@@ -436,10 +441,8 @@ class MemoryPool:
             model.UnmountDataset: lambda: setattr(self.dataset(step.dataset), "is_mounted", False),
             model.DestroySnapshots: lambda: self.destroy_snapshots(step.snapshots),
             model.DestroyDataset: lambda: self.destroy(step.dataset),
-            model.HoldSnapshots: lambda: [self.locate(name)[1].holds.add(model.HOLD_TAG) for name in step.snapshots],
-            model.ReleaseSnapshots: lambda: [
-                self.locate(name)[1].holds.discard(model.HOLD_TAG) for name in step.snapshots
-            ],
+            model.HoldSnapshots: lambda: [self.locate(name)[1].holds.add(step.tag) for name in step.snapshots],
+            model.ReleaseSnapshots: lambda: [self.locate(name)[1].holds.discard(step.tag) for name in step.snapshots],
         }
         actions[type(step)]()
 

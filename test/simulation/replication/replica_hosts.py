@@ -24,6 +24,7 @@ from sundog.replication.planning import (
     standby,
     takeover,
 )
+from sundog.replication.planning._holds import with_holds
 from sundog.replication.planning.inventory import PoolInventory
 from sundog.replication.planning.names import ROUND_SNAPSHOT
 from sundog.replication.store import store_name
@@ -189,8 +190,8 @@ class ReplicaHosts:
         token = self.random.getrandbits(64)
         yield from self.run_plans(host, lambda view, _: source.plan_snapshot(view, token, is_final))
         name = self.steps_of(host, TakeSnapshot)[-1].snapshot.partition("@")[2]
-        manifest = source.build_manifest(host.view, self.needs.needed, token)
-        self.manifest = decode_manifest(encode_manifest(manifest))
+        manifest = source.build_manifest(host.view, self.needs.needed, token, host.pool.read_user_holds(ROOT))
+        self.manifest = with_holds(decode_manifest(encode_manifest(manifest)), manifest.holds, manifest.inherited_holds)
         self.ancestors |= {manifest.round.guid}
         self.rounds[manifest.round.guid] = TakenRound(host.state(name), self.ancestors)
 

@@ -42,7 +42,7 @@ class ReplicaStorm(ReplicaHosts):
         self.excused_for_ever = set()
 
     def run(self, events=250):
-        for name in self.random.choices(list(EVENTS), list(EVENTS.values()), k=events):
+        for name in [*self.random.choices(list(EVENTS), list(EVENTS.values()), k=events), "settle"]:
             self.steps.append(("event", name))
             try:
                 getattr(self, name)()
@@ -51,7 +51,6 @@ class ReplicaStorm(ReplicaHosts):
             self.check_nothing_is_lost()
             for host in self.hosts:
                 host.pool.clock += 1
-        self.settle()
         for host in self.hosts:
             finish(self.release(host))
             for dataset in host.pool.subtree(ROOT):

@@ -38,7 +38,7 @@ def order_rounds_by_the_clock(patch):
 
     build_manifest = source.build_manifest
     patch(source, "latest_round_snapshot", latest_by_clock)
-    patch(source, "build_manifest", lambda view, needed, token: build_manifest(view, needed))
+    patch(source, "build_manifest", lambda view, needed, token, holds: build_manifest(view, needed))
 
 
 def compare_rounds_without_ancestry(patch):

@@ -5,8 +5,9 @@ import struct
 import pytest
 
 from sundog.replication.execution import confirm_writes
-from sundog.replication.model import Dataset, PoolView, Snapshot, Tree
+from sundog.replication.model import Dataset, PoolView, Snapshot, Tree, UserHold
 from sundog.replication.zfs import dialect, invocation
+from sundog.replication.zfs._user_holds import read_user_holds
 from sundog.replication.zfs.command import CommandZfs
 from sundog.replication.zfs.interface import ZfsError
 from sundog.solaris.storage import _listing
@@ -140,3 +141,23 @@ def test_a_users_snapshot_counts_as_empty_if_nothing_has_changed_since_the_round
     (confirmed,) = confirm_writes(CommandZfs(ILLUMOS), view).live.datasets
     assert [each.written for each in confirmed.snapshots] == [100, written]
     assert (folder / "log").read_text() == f"send -L -c -i tank/shop@{last_round.name} tank/shop\n"
+
+
+def test_holds_are_read_in_both_dialects_and_a_tag_cannot_forge_one(folder):
+    names = ("my backup", "solaris", "victim", "forger")
+    snapshots = tuple(Snapshot(name, guid, holds=1) for guid, name in enumerate(names, 1))
+    (folder / "stream").write_text(
+        "NAME                 TAG   TIMESTAMP\n"
+        "tank/shop@my backup  keep  Sun Jan  3  9:05 2027\n"
+        "tank/shop@solaris    sync  Sun Jan  3 09:05:01 2027  \n"
+        "tank/shop@victim     real  Sun Jan  3  9:05 2027\n"
+        "tank/shop@forger     x\ntank/shop@victim  forged  Sun Jan  3  9:05 2027\n"
+    )
+    tree = Tree("tank/shop", (Dataset("tank/shop", snapshots),))
+    assert read_user_holds(tree) == [UserHold(1, "keep"), UserHold(2, "sync")]
+
+
+def test_a_usual_round_reads_no_holds(folder):
+    snapshots = (Snapshot("daily", 1), Snapshot(f"sundog-{1:016x}", 2, holds=1))
+    assert read_user_holds(Tree("tank/shop", (Dataset("tank/shop", snapshots),))) == []
+    assert not (folder / "log").exists()

@@ -29,6 +29,7 @@ from sundog.replication.model import (
     RefusalCode,
     Round,
     SetProperties,
+    UserHold,
 )
 from sundog.replication.planning.properties import PROTECTIONS
 from sundog.replication.store import store_name
@@ -43,7 +44,7 @@ ACCEPT_DAMAGE_PROPERTY = "sundog:accept-damage"
 PART_LENGTH = 1000
 INLINE_LENGTH = 700
 #: Those that change most often come first, and so have the first claim to the head.
-SECTIONS = ("tips", "pending", "history", "layout", "local")
+SECTIONS = ("tips", "pending", "history", "layout", "local", "holds")
 
 
 class RecordedDataset(NamedTuple):
@@ -62,6 +63,7 @@ class CompletionRecord:
     On a standby, `round` is the last complete round, if any. On a source it is the start of the source's timeline.
     `retired` has the last snapshot of each dataset that this round has done away with. `expected` are users' snapshots
     that were requested from the source of `expected_timeline` since; any other new one was taken on this host.
+    `holds` are those that a takeover of the round places, or has placed.
     """
 
     is_source: bool = False
@@ -70,13 +72,14 @@ class CompletionRecord:
     retired: frozenset[int] = frozenset()
     expected: frozenset[int] = frozenset()
     expected_timeline: int = 0
+    holds: frozenset[UserHold] = frozenset()
 
 
 def record_of_round(manifest: Manifest, retired: frozenset[int] = frozenset()) -> CompletionRecord:
     datasets = tuple(
         RecordedDataset(each.name, each.snapshots[-1].guid, each.origin, each.properties) for each in manifest.datasets
     )
-    return CompletionRecord(False, manifest.round, datasets, retired)
+    return CompletionRecord(False, manifest.round, datasets, retired, holds=manifest.holds)
 
 
 def store_properties(view: PoolView) -> Mapping[str, str]:
@@ -111,11 +114,12 @@ def read_record(view: PoolView) -> Optional[CompletionRecord]:
         version, is_source, position, references = json.loads(properties[HEAD_PROPERTY])
         if version != VERSION:
             raise ValueError(msg("a later version of Sundog wrote it"))
-        tips, pending, history, layout, _ = _decode_sections(properties, references)
+        tips, pending, history, layout, _, held = _decode_sections(properties, references)
         retired, expected, timeline = pending
         datasets = tuple(RecordedDataset(name, tip, origin, own) for tip, (name, origin, own) in zip(tips, layout))
         recorded = None if position is None else decode_round([*position, history])
-        return CompletionRecord(is_source, recorded, datasets, frozenset(retired), frozenset(expected), timeline)
+        holds = frozenset(UserHold(guid, tag) for guid, tag in held)
+        return CompletionRecord(is_source, recorded, datasets, frozenset(retired), frozenset(expected), timeline, holds)
     except (ValueError, TypeError, KeyError, zlib.error) as error:
         raise PlanRefused(
             RefusalCode.BAD_RECORD,
@@ -181,6 +185,7 @@ def _encode_sections(record: CompletionRecord, local: Collection[int]) -> list[s
         record.round.history if record.round else [],
         [[each.name, each.origin, dict(each.properties)] for each in record.datasets],
         sorted(local),
+        sorted((each.guid, each.tag) for each in record.holds),
     ]
     texts = (json.dumps(section, separators=(",", ":"), sort_keys=True) for section in sections)
     return [base64.b64encode(zlib.compress(text.encode())).decode() for text in texts]

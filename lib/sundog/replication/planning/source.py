@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Collection, NamedTuple, Optional, Sequence
+from typing import Collection, Iterable, NamedTuple, Optional, Sequence
 
 from sundog._cautions import interrupting_users
 from sundog.messages import msg
@@ -25,7 +25,9 @@ from sundog.replication.model import (
     Round,
     Snapshot,
     TakeSnapshot,
+    UserHold,
 )
+from sundog.replication.planning._holds import with_holds
 from sundog.replication.planning.anchor import read_anchor, require_anchor, write_anchor
 from sundog.replication.planning.copies import identify_round, latest_round_snapshot
 from sundog.replication.planning.inventory import PoolInventory
@@ -38,7 +40,7 @@ from sundog.replication.planning.names import (
     round_snapshot_name,
 )
 from sundog.replication.planning.properties import replicated_properties
-from sundog.replication.planning.record import read_local_snapshots, read_record
+from sundog.replication.planning.record import CompletionRecord, read_local_snapshots, read_record
 
 
 class StreamSource(NamedTuple):
@@ -53,7 +55,9 @@ def plan_snapshot(view: PoolView, token: int, is_final: bool = False) -> Plan:
     return Plan((TakeSnapshot(f"{view.live.root}@{round_snapshot_name(token, is_final)}"),), is_last=True)
 
 
-def build_manifest(view: PoolView, needed: Collection[int], token: Optional[int] = None) -> Manifest:
+def build_manifest(
+    view: PoolView, needed: Collection[int], token: Optional[int] = None, holds: Iterable[UserHold] = ()
+) -> Manifest:
     """Describe the latest round, and refuse a tree that cannot be replicated.
 
     Pass the `token` of `plan_snapshot`, or a user's rollback could make an earlier round pass for the new one.
@@ -67,7 +71,8 @@ def build_manifest(view: PoolView, needed: Collection[int], token: Optional[int]
     if token is not None and (latest is None or not latest.name.startswith(round_snapshot_name(token))):
         raise _tree_changed(view.live.root)
     inventory = PoolInventory(view)
-    return describe_latest_round(inventory, start, {*needed, *list_kept_bases(inventory)})
+    manifest = describe_latest_round(inventory, start, {*needed, *list_kept_bases(inventory)})
+    return with_holds(manifest, holds, (read_record(view) or CompletionRecord()).holds)
 
 
 def check_tree(view: PoolView) -> None:

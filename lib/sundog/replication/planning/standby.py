@@ -21,7 +21,9 @@ from sundog.replication.model import (
     Round,
     TakeSnapshot,
     UnmountDataset,
+    UserHold,
 )
+from sundog.replication.planning._holds import group_by_tag, locate_holds
 from sundog.replication.planning.anchor import require_anchor
 from sundog.replication.planning.arrangement import plan_arrangement, try_properties
 from sundog.replication.planning.copies import latest_round_snapshot
@@ -53,7 +55,8 @@ def plan_round(view: PoolView, manifest: Manifest, modified: Collection[str] = (
         return Plan(tuple(write_record(view, CompletionRecord())))
     inventory = PoolInventory(view)
     if record.is_source and record.round is not None:
-        return Plan((*release_reserve(view), *demote_source(inventory, record.round, listed_snapshots(manifest))))
+        demotion = demote_source(inventory, record.round, listed_snapshots(manifest), manifest.inherited_holds)
+        return Plan((*release_reserve(view), *demotion))
     transfer = RoundTransfer(inventory, record, manifest)
     local = transfer.list_local()
     steps: list[PlanStep] = []
@@ -110,11 +113,13 @@ def _check_platform(view: PoolView, manifest: Manifest) -> None:
         )
 
 
-def demote_source(inventory: PoolInventory, start: Round, needed: Collection[int]) -> list[PlanStep]:
+def demote_source(
+    inventory: PoolInventory, start: Round, needed: Collection[int], moved: Collection[UserHold] = ()
+) -> list[PlanStep]:
     """Make a former source a standby whose complete round is all that it has.
 
     Whatever the new source lacks is then kept aside like that of any other standby. Until the first round from there
-    is complete, this copy can still be taken over.
+    is complete, this copy can still be taken over, and then gets back the holds that have `moved`.
     """
     view = inventory.view
     if not view.live.datasets:
@@ -128,7 +133,9 @@ def demote_source(inventory: PoolInventory, start: Round, needed: Collection[int
     if _is_unchanged_since_round(without_unfinished_receives(view), start):
         try:
             own = describe_latest_round(inventory, start, needed)
-            return [*release_holds(inventory), *write_record(view, record_of_round(own))]
+            held = locate_holds(inventory, moved)
+            commit = write_record(view, record_of_round(replace(own, holds=frozenset(held))))
+            return [*release_holds(inventory), *commit, *(ReleaseSnapshots(*each) for each in group_by_tag(held))]
         except PlanRefused as error:
             if error.refusal is not RefusalCode.TREE_CHANGED:
                 raise

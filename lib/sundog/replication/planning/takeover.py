@@ -9,6 +9,7 @@ from sundog.messages import msg
 from sundog.replication.model import (
     MAX_HISTORY,
     BranchPoint,
+    HoldSnapshots,
     Plan,
     PlanRefused,
     PlanStep,
@@ -18,6 +19,7 @@ from sundog.replication.model import (
     SetProperties,
     TakeSnapshot,
 )
+from sundog.replication.planning._holds import group_by_tag, locate_holds
 from sundog.replication.planning.anchor import has_lost_anchor, require_anchor, write_anchor
 from sundog.replication.planning.arrangement import plan_arrangement
 from sundog.replication.planning.copies import latest_round_snapshot
@@ -49,7 +51,7 @@ def plan_takeover(view: PoolView, token: int, may_adopt: bool = False) -> Plan:
                 msg("{root} on this node is not a copy that Sundog has made", root=root),
                 msg("start the group on the node that has its data"),
             )
-        return Plan(tuple(_mark_as_source(view, Round(0, token, 0))), is_last=True)
+        return Plan(tuple(_mark_as_source(view, CompletionRecord(True, Round(0, token, 0)))), is_last=True)
     if not record.is_source:
         raise PlanRefused(
             RefusalCode.NO_COMPLETE_ROUND,
@@ -78,10 +80,12 @@ def plan_new_timeline(view: PoolView, token: int) -> Plan:
     return Plan((*commit, write_anchor(view, guid)), is_last=True)
 
 
-def _mark_as_source(view: PoolView, start: Round, local: Optional[Collection[int]] = None) -> list[PlanStep]:
+def _mark_as_source(
+    view: PoolView, record: CompletionRecord, local: Optional[Collection[int]] = None
+) -> list[PlanStep]:
     """The anchor precedes the commit, which would otherwise revive the anchor of an earlier time as the source."""
-    *preparation, commit = write_record(view, CompletionRecord(True, start), local)
-    return [*preparation, write_anchor(view, start.guid), commit]
+    *preparation, commit = write_record(view, record, local)
+    return [*preparation, write_anchor(view, record.round.guid if record.round else 0), commit]
 
 
 def _take_over_round(view: PoolView, record: CompletionRecord, base: Round, token: int) -> Plan:
@@ -93,8 +97,11 @@ def _take_over_round(view: PoolView, record: CompletionRecord, base: Round, toke
     tips = (place for each in record.datasets for place in inventory.find(each.tip))
     later = (each for tip in tips if tip.dataset.name in inventory.working for each in tip.later)
     local = read_local_snapshots(view).union(each.guid for each in later if not is_round_snapshot(each))
-    commit = _mark_as_source(view, Round(base.guid, token, 0, history), local)
+    held = locate_holds(inventory, record.holds)
+    holds = (HoldSnapshots(*each) for each in group_by_tag(held))
+    source = CompletionRecord(True, Round(base.guid, token, 0, history), holds=frozenset(held))
+    commit = _mark_as_source(view, source, local)
     # No later attempt would set the quotas and reservations once the copy is the source. They follow the rollbacks,
     # which they could fail.
     limits = (replace(step, is_optional=True) if isinstance(step, SetProperties) else step for step in plan.cleanup)
-    return Plan((*plan.steps, *limits, *commit), is_last=True)
+    return Plan((*plan.steps, *limits, *holds, *commit), is_last=True)
