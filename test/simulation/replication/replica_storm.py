@@ -10,6 +10,7 @@ from simulation.replication.memory_pool import PLATFORMS
 from simulation.replication.replica_hosts import ROOT, ReplicaHosts, Violation, check, finish
 from sundog.replication.model import PlanRefused, ReceiveSnapshot, RefusalCode
 from sundog.replication.planning.names import ROUND_SNAPSHOT, parent_of
+from sundog.replication.planning.record import read_local_snapshots
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
 
 DATASET_NAMES = "abc"
@@ -226,8 +227,8 @@ class ReplicaStorm(ReplicaHosts):
         if snapshot and not (dataset.key_root and dataset.name == ROOT):
             name = self._pick_new_name()
             self._note_move([dataset], name)
-            if ROUND_SNAPSHOT.fullmatch(snapshot.name):
-                # A standby may have pruned this origin.
+            if ROUND_SNAPSHOT.fullmatch(snapshot.name) or snapshot.guid in read_local_snapshots(self.source.view):
+                # A standby may have pruned this origin, or never have had it.
                 self._excuse([dataset])
             with suppress(ZfsError):
                 self.source.pool.clone(f"{dataset.name}@{snapshot.name}", name)

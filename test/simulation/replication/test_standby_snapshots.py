@@ -6,6 +6,7 @@ import pytest
 
 from simulation.replication.memory_pool import PLATFORMS
 from simulation.replication.replica_hosts import ROOT, STORE, finish
+from simulation.replication.replica_storm import ReplicaStorm
 from simulation.replication.test_other_tools import destroy_child, roll_back_child, shop_with_snapshot
 from simulation.replication.test_replica_troubles import DB, KEPT, LOG, Shop, failure_of, refusal_of
 from sundog.replicad.verification import list_differences
@@ -172,3 +173,7 @@ def test_a_rebuild_destroys_no_snapshot_that_only_the_standby_has(platform, roun
         shop.sync()
     finish(shop.take_round())
     assert refusal_of(check_drop, shop.second.view, shop.manifest, (), "shop") is RefusalCode.KEPT_IN_USE
+
+
+def test_a_snapshot_stays_that_a_promotion_brings_back_from_kept_data():
+    ReplicaStorm(473).run()

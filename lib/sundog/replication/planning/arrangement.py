@@ -119,15 +119,17 @@ def skip_empty(
     """Return the last snapshot that `may_stay` and has the content of `place`, or else `place`.
 
     ZFS receives past empty snapshots, except into an encrypted dataset. Where it lacks `written`, a snapshot that
-    `may_stay` counts as empty until a receive fails. One that is `needed` may belong to another dataset of the round.
+    `may_stay` counts as empty until a receive fails. A later one that is `needed` makes `place` a branch point.
     """
     if place.dataset.name not in inventory.working or place.dataset.encryption_root:
+        return place
+    if any(each.guid in needed for each in place.later):
         return place
     last = place
     for number, snapshot in enumerate(place.later, place.number + 1):
         if not snapshot.written and may_stay(snapshot):
             last = SnapshotPlace(place.dataset, number)
-        elif snapshot.written != 0 or not is_round_snapshot(snapshot) or snapshot.guid in needed:
+        elif snapshot.written != 0 or not is_round_snapshot(snapshot):
             break
     return last
 

@@ -60,11 +60,11 @@ class RoundTransfer:
         self.bases: dict[str, Optional[SnapshotPlace]] = {}
         self.holders: dict[str, Dataset] = {}
         self.missing: dict[str, int] = {}  # the number of the first snapshot to receive
-        protected = self.recorded | self.listed
+        self._protected = self.recorded | self.listed
         for wanted in manifest.datasets:
             base, self.missing[wanted.name] = self._find_base(wanted)
             self.bases[wanted.name] = base
-            if base is not None and can_end_with(inventory, base, protected) and self._can_move(wanted, base):
+            if base is not None and can_end_with(inventory, base, self._protected) and self._can_move(wanted, base):
                 self.holders[wanted.name] = base.dataset
 
     def plan_stage(self, modified: Collection[str]) -> list[PlanStep]:
@@ -97,9 +97,16 @@ class RoundTransfer:
 
     def list_local(self) -> frozenset[int]:
         """Return the snapshots that the source has never had. Once a round follows them, only the record tells."""
-        working = (each for dataset in self.inventory.working.values() for each in dataset.snapshots)
-        foreign = (each.guid for each in working if self._is_foreign(each))
-        return frozenset(filter(self.inventory.find, self._local - self.listed)).union(foreign)
+        inventory = self.inventory
+        # The arrangement may promote what precedes the round in a kept tree.
+        earlier = inventory.lineage(place for guid in self.listed for place in inventory.find(guid))
+        foreign = (
+            each.guid
+            for name, dataset in inventory.datasets.items()
+            for each in dataset.snapshots
+            if (name in inventory.working or each.guid in earlier) and self._is_foreign(each)
+        )
+        return frozenset(filter(inventory.find, self._local - self.listed)).union(foreign)
 
     def _is_foreign(self, snapshot: Snapshot) -> bool:
         """Tell whether a user's snapshot was taken on this host, or came from a source that is gone."""
@@ -137,7 +144,7 @@ class RoundTransfer:
         for number in reversed(range(len(wanted.snapshots))):
             base = self._find_usable(wanted, wanted.snapshots[number].guid)
             if base is not None:
-                return skip_empty(self.inventory, base, self._is_foreign, self.listed), number + 1
+                return skip_empty(self.inventory, base, self._is_foreign, self._protected), number + 1
         return None, 0
 
     def _roll_back(self) -> list[PlanStep]:
