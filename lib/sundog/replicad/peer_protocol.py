@@ -15,8 +15,8 @@ from sundog.json_types import Plain
 from sundog.messages import msg
 from sundog.records import dataclass
 from sundog.replicad.faults import FaultError, classify_error
+from sundog.replication._user_hold import UserHold
 from sundog.replication.duties import Duty, DutyList, ReplicationFault, TimelineEnd, decode_message, encode_message
-from sundog.replication.model import UserHold
 from sundog.replication.transport.channel import ChannelBroken, PeerChannel
 from sundog.replication.zfs.interface import ZfsError
 

@@ -15,10 +15,11 @@ from sundog.replicad.context import DatasetCopy, ServiceContext
 from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, SourceFull, log_line
 from sundog.replicad.offline_changes import OfflineChanges
 from sundog.replicad.peer_protocol import ServiceReply
+from sundog.replication._user_hold import UserHold
 from sundog.replication.duties import Duty, FaultCode, FinalRequest, ReplicationFault
 from sundog.replication.execution import new_token, run_cleanup, run_step
 from sundog.replication.local_pool import may_have_data_errors, pool_of
-from sundog.replication.model import BranchPoint, Dataset, Manifest, PlanStep, PoolView, UserHold
+from sundog.replication.model import BranchPoint, Dataset, Manifest, PlanStep, PoolView
 from sundog.replication.planning.anchor import is_rolled_back, write_anchor
 from sundog.replication.planning.history import is_rewound
 from sundog.replication.planning.names import round_snapshot_name

@@ -13,6 +13,7 @@ from typing import Mapping, NamedTuple, Optional, Union
 
 from sundog.errors import SundogError
 from sundog.records import dataclass
+from sundog.replication._user_hold import UserHold
 
 MAX_DATASETS = 1000
 MAX_SNAPSHOTS = 50_000
@@ -113,14 +114,6 @@ class ManifestDataset:
     origin: Optional[int] = None  # a GUID
     is_volume: bool = False
     is_encrypted: bool = False
-
-
-@dataclass(frozen=True)
-class UserHold:
-    """A user's hold on the snapshot with this GUID. It moves to each new source; see planning/_holds.py."""
-
-    guid: int
-    tag: str
 
 
 @dataclass(frozen=True)

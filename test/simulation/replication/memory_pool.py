@@ -12,6 +12,7 @@ from itertools import count
 from typing import NamedTuple, Optional
 
 from sundog.replication import model
+from sundog.replication._user_hold import UserHold
 from sundog.replication.planning.names import ROUND_SNAPSHOT, is_within, parent_of
 from sundog.replication.store import store_name
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
@@ -139,7 +140,7 @@ class MemoryPool:
     def read_user_holds(self, root):
         snapshots = (each for dataset in self.subtree(root) for each in dataset.snapshots)
         users = (each for each in snapshots if not ROUND_SNAPSHOT.fullmatch(each.name))
-        return [model.UserHold(each.guid, tag) for each in users for tag in sorted(each.holds)]
+        return [UserHold(each.guid, tag) for each in users for tag in sorted(each.holds)]
 
     def _list_clones(self):
         origins = {each.origin for each in self.datasets.values() if each.origin}

@@ -10,6 +10,8 @@ from pathlib import Path
 from typing import Callable, Iterable, Iterator, NamedTuple
 
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
+#: Only a start method imports these late. It is a new process, or a worker of a server that ends if its files change.
+_LATE_ONLY_IN_METHODS = {("sundog.resource.zfs_replica", "sundog.replication.takeover")}
 
 
 class Import(NamedTuple):
@@ -51,6 +53,8 @@ class Library:
             if isinstance(node, ast.ImportFrom):
                 for alias in node.names:
                     submodule = f"{node.module}.{alias.name}"
+                    if is_late and (module, submodule) in _LATE_ONLY_IN_METHODS:
+                        continue
                     if submodule in self.files:
                         imported_modules[alias.asname or alias.name] = submodule
                         source.imports.append(Import(submodule, "", is_late))

@@ -4,8 +4,9 @@ import struct
 
 import pytest
 
+from sundog.replication._user_hold import UserHold
 from sundog.replication.execution import confirm_writes
-from sundog.replication.model import Dataset, PoolView, Snapshot, Tree, UserHold
+from sundog.replication.model import Dataset, PoolView, Snapshot, Tree
 from sundog.replication.zfs import dialect, invocation
 from sundog.replication.zfs._user_holds import read_user_holds
 from sundog.replication.zfs.command import CommandZfs

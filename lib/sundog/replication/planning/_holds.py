@@ -12,7 +12,8 @@ from dataclasses import replace
 from itertools import islice
 from typing import Iterable, Mapping
 
-from sundog.replication.model import Manifest, UserHold
+from sundog.replication._user_hold import UserHold
+from sundog.replication.model import Manifest
 from sundog.replication.planning.inventory import PoolInventory
 
 #: Each hold delays a takeover.

@@ -18,6 +18,7 @@ from typing import Any, Collection, Mapping, NamedTuple, Optional
 
 from sundog.messages import msg
 from sundog.records import dataclass
+from sundog.replication._user_hold import UserHold
 from sundog.replication.manifest_codec import decode_round
 from sundog.replication.model import (
     ClearProperty,
@@ -29,7 +30,6 @@ from sundog.replication.model import (
     RefusalCode,
     Round,
     SetProperties,
-    UserHold,
 )
 from sundog.replication.planning.properties import PROTECTIONS
 from sundog.replication.store import store_name

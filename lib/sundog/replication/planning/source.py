@@ -7,6 +7,7 @@ from typing import Collection, Iterable, NamedTuple, Optional, Sequence
 
 from sundog._cautions import interrupting_users
 from sundog.messages import msg
+from sundog.replication._user_hold import UserHold
 from sundog.replication.model import (
     MAX_DATASETS,
     MAX_SNAPSHOTS,
@@ -25,7 +26,6 @@ from sundog.replication.model import (
     Round,
     Snapshot,
     TakeSnapshot,
-    UserHold,
 )
 from sundog.replication.planning._holds import with_holds
 from sundog.replication.planning.anchor import read_anchor, require_anchor, write_anchor

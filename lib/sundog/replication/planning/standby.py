@@ -8,6 +8,7 @@ from typing import Collection
 from sundog._cautions import interrupting_users
 from sundog.config.replica_fields import set_aside_command
 from sundog.messages import msg
+from sundog.replication._user_hold import UserHold
 from sundog.replication.model import (
     Dataset,
     DestroySnapshots,
@@ -21,7 +22,6 @@ from sundog.replication.model import (
     Round,
     TakeSnapshot,
     UnmountDataset,
-    UserHold,
 )
 from sundog.replication.planning._holds import group_by_tag, locate_holds
 from sundog.replication.planning.anchor import require_anchor

@@ -3,7 +3,8 @@
 import re
 from collections import defaultdict
 
-from sundog.replication.model import Tree, UserHold
+from sundog.replication._user_hold import UserHold
+from sundog.replication.model import Tree
 from sundog.replication.planning._holds import MAX_HOLDS
 from sundog.replication.planning.names import is_round_snapshot
 from sundog.replication.zfs.invocation import call_zfs
