@@ -27,6 +27,7 @@ from sundog.core.messages.requests import (
 )
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups._stop_patience import StopPatience
 from sundog.errors import NotPermitted, SundogError
 from sundog.messages import join, msg
 from sundog.peer_requests import PeerClient
@@ -81,11 +82,7 @@ class GroupRestart:
         """Stop the groups, except those that the leader stops `later`. Raises SundogError if one does not stop."""
         daemon = self._daemon
         groups = tuple(name for name in self._entries_before if name not in later)
-        failed = await self._request_all(
-            OfflineGroups(groups, daemon.name),
-            groups,
-            lambda name: daemon.request(OfflineGroup(name, restarter=daemon.name)),
-        ) or await self._wait_for_state(groups, _check_stopped, all_or_none=True)
+        failed = await self._stop_together(groups)
         wanted = [name for name in failed if daemon.node.ledger.groups[name].cause.code == codes.ONLINE_REQUESTED]
         if wanted:
             raise SundogError(
@@ -110,6 +107,38 @@ class GroupRestart:
                     msg("fix the cause, or first run 'sundog group offline {failed} --force'", failed=min(failed))
                 ),
             )
+
+    async def _stop_together(self, groups: tuple[str, ...]) -> dict[str, str]:
+        """Wait until all these groups are offline at the same time. Return, by group, why one has not stopped."""
+        daemon = self._daemon
+        patience = StopPatience()
+        awaited = list(groups)  # without those that serve again while another group's stop hangs
+
+        async def start_overdue() -> None:
+            entries = daemon.node.ledger.groups
+            stopped = [name for name in awaited if _check_stopped(entries[name]) is None]
+            overdue = patience.list_overdue(daemon.loop.time(), stopped)
+            for name in self._groups_to_start(()) if overdue and stopped != awaited else ():
+                group = daemon.rollout.cluster.groups[name]
+                if name in overdue and {*group.rules.after, group.pool_group}.isdisjoint(awaited):
+                    awaited.remove(name)
+                    with suppress(NotPermitted):
+                        await daemon.request(OnlineGroup(name, self.original_nodes[name], restarter=daemon.name))
+
+        due = groups
+        while True:
+            patience.begin_round(daemon.loop.time())
+            failed = await self._request_all(
+                OfflineGroups(due, daemon.name),
+                due,
+                lambda name: daemon.request(OfflineGroup(name, restarter=daemon.name)),
+            ) or await self._wait_for_state(awaited, _check_stopped, all_or_none=True, on_poll=start_overdue)
+            if failed or len(awaited) == len(groups):
+                return failed
+            # An operator may have taken a group offline in the meantime, and it then stays so.
+            entries = daemon.node.ledger.groups
+            due = tuple(name for name in groups if entries[name].wanted == ONLINE or entries[name].restarter)
+            awaited[:] = groups
 
     def forget(self, groups: Collection[str]) -> None:
         """Leave these groups alone, because they were not stopped after all."""
@@ -221,7 +250,11 @@ class GroupRestart:
         return refused
 
     async def _wait_for_state(
-        self, groups: Iterable[str], judge: StateCheck, all_or_none: bool = False
+        self,
+        groups: Iterable[str],
+        judge: StateCheck,
+        all_or_none: bool = False,
+        on_poll: Optional[Callable[[], Awaitable[None]]] = None,
     ) -> dict[str, str]:
         """Wait until the groups reach the state that `judge` tests. Return, by group, why one did not.
 
@@ -231,6 +264,8 @@ class GroupRestart:
         began_at = progress_at = loop.time()
         timeout_s = RESTART_TIMEOUT_S + start_stop_timeouts.ordered_restart_s(self._daemon.rollout.cluster, groups)
         while True:
+            if on_poll is not None:
+                await on_poll()
             entries = self._daemon.node.ledger.groups
             results = {name: judge(entries[name]) for name in groups}
             remaining = {name: reason for name, reason in results.items() if reason is not None}

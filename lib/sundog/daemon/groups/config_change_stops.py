@@ -10,6 +10,7 @@ from typing import Callable, Collection, Mapping, NamedTuple, Optional, Sequence
 from sundog.config.model import Cluster, Group, Resource
 from sundog.core.ledger.maintenance import MaintenanceRecords, find_suspension, suspended_parts
 from sundog.core.recovery.retries import pause_s
+from sundog.daemon.groups._stop_patience import StopPatience
 from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.state_machine import ACTIVE, HELD, IDLE, PAUSED
 from sundog.errors import ConfigProblem
@@ -18,6 +19,7 @@ from sundog.resource import by_hook
 from sundog.system import host_speed
 
 _POLL_S = 0.02
+_PATIENCE_POLL_S = 0.5
 _LONGEST_PAUSE_S = 86400.0
 
 
@@ -81,8 +83,7 @@ class ResourcePauser:
                 raise failed.error.with_traceback(None)
             batches.insert(0, [failed.error.group])
         for groups in batches:
-            reasons = await asyncio.gather(*(self._stop(group, resources[group], new) for group in groups))
-            error = next((StopFailed(group, reason) for group, reason in zip(groups, reasons) if reason), None)
+            error = await self._stop_together({group: resources[group] for group in groups}, new)
             if error is not None:
                 for group in resources:
                     self._execution.resume(group)
@@ -91,6 +92,36 @@ class ResourcePauser:
                 self._failed = _FailedAttempt(version, error, failures, retry_at)
                 raise error
         self._failed = None
+
+    async def _stop_together(
+        self, resources: Mapping[str, Sequence[str]], new: Optional[Cluster]
+    ) -> Optional[StopFailed]:
+        """Return when all these groups are paused at the same time, or with the first failure."""
+        loop = asyncio.get_running_loop()
+        for group in resources:
+            await self._wait_until_settled(group)  # the others keep serving meanwhile
+        patience = StopPatience()
+        while True:
+            patience.begin_round(loop.time())
+            stops = {group: loop.create_task(self._stop(group, names, new)) for group, names in resources.items()}
+            try:
+                while stops and (await asyncio.wait(stops.values(), timeout=host_speed.scale(_PATIENCE_POLL_S)))[1]:
+                    ended = [group for group, stop in stops.items() if stop.done()]
+                    has_failed = any(stops[group].result() for group in ended)
+                    for group in ended if has_failed else patience.list_overdue(loop.time(), ended):
+                        self._execution.resume(group)
+            finally:
+                for stop in stops.values():
+                    stop.cancel()
+            for group, stop in stops.items():
+                if stop.result():
+                    return StopFailed(group, stop.result())
+            if self._are_at_rest(resources):
+                return None
+            patience.list_overdue(loop.time(), stops)  # the last stop counts too
+
+    def _are_at_rest(self, groups: Collection[str]) -> bool:
+        return all(self._execution.tracks[name].phase in (PAUSED, IDLE) for name in groups)
 
     def _is_any_suspended(self, resources: Mapping[str, Sequence[str]]) -> bool:
         """A change stops nothing that is suspended, and a suspension may have begun since the change was accepted."""
@@ -141,5 +172,5 @@ class ResourcePauser:
 
         They must finish it with the configuration that started them.
         """
-        while any(self._execution.tracks[name].phase not in (PAUSED, IDLE) for name in groups):
+        while not self._are_at_rest(groups):
             await asyncio.sleep(host_speed.scale(_POLL_S))
