@@ -218,7 +218,7 @@ def test_leader_of_eight_has_room_for_its_writes_and_grants_beside_the_largest_l
 
 def test_promise_that_does_not_fit_gives_way_to_the_heartbeat(tmp_path):
     own = replace(LEADER_BLOCK, ledger=build_full_ledger())
-    section = NoteSection(heartbeats=(Heartbeat(1, 2.0, 3, "hostid"),))
+    section = NoteSection(heartbeats=(Heartbeat(1, 2.0, 3, Random(1).randbytes(3000).hex()),))
     sections = {"n1": fill_section(section, [*section.heartbeats, Blocks(5, True, (own,))], lambda block: False)}
     note = DiskNote(THIS_RUN, 5.0, None, 0.0, False, False, True, {}, sections=sections)
     assert exchange(tmp_path, replace(own, note=note)).note.sections == {"n1": section}

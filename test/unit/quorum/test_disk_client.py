@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 from sundog.config.model import Group, Resource
 from sundog.core.cause.codes import NO_NODE, RESOURCE_FAILED, Cause
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
-from sundog.core.messages.frames import Block, DiskNote, Grant, Heartbeat, Told
+from sundog.core.messages.frames import Block, DiskNote, Grant, GroupReport, Heartbeat, NoteSection, Told
 from sundog.core.placement import group_placement
 from sundog.core.recovery import failure_records
 from sundog.net.frame import cluster_id
@@ -67,6 +67,80 @@ def test_note_is_stored_with_the_block_unless_it_overfills_the_slot(partition):
     ]:
         disk(partition).exchange(replace(block("n1", 1), note=written))
         assert disk(partition, "n2").exchange(None) == (replace(block("n1", 1), note=read),)
+
+
+def crowded_block(counter: int, version: int = 1, groups: int = 500) -> Block:
+    """Return a block whose ledger fills a slot, and whose note has the heartbeat of a node with that many groups."""
+    source = random.Random(version)
+    reports = tuple(GroupReport(source.randbytes(6).hex(), source.randrange(50), "online") for _ in range(groups))
+    sections = {"n2": NoteSection(heartbeats=(Heartbeat(counter, 2.0, 3, "hostid", reports),))}
+    note = DiskNote(("boot", 1), counter, None, 0.0, False, False, True, {}, sections=sections)
+    ledger = Ledger(version, config_digest=random.Random(-version).randbytes(30_500).hex())
+    return replace(block("n1", counter, version), ledger=ledger, note=note)
+
+
+def test_heartbeat_of_500_groups_arrives_beside_a_full_ledger(partition):
+    one = disk(partition)
+    two = disk(partition, "n2")
+    one.exchange(block("n1", 0))
+    life = one.store_id
+    source = random.Random(1)
+    for counter in range(1, 60):
+        written = crowded_block(counter, 1 + counter // 20, source.choice((0, 500, 500)))
+        one = disk(partition) if source.random() < 0.1 else one
+        assert one.exchange(written) == two.exchange(None) == (written,)
+    assert one.store_id == life
+
+
+@pytest.mark.parametrize("version", [1, 2], ids=["same vote", "new vote"])
+@pytest.mark.parametrize("restarts", [False, True])
+@pytest.mark.parametrize("whole_writes", [0, 1])
+def test_power_loss_during_a_write_beside_a_full_ledger_loses_no_vote(
+    partition, monkeypatch, version, restarts, whole_writes
+):
+    """The disk keeps what was flushed, and a torn part of the last write."""
+    flushed = []
+    monkeypatch.setattr(os, "fsync", lambda fd: flushed.append(partition.read_bytes()))
+    one = disk(partition)
+    for counter, groups in enumerate((0, 0, 500, 500)):
+        one.exchange(crowded_block(counter, groups=groups))
+    one = disk(partition) if restarts else one
+    pwrite = one._pwrite
+    writes = iter(range(2))
+
+    def lose_power(raw: bytes, at: int) -> None:
+        if next(writes) < whole_writes:
+            return pwrite(raw, at)
+        partition.write_bytes(flushed[-1])
+        pwrite(raw[:100], at)
+        raise OSError("no power")
+
+    monkeypatch.setattr(one, "_pwrite", lose_power)
+    with pytest.raises(DiskFailed):
+        for counter in (4, 5):
+            one.exchange(crowded_block(counter, version))
+    (seen,) = disk(partition, "n2").exchange(None)
+    assert seen.ledger == crowded_block(0, version if whole_writes else 1).ledger
+
+
+def test_vote_whose_ledger_is_damaged_fails_the_read(partition):
+    disk(partition).exchange(crowded_block(1))
+    raw = bytearray(partition.read_bytes())
+    raw[IO_UNIT_BYTES + 40 : IO_UNIT_BYTES + 60] = bytes(20)
+    partition.write_bytes(bytes(raw))
+    with pytest.raises(DiskFailed, match="lack their ledger"):
+        disk(partition, "n2").exchange(None)
+
+
+def test_older_copy_is_recognised_beside_a_full_ledger(partition):
+    one = disk(partition)
+    one.exchange(crowded_block(1))
+    copy = partition.read_bytes()
+    for counter in range(2, 12):
+        one.exchange(crowded_block(counter))
+    partition.write_bytes(copy)
+    with pytest.raises(DiskFailed, match="older copy"):
+        one.exchange(crowded_block(12))
 
 
 def test_older_slot_is_used_when_the_newer_is_torn(partition):

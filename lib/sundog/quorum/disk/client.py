@@ -7,6 +7,9 @@ A slot holds a header, a block, and an HMAC-SHA256 over both. After a torn write
 other slot is used. Every version of the format keeps the header and the HMAC, so that a slot of another version is
 recognised.
 
+A ledger can leave too little room for a note (core/disk_relay.py). One slot then keeps the block with its ledger, while
+the other is overwritten with the same vote and the note (claim 120 of docs/developer/timing.md).
+
 A slot written with another key looks torn, so only the label reveals that two keys are in use. A node whose key does
 not match the label is refused; otherwise each side would count the disk's vote as its own.
 
@@ -23,7 +26,8 @@ from dataclasses import replace
 from typing import Optional
 
 from sundog._cautions import costing_a_vote
-from sundog.core.messages.frames import Block
+from sundog.core._note_sections import find_ledger
+from sundog.core.messages.frames import NO_BALLOT, Block
 from sundog.core.vote.paxos import merge_blocks
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import msg, strerror
@@ -42,6 +46,7 @@ _MAGIC_PREFIX_BYTES = 7  # the part of the magic that all versions share
 _SLOT_HEAD = struct.Struct(">8s8sQI")  # magic, cluster, sequence, length
 _MAC_BYTES = 32
 _FLUSH_EVERY = 10  # disk heartbeats between flushes, so that a restored copy is recognised as older
+_BLOCK_BYTES = SLOT_BYTES - _SLOT_HEAD.size - _MAC_BYTES
 _RETRY_REMEDY = msg("Sundog retries automatically")
 UNNAMED = "unknown"  # replaces the cluster name if the label is damaged
 
@@ -74,8 +79,10 @@ class QuorumDiskClient(QuorumDeviceClient):
         self._slots: tuple[str, ...] = ()
         self._sequence = 0
         self._first_sequence = 0  # the first one written since the device was opened
+        self._whole_sequence = 0  # that of the newest slot that omits no ledger
         self._own_block: Optional[Block] = None  # the newest block in this node's slots
-        self._flushed = 0  # the newest sequence that survives a power failure of the disk
+        self._written = [0, 0]  # the sequence that was last written to each slot since the device was opened
+        self._flushed = [0, 0]  # the same of the writes that survive a power failure of the disk
         self._slot_cache: dict[tuple[str, int], tuple[bytes, int, Block]] = {}
 
     def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
@@ -242,14 +249,41 @@ class QuorumDiskClient(QuorumDeviceClient):
 
     def _resume(self) -> None:
         """Continue from the sequence number that this node last wrote."""
-        newest = self._read_newest(self.name)
-        self._sequence, self._own_block = newest if newest else (0, None)
+        self._sequence, self._own_block = self._read_newest(self.name) or (0, None)
+        slots, _ = self._read_both_slots(self.name)
+        self._whole_sequence = max((sequence for sequence, block in slots if not _omits_ledger(block)), default=0)
         self._first_sequence = self._sequence + 1
-        self._flushed = 0
+        self._written = [0, 0]
+        self._flushed = [0, 0]
 
     def _write(self, block: Block) -> None:
-        packed = _pack_for_slot(block)
-        sequence = self._sequence + 1
+        flushed = max(self._flushed)
+        is_flush_due = (
+            not flushed or self._sequence + 1 >= flushed + _FLUSH_EVERY or _needs_flush(self._own_block, block)
+        )
+        packed = pack(block)
+        if len(packed) <= _BLOCK_BYTES:
+            self._write_whole(packed, is_flush_due)
+        elif not _omits_ledger(bare := block.with_ledger(None)):
+            self._write_whole(_fit_note(block) or pack(replace(block, note=None)), is_flush_due)
+        else:
+            # The other slot may be given up only when this one is sure to have the vote.
+            if is_flush_due or flushed != self._whole_sequence:
+                self._write_whole(pack(replace(block, note=None)), True)
+            if (fitted := _fit_note(bare)) is not None:
+                self._write_slot(fitted)
+        self._own_block = block
+
+    def _write_whole(self, packed: bytes, must_flush: bool) -> None:
+        self._write_slot(packed)
+        self._whole_sequence = self._sequence
+        if must_flush:
+            os.fsync(self._file())
+            self._flushed = self._written.copy()
+
+    def _write_slot(self, packed: bytes) -> None:
+        # Odd sequences go to slot A and even ones to slot B. The newest whole block is never overwritten.
+        sequence = self._sequence + (1 if self._sequence == self._whole_sequence else 2)
         text = _SLOT_HEAD.pack(_SLOT_MAGIC, self.cluster, sequence, len(packed)) + packed
         raw = text + self._mac(self.name, text)
         if len(raw) > SLOT_BYTES:
@@ -262,16 +296,11 @@ class QuorumDiskClient(QuorumDeviceClient):
                 ),
                 msg("reduce the number of groups in the cluster"),
             )
-        # Odd sequences go to slot A and even ones to slot B, so the newest intact block is never overwritten.
+        side = 1 - sequence % 2
         self._pwrite(
-            raw.ljust(-(-len(raw) // IO_UNIT_BYTES) * IO_UNIT_BYTES, b"\0"),
-            self._slot_offset(self.name, 1 - sequence % 2),
+            raw.ljust(-(-len(raw) // IO_UNIT_BYTES) * IO_UNIT_BYTES, b"\0"), self._slot_offset(self.name, side)
         )
-        if not self._flushed or sequence >= self._flushed + _FLUSH_EVERY or _needs_flush(self._own_block, block):
-            os.fsync(self._file())
-            self._flushed = sequence
-        self._sequence = sequence
-        self._own_block = block
+        self._sequence = self._written[side] = sequence
 
     def _require_same_store(self) -> None:
         """Raise `DiskFailed` if the disk was relabelled or has lost acknowledged writes.
@@ -294,16 +323,22 @@ class QuorumDiskClient(QuorumDeviceClient):
         # Read a whole unit, because a raw device refuses a read that does not end on a sector boundary.
         head = self._pread(IO_UNIT_BYTES, self._slot_offset(self.name, self._sequence % 2))[: _SLOT_HEAD.size]
         if head[:8] == _SLOT_MAGIC:
-            return int(_SLOT_HEAD.unpack(head)[2]) < self._flushed - (self._sequence - 1 - self._flushed) % 2
+            return int(_SLOT_HEAD.unpack(head)[2]) < self._flushed[self._sequence % 2]
         return not head.strip(b"\0")
 
     def _read_newest(self, name: str) -> Optional[tuple[int, Block]]:
         """Return (sequence, block) of the newer intact slot of node `name`."""
         slots, torn = self._read_both_slots(name)
-        if torn:
-            # The torn slot is being written now, and the other slot may have been read before the previous write.
+        if torn or (slots and _join_slots(slots) is None):
+            # A slot is being written now, and the other slot may have been read before the previous write.
             slots, _ = self._read_both_slots(name)
-        return max(slots, key=lambda slot: slot[0], default=None)
+        newest = _join_slots(slots) if slots else None
+        if slots and newest is None:
+            raise DiskFailed(
+                msg("{device}: the slots of {node} lack their ledger", device=self.device, node=name),
+                costing_a_vote(msg("if this persists: {command}", command=self._init_command("sundog"))),
+            )
+        return newest
 
     def _read_both_slots(self, name: str) -> tuple[list[tuple[int, Block]], bool]:
         """Read both slots in one request. Return the intact ones, and whether a slot is torn."""
@@ -376,22 +411,32 @@ def reject_pool_disk(device: str) -> None:
         )
 
 
-def _pack_for_slot(block: Block) -> bytes:
-    """Encode the block with as much of its note as fits. The vote comes first, and then the frames for a lease."""
-    packed = pack(block)
-    room = SLOT_BYTES - _SLOT_HEAD.size - _MAC_BYTES
-    if block.note is None or len(packed) <= room:
-        return packed
+def _omits_ledger(block: Block) -> bool:
+    """Return whether the block's ledger is in the other slot. Only a node that can read sections can look there."""
+    return block.ledger is None and block.bal != NO_BALLOT and block.note is not None and bool(block.note.sections)
+
+
+def _join_slots(slots: list[tuple[int, Block]]) -> Optional[tuple[int, Block]]:
+    """Return the newest of one node's slots with its ledger, or None if neither has that ledger."""
+    sequence, block = max(slots, key=lambda slot: slot[0])
+    if not _omits_ledger(block):
+        return sequence, block
+    ledger = find_ledger(block, (other for _, other in slots))
+    return None if ledger is None else (sequence, block.with_ledger(ledger))
+
+
+def _fit_note(block: Block) -> Optional[bytes]:
+    """Encode the block with as much of its note as fits. Return None unless the frames for a lease fit."""
+    if block.note is None:
+        return None
     sections = {reader: replace(section, requests=(), replies=()) for reader, section in block.note.sections.items()}
     without_requests = replace(block.note, requests=(), replies=(), sections=sections)
     without_contacts = replace(without_requests, contacts={}, changes={})
     # A promise may carry a whole ledger, which must not displace a heartbeat.
     sections = {reader: replace(section, votes=()) for reader, section in sections.items()}
-    for note in without_requests, without_contacts, replace(without_contacts, sections=sections), None:
-        packed = pack(replace(block, note=note))
-        if len(packed) <= room:
-            break
-    return packed
+    notes = (block.note, without_requests, without_contacts, replace(without_contacts, sections=sections))
+    encodings = (pack(replace(block, note=note)) for note in notes)
+    return next((packed for packed in encodings if len(packed) <= _BLOCK_BYTES), None)
 
 
 def _needs_flush(previous: Optional[Block], block: Block) -> bool:
