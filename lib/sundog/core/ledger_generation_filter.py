@@ -23,6 +23,7 @@ from sundog.core.lead.forced_quorum import Survivor
 from sundog.core.ledger import forced_quorum_generations
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import NEVER
+from sundog.core.member.quorum_continuity import QuorumContinuity
 from sundog.core.messages import events
 from sundog.core.messages.effects import Effect, JournalMessage, RestartCoordinator, Send, SetDeadline, Store, VoteState
 from sundog.core.messages.frames import NO_BALLOT, Block, Blocks, Body, Elected, Grant, Heartbeat, LedgerIs, Write
@@ -210,6 +211,7 @@ class GenerationFilter:
                 ),
             )
         self._voting.enter_generation(now, ledger, survives)
+        state.continuity = QuorumContinuity()  # a quorum in an earlier generation says nothing about this one
         state.fork.yield_reason = ""
         state.following.forget_leader(ledger.version)
         state.peers.forget_ledgers(now, state.name)
@@ -220,6 +222,8 @@ class GenerationFilter:
         ledger = event.ledger
         if ledger.generation > self._voting.generation:
             self.enter(now, ledger)
+            # The operator's confirmation ends the break. Only this node knows that the confirmation is recent.
+            self._state.continuity.record_quorum(now, self._state.timing.timeout_s, None)
             frame = LedgerIs(ledger, forced_quorum_generations.first_ballot(ledger.generation))
             self._state.out += [Send(node, frame) for node in self._state.other_nodes()]
 

@@ -169,9 +169,35 @@ def test_the_rule_holds_in_reverse_after_the_votes_have_moved():
     assert awaited_by(world.boot("n3").run(10), "n3") == ("east",)
 
 
-def test_the_site_that_took_over_does_not_wait_for_the_lost_one():
-    world = take_over(power_off(start_without_wan()[0], *EAST), "n3")
-    assert power_cycle(world, "n3").online("db") == "n3"
+@pytest.mark.parametrize("forced_on", ["n3", "n4"])
+def test_a_forced_quorum_ends_the_waits_of_its_own_outage(forced_on):
+    world = power_cycle(power_off(start_without_wan("remote pair")[0], *EAST), "n3", "n4")
+    assert world.invariants.generations.force(forced_on) is None
+    assert not awaited_by(world.run(5), "n3")
+    await_online(request(world, "n3", at="n3"), "n3")
+
+
+@pytest.mark.parametrize("has_started", [True, False], ids=["later", "before its first leader"])
+def test_the_site_that_took_over_waits_after_an_outage_of_its_own(has_started):
+    world, _ = start_without_wan()
+    power_off(world, *EAST)
+    if has_started:
+        take_over(world, "n3")
+    else:
+        assert world.invariants.generations.force("n3") is None
+    assert awaited_by(power_cycle(world, "n3"), "n3") == ("east",)
+    assert not world.online("db")
+    world.ask("start-despite-silent-site", "db", "n3", at="n3")
+    await_online(world, "n3")
+
+
+def test_a_node_that_was_written_off_does_not_speak_for_its_site():
+    world, repair = start_without_wan()
+    world.freeze("n2")
+    power_cycle(take_over(power_off(world, "n1"), "n3"), "n3")
+    repair()
+    assert awaited_by(world.thaw("n2").run(10), "n3") == ("east",)
+    await_online(world.boot("n1"), "n3")
 
 
 def test_a_takeover_with_quorum_is_found_at_the_witness():

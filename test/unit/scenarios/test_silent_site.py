@@ -67,6 +67,21 @@ def test_an_operator_consents_after_a_warning(tmp_path, command):
     run_on_sites(tmp_path, scene)
 
 
+def test_the_site_that_took_over_waits_while_the_other_has_taken_the_groups_back(tmp_path):
+    async def scene(cluster):
+        cluster.lose_east()
+        await cluster.site("takeover", "west", "--yes")
+        cluster["n3"].power_off()
+        await boot(cluster)
+        assert (await cluster["n1"].sundog("site", "takeover", "east", "--yes")).status == 0
+        cluster["n3"].boot()
+        await asyncio.sleep(120)
+        assert cluster["n1"].active_groups() and not cluster["n3"].active_groups()
+        assert CONSENT in " ".join((await cluster["n3"].sundog("explain", "db")).out.split())
+
+    run_on_sites(tmp_path, scene)
+
+
 def test_the_key_turns_the_wait_off(tmp_path):
     async def scene(cluster):
         await restart_east(cluster)

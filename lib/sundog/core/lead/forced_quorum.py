@@ -11,7 +11,7 @@ from typing import Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster
 from sundog.core.group import exclusive_resources
-from sundog.core.lead import cluster_stop, forgotten_copies
+from sundog.core.lead import cluster_stop, forgotten_copies, silent_sites
 from sundog.core.ledger import forced_quorum_generations, formats
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.forced_quorum_generations import ForcedQuorum
@@ -121,6 +121,7 @@ def build_first_ledger(cluster: Cluster, survivors: Sequence[Survivor], now_us: 
     old, _ = newest_ledger(survivors)
     by_name = {survivor.node: survivor for survivor in survivors}
     ledger = _with_forced_imports(cluster, _with_known_configuration(old, survivors), by_name)
+    ledger = silent_sites.without_waits(ledger)
     sites = {cluster.nodes[node].site for node in by_name if node in cluster.nodes}
     ledger = site_votes.with_votes_at(cluster, ledger, min(sites) if len(sites) == 1 else "")
     ended = {

@@ -53,13 +53,22 @@ def record_break(cluster: Cluster, ledger: Ledger) -> Ledger:
         return ledger
     # A node that has joined since an earlier break knows nothing of its neighbours during that break.
     in_doubt = {_site_of(cluster, node) for node in ledger.unheard_nodes}
-    unheard = {node: _site_of(cluster, node) not in in_doubt for node in ledger.members}
+    # Nor does one that a forced quorum has left out, because its site may have continued in the earlier generation.
+    unheard = {
+        node: _site_of(cluster, node) not in in_doubt and node not in ledger.written_off for node in ledger.members
+    }
     entries = {
         name: replace(entry, awaited_sites=cluster.list_sites_to_await(name))
         for name, entry in ledger.groups.items()
         if unheard and name in cluster.groups
     }
     return replace(ledger.with_groups(entries), unheard_nodes={**unheard, **ledger.unheard_nodes})
+
+
+def without_waits(ledger: Ledger) -> Ledger:
+    """Return the ledger after an operator has confirmed that all silent nodes are off. That covers no later break."""
+    entries = {name: replace(entry, awaited_sites=()) for name, entry in ledger.groups.items() if entry.awaited_sites}
+    return replace(ledger.with_groups(entries), unheard_nodes={})
 
 
 def cancel_starts(ledger: Ledger) -> Ledger:
@@ -132,7 +141,7 @@ def _find_unheard_nodes(cluster: Cluster, ledger: Ledger, beats: Mapping[str, La
     return {
         node: ledger.unheard_nodes[node]
         for node in members
-        if node not in beats and node not in ledger.written_off and _site_of(cluster, node) not in cleared_sites
+        if node not in beats and _site_of(cluster, node) not in cleared_sites
     }
 
 
