@@ -62,7 +62,7 @@ class HeartbeatSender:
             and self._following.is_config_long_outdated(now, leadership.elected_at)
             and any(node in self._voting.electorate()[0] for node in join.members_with_config(ledger, self._peers))
         )
-        is_stranded = self._is_stranded()
+        is_stranded = self._is_stranded(now)
         if should_resign or self._should_hand_over(now, is_stranded):
             self._voting.step_aside(now)
         elif is_stranded or self._following.is_config_long_outdated(now):
@@ -84,11 +84,15 @@ class HeartbeatSender:
         if peer is not None:
             self._out.append(SendEmptyFrame(peer))
 
-    def _is_stranded(self) -> bool:
+    def _is_stranded(self, now: float) -> bool:
+        """Return whether this node has only the quorum disk, while a majority has links or a voter reaches clients."""
         relayed = self._peers.relayed_nodes
-        return bool(relayed) and leader_sites.is_stranded(
-            self._state.ledger, self.lost_networks, self._voting.roll.remote, relayed
-        )
+        if not relayed:
+            return False
+        isolation = self._peers.link_graph.find_isolation(now, self.name)
+        better_nodes = [node for loss in self.lost_networks for node in loss.better_nodes]
+        better_nodes += isolation.majority if isolation else ()
+        return leader_sites.is_stranded(self._state.ledger, better_nodes, self._voting.roll.remote, relayed)
 
     def _should_hand_over(self, now: float, is_stranded: bool) -> bool:
         """Return whether it is time for a leader that is better placed (core/vote/leader_sites.py).
@@ -101,7 +105,8 @@ class HeartbeatSender:
             and not state.leadership.leaving
             and (is_stranded or (bool(state.cluster.sites) and self._may_yield_for_sites(now)))
         )
-        return self._handover.is_due(now, is_wanted, state.leader not in (None, self.name), state.timing.timeout_s)
+        has_other_leader = state.leader not in (None, self.name)
+        return self._handover.is_due(now, is_wanted, has_other_leader, state.timing.timeout_s, is_stranded)
 
     def _may_yield_for_sites(self, now: float) -> bool:
         state = self._state

@@ -19,6 +19,7 @@ from sundog.core.messages.frames import LostNetwork
 from sundog.core.vote import site_votes, voters
 
 _REST_TIMEOUTS = 5  # timeouts for which the cluster must be at rest before a remote leader steps aside
+_STRANDED_TIMEOUTS = 2  # the same for a stranded leader; the long leases that cover the election have begun by then
 
 
 def remote_nodes(cluster: Cluster, ledger: Ledger) -> frozenset[str]:
@@ -49,22 +50,21 @@ def remote_nodes(cluster: Cluster, ledger: Ledger) -> frozenset[str]:
 
 def is_excluding_nodes(ledger: Ledger, lost: Collection[LostNetwork], remote: Collection[str]) -> bool:
     """Return whether a node may be evicted only because the leader has lost a network that another voter reaches."""
-    return bool(_find_successors(ledger, lost, remote)) and not all(member.joined for member in ledger.members.values())
+    successors = _find_successors(ledger, (node for loss in lost for node in loss.better_nodes), remote)
+    return bool(successors) and not all(member.joined for member in ledger.members.values())
 
 
-def is_stranded(ledger: Ledger, lost: Collection[LostNetwork], remote: Collection[str], relayed: Iterable[str]) -> bool:
-    """Return whether this node has lost a network that a voter reaches, and hears that voter only through a device.
+def is_stranded(ledger: Ledger, better_nodes: Iterable[str], remote: Collection[str], relayed: Iterable[str]) -> bool:
+    """Return whether this node hears a voter only through a device, although that voter has the better network.
 
     As the leader it could reach no fence device, and every lease would rest on the quorum device. A pair gains nothing
     by a change of leader.
     """
-    return len(ledger.members) > 2 and not _find_successors(ledger, lost, remote).isdisjoint(relayed)
+    return len(ledger.members) > 2 and not _find_successors(ledger, better_nodes, remote).isdisjoint(relayed)
 
 
-def _find_successors(ledger: Ledger, lost: Collection[LostNetwork], remote: Collection[str]) -> set[str]:
-    return {
-        node for loss in lost for node in loss.better_nodes if node in ledger.admitted_voters and node not in remote
-    }
+def _find_successors(ledger: Ledger, better_nodes: Iterable[str], remote: Collection[str]) -> set[str]:
+    return {node for node in better_nodes if node in ledger.admitted_voters and node not in remote}
 
 
 def is_at_rest(cluster: Cluster, ledger: Ledger, responding: Collection[str]) -> bool:
@@ -86,12 +86,15 @@ class HandoverTimer:
         self._disturbed_at = float("inf")
         self._attempts = 0
 
-    def is_due(self, now: float, is_wanted: bool, has_other_leader: bool, timeout_s: float) -> bool:
+    def is_due(
+        self, now: float, is_wanted: bool, has_other_leader: bool, timeout_s: float, is_stranded: bool = False
+    ) -> bool:
         """Return whether to step aside now. Call this once per heartbeat interval."""
         if has_other_leader:
             self._attempts = 0
         self._disturbed_at = min(now, self._disturbed_at) if is_wanted else now
-        if now < self._disturbed_at + (_REST_TIMEOUTS << self._attempts) * timeout_s:
+        timeouts = _STRANDED_TIMEOUTS if is_stranded else _REST_TIMEOUTS
+        if now < self._disturbed_at + (timeouts << self._attempts) * timeout_s:
             return False
         self._attempts += 1
         return True

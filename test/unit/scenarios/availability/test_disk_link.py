@@ -276,6 +276,21 @@ def test_forecast_promises_no_service_while_the_switches_are_off(tmp_path):
 
 
 @pytest.mark.slow
+def test_leader_that_clients_still_reach_makes_way_for_the_nodes_that_have_links(tmp_path):
+    async def scene(room):
+        room.cluster.partition([room.leader], room.members)
+        await asyncio.sleep(LASTING_S)
+        assert room.cluster[room.members[0]].run.node.leader in room.members
+        assert have_kept_their_groups(room)
+        await asyncio.sleep(LASTING_S / 2)
+        room.cluster.device(DISK_NAME).is_hung = True
+        await asyncio.sleep(2 * LASTING_S)
+        assert all(map(room.has_kept_its_group, room.members))
+
+    run_room(tmp_path, 3, scene, has_disk=True)
+
+
+@pytest.mark.slow
 def test_two_nodes_survive_the_disk_once_the_unplugged_leader_has_made_way(tmp_path):
     async def scene(room):
         with leader_without_any_network(room):
