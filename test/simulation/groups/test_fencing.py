@@ -54,6 +54,16 @@ def test_manual_confirmation_releases_the_waiting_groups(world: World) -> None:
     world.run(until=lambda: world.online("web") == "n2", within_s=1)
 
 
+def test_early_confirmation_says_how_long_a_long_lease_lasts(world: World) -> None:
+    settled(world).power_off("n2").run(10)
+    world.devices["n1"].failing = True
+    world.power_off("n1").run(1).boot("n2").run(10)
+    text = world.await_reply(world.confirm("n1")).text
+    left_s = int(text.removeprefix("n1 may still hold a lease for ").removesuffix(" s"))
+    assert left_s > 10 and not world.run(left_s - 3).await_reply(world.confirm("n1")).ok
+    assert world.run(3).await_reply(world.confirm("n1")).ok
+
+
 def test_manual_confirmation_is_not_refuted_later(world: World) -> None:
     leader = settled(world).leader()
     boot_id = world.machines["n1"].boot_id

@@ -1,6 +1,7 @@
 """Handles the requests to fence a node, to confirm that it is off, and to store findings about its fence devices."""
 
 from dataclasses import replace
+from math import ceil
 from typing import Optional, Union
 
 from sundog._cautions import after_drain, stopping_groups
@@ -10,9 +11,11 @@ from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.fence_records import FenceRecord, PowerOff
 from sundog.core.ledger.ledger import Ledger, Member
+from sundog.core.member.lease_expiry import leases_expire_at
 from sundog.core.member.membership import NEVER
 from sundog.core.messages.requests import ConfirmFence, FenceNode, RecordFenceFindings
 from sundog.core.vote import voters
+from sundog.durations import format_duration
 from sundog.messages import msg
 
 
@@ -103,8 +106,12 @@ def check_confirmation(view: LeaderView, ledger: Ledger, node: str, member: Memb
     if fencing.is_own_boot(view, node, member) or (node != view.me and is_heard(view, node)):
         return msg("{node} is still sending heartbeats: it is not off", node=node)
     # No group is freed before the leases expire, and an earlier confirmation would be lost if this leader failed.
-    early = member.joined or not view.have_earlier_leases_expired(ledger, node)
-    return msg("{node} may still hold a lease for a few seconds", node=node) if early else None
+    if not member.joined and view.have_earlier_leases_expired(ledger, node):
+        return None
+    heard_at = view.peers.heard_at(node, member.boot_id) if member.joined else NEVER
+    left_s = leases_expire_at(heard_at, view.led_at, ledger.wait_s(view.cluster.timing, node)) - view.now
+    duration = format_duration(max(left_s, 1), rounding=ceil)
+    return msg("{node} may still hold a lease for {duration}", node=node, duration=duration)
 
 
 def is_heard(view: LeaderView, node: str) -> bool:
