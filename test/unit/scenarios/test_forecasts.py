@@ -250,6 +250,8 @@ def test_no_failover_is_promised_if_only_a_distrusted_node_could_lead(tmp_path):
         await settle_after(n2.enable)
         ran = await n1.sundog("simulate", "--fail", "n1")
         assert ran.status == 1 and "n2 reaches enough votes, but does not stand for election" in ran.out
+        quorum = json.loads((await n1.sundog("simulate", "--fail", "n1", "--json")).out)["quorum"]
+        assert not quorum["holds"] and quorum["votes"] == quorum["needed"]
         n1.power_off()
         await asyncio.sleep(60)
         assert not n2.runs("web")

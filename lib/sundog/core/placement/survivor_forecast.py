@@ -47,10 +47,15 @@ class OutageForecast:
     """The state of each node after an outage, and the votes that remain."""
 
     states: Mapping[str, str]  # by node
-    votes: int  # the votes that the best-placed leader has
+    votes: int  # the votes that the leader has, or else the best-placed node
     needed: int
     total: int
     notes: tuple[str, ...]
+
+    @property
+    def has_quorum(self) -> bool:
+        """Whether some node has enough votes, and stands for election."""
+        return UP in self.states.values()
 
 
 def classify_names(cluster: Cluster, names: Iterable[str]) -> dict[str, str]:
@@ -106,8 +111,7 @@ def forecast_outage(
     needed = voters.majority(electorate)
     barred = (voter_view.find_barred_nodes(cluster, ledger) | present.distrusted_nodes) - {present.leader}
     passed_over = [node for node in alive if votes[node] >= needed and node in barred]
-    votes = {node: count for node, count in votes.items() if node not in passed_over}
-    able = [node for node, count in votes.items() if count >= needed]
+    able = [node for node, count in votes.items() if count >= needed and node not in passed_over]
     leader = present.leader if present.leader in able else max(able, key=lambda node: len(reach[node]), default=None)
     partner = quorum_devices.find_partner(leader or "", cluster.nodes, ledger)
     if (
@@ -155,6 +159,8 @@ def find_fence_obstacle(cluster: Cluster, present: ClusterCondition, target: str
 
 
 def describe_needed_vote(node: str, after: OutageForecast) -> str:
+    if after.votes >= after.needed:
+        return msg("quorum needs {node}: {reason}", node=node, reason=after.notes[0])
     return msg(
         "quorum needs {node}: {votes} of {total} votes would be left, {needed} needed",
         node=node,
@@ -184,7 +190,7 @@ def find_failover_obstacles(cluster: Cluster, ledger: Ledger, present: ClusterCo
     obstacles = {}
     for owner in sorted(owners):
         after = None if has_spare_vote else forecast_outage(cluster, ledger, present, [owner])
-        if after is not None and after.votes < after.needed:
+        if after is not None and not after.has_quorum:
             obstacles[owner] = describe_needed_vote(owner, after)
         elif reason := find_fence_obstacle(cluster, present, owner):
             obstacles[owner] = reason

@@ -77,7 +77,7 @@ def simulate_failures(
         for name, entry in leaving.items()
     )
     reasons.update(unfenced)
-    has_quorum = result.votes >= result.needed
+    has_quorum = result.has_quorum
     groups = {
         name: _group_outcome(
             ledger.groups.get(name, NEW_ENTRY),
@@ -144,7 +144,7 @@ def _describe_order(
             before = survivor_forecast.forecast_outage(cluster, ledger, present, [name])
             reduced = replace(ledger, voters=voter_changes.without_voters(electorate, (name,)))
             after = survivor_forecast.forecast_outage(cluster, reduced, present, failing)
-            if before.votes >= before.needed and after.votes >= after.needed:
+            if before.has_quorum and after.has_quorum:
                 first.append(name)
     if not first:
         return []

@@ -134,7 +134,7 @@ def _quorum_hazards(
         yield _hazard("voters-changing", msg("the voters are changing"), msg("see 'sundog quorum status'"))
     after = survivor_forecast.forecast_outage(cluster, ledger, present, [node])
     cut_off = [name for name, state in after.states.items() if state == survivor_forecast.CUT_OFF]
-    if after.votes < after.needed:
+    if not after.has_quorum:
         yield _hazard("vote-needed", survivor_forecast.describe_needed_vote(node, after), remedy)
     elif cut_off:
         yield _hazard(
@@ -146,7 +146,7 @@ def _quorum_hazards(
         # Each drained node may be switched off on its own verdict, so the verdicts must hold together.
         drained = [name for name in cluster.nodes if name == node or find_drain(ledger.maintenance, name)]
         together = survivor_forecast.forecast_outage(cluster, ledger, present, drained)
-        if together.votes < together.needed:
+        if not together.has_quorum:
             text = msg("quorum would be lost if all drained nodes were off: {drained}", drained=", ".join(drained))
             yield _hazard("other-drains", text, msg("run 'sundog node resume NODE' for a node that stays on"))
 
