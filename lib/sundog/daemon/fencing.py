@@ -5,6 +5,7 @@ limits the logins, identifies guests, and retries a failed power-on.
 """
 
 import asyncio
+from functools import partial
 from typing import Any, Awaitable, Callable, Coroutine, Mapping, Optional
 
 from sundog.config.model import Cluster, FenceLevel
@@ -183,17 +184,21 @@ class Fencer:
             has_answered = True  # `switch_off` asks after its first reading
             return is_needed()
 
-        def record(is_pending: bool) -> None:
+        def record(device: Device, is_pending: bool) -> None:
             nonlocal was_on
             if is_pending:
                 was_on = True
-                self.loop.call_soon_threadsafe(self._power_ons.record_power_off, node, order.boot_id, level)
+                self._power_ons.record_power_off(node, order.boot_id, level, device.sightings)
             elif cuts_power(level):  # a later "off" is somebody else's doing
                 self.loop.call_soon_threadsafe(self._power_ons.cancel, node)
 
         def switch(device: Device) -> tuple[PowerOffResult, list[GuestSighting]]:
             result = switch_off(
-                device, wanted=is_still_wanted, doubted=is_distrusted, groups_wait=groups_wait, note_request=record
+                device,
+                wanted=is_still_wanted,
+                doubted=is_distrusted,
+                groups_wait=groups_wait,
+                note_request=partial(record, device),
             )
             return result, device.sightings
 

@@ -190,6 +190,9 @@ class LibvirtDevice(Device):
         self._clients[host].execute(f"start --force-boot {domain.uuid}", deadline - _now())
         self.memory.pop("host", None)
 
+    def recall_stop(self, host: str) -> None:
+        self.memory.update(host=host, reason="destroyed")
+
     def _survey(self, deadline: float) -> DomainSurvey:
         self.ready()
         timeout_s = min(deadline - _now(), self.level.timeout_s * _SURVEY_SHARE)

@@ -95,6 +95,7 @@ class VsphereDevice(Device):
         ]
         self._sessions = [VsphereSession(server, params.user, params.password_file) for server in servers]
         self._has_requested_off = False
+        self._stopped_on = ""  # the server on which another node has switched the guest off
 
     def ready(self) -> None:
         read_password(self.params.password_file)
@@ -142,6 +143,9 @@ class VsphereDevice(Device):
             raise self._explain(fault, guest) from None
         self.memory.pop(_STOPPED, None)
 
+    def recall_stop(self, host: str) -> None:
+        self._stopped_on = host
+
     def close(self) -> None:
         """Log out in the background, because a server limits the number of sessions."""
         for session in self._sessions:
@@ -165,7 +169,7 @@ class VsphereDevice(Device):
     def _choose_guest_to_start(self, guests: list[VsphereGuest]) -> VsphereGuest:
         """vCenter knows where its guest lives, but an ESXi host keeps the registration of a guest that has left."""
         for guest in guests:
-            if guest.location == self.memory.get(_STOPPED):
+            if guest.location == self.memory.get(_STOPPED) or guest.session.server.host == self._stopped_on:
                 return guest
         if len(guests) == 1 and guests[0].session.is_vcenter:
             return guests[0]

@@ -117,6 +117,11 @@ WIRE = [
         b'j["Ask",["n1:1","fence-findings","","n2","",["u","","","","","u","a","b,c","t","s"],"old"]]',
     ),
     (
+        requests.RecordFenceFindings("n2", FenceRecord(), FenceRecord(power_off=PowerOff("b", "t", 7, "kvm1"))),
+        b'j["Ask",["n1:1","fence-findings","","n2","",["","","","","","","","","","","","","","b","t","7","","kvm1"],'
+        b'"old"]]',
+    ),
+    (
         requests.RecordFenceFindings("n2", FenceRecord(), FenceRecord(power_off=PowerOff("b", "t", 7))),
         b'j["Ask",["n1:1","fence-findings","","n2","",["","","","","","","","","","","","","","b","t","7"],"old"]]',
     ),

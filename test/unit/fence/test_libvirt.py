@@ -1,5 +1,7 @@
 """The fence device `libvirt` with scripted replies: races, rare states and its keys."""
 
+import contextlib
+
 import pytest
 
 from sundog.config.model import FenceLevel
@@ -132,6 +134,15 @@ def test_a_lock_is_named_as_the_cause(create):
     hosts.action_reply = (1, "", "error: Timed out during operation: cannot acquire state change lock")
     with pytest.raises(GuestLocked):
         switch_off(device)
+
+
+@pytest.mark.parametrize("reason", ["destroyed", "migrated", "shutdown"])
+def test_a_guest_that_another_node_has_destroyed_is_started_on_that_host(create, reason):
+    device, hosts = create(a=[DESTROYED], b=[shown("shut off", reason)])
+    device.recall_stop("b")
+    with contextlib.suppress(FenceFailed):
+        device.on(20)
+    assert hosts.actions == ([("b", "start")] if reason == "destroyed" else [])
 
 
 def test_a_guest_that_has_since_run_elsewhere_is_not_started(create):

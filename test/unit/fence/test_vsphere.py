@@ -177,6 +177,25 @@ def test_question_explains_a_task_that_does_not_end(scripted):
     assert raised.value.said == "Retry?"
 
 
+def test_guest_that_another_node_has_stopped_is_started_on_that_server(scripted):
+    starts = []
+
+    def server(name):
+        def start():
+            starts.append(name)
+            return reply("PowerOnVM_Task", "<returnval>1</returnval>")
+
+        return {"guest": guest("poweredOff"), "PowerOnVM_Task": start, "task": failed_task("NoPermission")}
+
+    device = scripted(server("0"), server("1"))
+    with pytest.raises(FenceFailed, match="may be stale"):
+        device.on(TIMEOUT_S)
+    device.recall_stop("1")
+    with pytest.raises(FenceFailed):
+        device.on(TIMEOUT_S)
+    assert starts == ["1"]
+
+
 def test_place_of_the_last_stop_is_forgotten_once_the_guest_runs(scripted):
     device = scripted({"guest": guest("poweredOn")})
     device.memory["stopped"] = "0 1"

@@ -6,7 +6,8 @@ from unittest.mock import patch
 import pytest
 
 from sundog.daemon.fence_devices.login_limits import CONFIRMATIONS
-from sundog.fence.parts.device import FenceFailed, LoginRefused
+from sundog.daemon.fence_devices.shared_findings import SharedFindings
+from sundog.fence.parts.device import OFF, ON, FenceFailed, GuestSighting, LoginRefused
 from virtual import shapes
 from virtual.cluster import run_cluster
 from virtual.devices import PowerSwitch
@@ -86,6 +87,33 @@ def test_another_node_takes_over_from_a_fencer_that_stays_off(tmp_path, fencing)
 
     source = shapes.build_source(4, shapes.DISK, has_fencing=True)
     run_cluster(tmp_path, f"recovery: {{fencing: {fencing}}}\n{source}", scene)
+
+
+def test_power_off_waits_for_its_record_and_another_node_learns_where_the_guest_ran(tmp_path, monkeypatch):
+    status, send = PowerSwitch.status, SharedFindings.send
+    hosts = []
+
+    def read_hypervisor(self, timeout_s):
+        is_on = status(self, timeout_s) == ON
+        self.sightings.append(
+            GuestSighting({"kvm1"}, {"kvm1"} if is_on else set(), set() if is_on else {"kvm1"}, set())
+        )
+        return ON if is_on else OFF
+
+    async def send_slowly(self):
+        await asyncio.sleep(0.1)
+        await send(self)
+
+    monkeypatch.setattr(PowerSwitch, "status", read_hypervisor)
+    monkeypatch.setattr(PowerSwitch, "recall_stop", lambda self, host: hosts.append(host), raising=False)
+    monkeypatch.setattr(SharedFindings, "send", send_slowly)
+
+    async def scene(cluster):
+        (await fence_owner(cluster)).power_off()
+        await expect_return(cluster)
+        assert set(hosts) == {"kvm1"}
+
+    run_cluster(tmp_path, shapes.build_source(4, shapes.DISK, has_fencing=True), scene)
 
 
 def test_node_is_powered_on_when_its_device_answers_again(tmp_path):

@@ -102,6 +102,7 @@ class Feature:
     USED_MOVES = 7  # the ledger records that a group has moved for a resource's failure
     ZONE_EDITS = 7  # every node reports its changes with zonecfg under a code of their own
     FAILOVER_NOTICES = 7  # the leader tells the standbys of a silent owner, so that they prepare its methods
+    POWER_OFF_HOSTS = 7  # the record of a power-off names the hypervisor, so that any node can start the guest there
     VOTES_SET_ASIDE = 7  # an even set of voters does without the vote of a silent one
 
 

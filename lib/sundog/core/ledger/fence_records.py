@@ -24,6 +24,7 @@ class PowerOff:
     boot_id: str
     device: str = ""  # the tag of the fence device
     at: int = 0  # seconds since the epoch
+    host: str = field(default="", metadata=formats.IN_SEVENTH)  # the only hypervisor on which the guest was running
 
 
 @dataclass(frozen=True)

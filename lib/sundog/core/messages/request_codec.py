@@ -171,26 +171,30 @@ def _encode_fence_record(record: FenceRecord) -> tuple[str, ...]:
 def _encode_fence_findings(request: requests.RecordFenceFindings) -> Ask:
     values = _encode_fence_record(request.before) + _encode_fence_record(request.after)
     if request.before.power_off or request.after.power_off:
-        for one in (request.before.power_off, request.after.power_off):
+        power_offs = (request.before.power_off, request.after.power_off)
+        for one in power_offs:
             values += (one.boot_id, one.device, str(one.at)) if one else ("", "", "")
+        hosts = tuple(one.host if one else "" for one in power_offs)
+        values += hosts if any(hosts) else ()
     return Ask("", "fence-findings", node=request.node, voters=values)
 
 
-def _decode_fence_record(values: tuple[str, ...], power_off: tuple[str, ...]) -> FenceRecord:
+def _decode_fence_record(values: tuple[str, ...], power_off: tuple[str, ...], host: str) -> FenceRecord:
     running_on, stale_on, distrusted, seen_by = map(_split, values[1:])
     boot_id, device, at = power_off or ("", "", "")
-    decoded = PowerOff(boot_id, device, _decode_number(at)) if boot_id else None
+    decoded = PowerOff(boot_id, device, _decode_number(at), host) if boot_id else None
     return FenceRecord(values[0], running_on, stale_on, distrusted, seen_by, decoded)
 
 
 def _decode_fence_findings(ask: Ask) -> requests.RecordFenceFindings:
     """`voters` has five fields of each record, and then three of each `power_off` if there is one.
 
-    Anything else is read as no change.
+    From format 7 on, the `host` of each may follow. Anything else is read as no change.
     """
-    values = ask.voters if len(ask.voters) in (10, 16) else ("",) * 10
-    before = _decode_fence_record(values[:5], values[10:13])
-    return requests.RecordFenceFindings(ask.node, before, _decode_fence_record(values[5:10], values[13:]))
+    values = ask.voters if len(ask.voters) in (10, 16, 18) else ("",) * 10
+    host_before, host_after = values[16:] or ("", "")
+    before = _decode_fence_record(values[:5], values[10:13], host_before)
+    return requests.RecordFenceFindings(ask.node, before, _decode_fence_record(values[5:10], values[13:16], host_after))
 
 
 def encode_stretch(stretch: Optional[TimeoutMultiplier]) -> tuple[str, ...]:

@@ -4,12 +4,12 @@ A device that reads "off" does not say who switched the host off. The fencing no
 the ledger, and removes the record when the host is on again. If the record stays, because that node or the device has
 failed, every node that should reach the device retries at random times.
 
-Fencing does not wait for the record. A record that is lost leaves the host off, which is safe.
+Fencing waits only briefly for the record. A record that is lost leaves the host off, which is safe.
 """
 
 import asyncio
 from dataclasses import replace
-from typing import Any, Callable, Coroutine, Optional
+from typing import Any, Callable, Coroutine, Optional, Sequence
 
 from sundog import runtime
 from sundog.config.model import Cluster, FenceLevel
@@ -25,11 +25,15 @@ from sundog.daemon.tasks import sleep_aligned
 from sundog.fence.parts.device import OFF, Device, FenceFailed, GuestSighting
 from sundog.fence.parts.power_control import read_power_state, switch_on
 from sundog.messages import msg
+from sundog.polling import wait_until
 
 #: The mean interval between two retries, of all nodes together.
 _RETRY_INTERVAL_S = 10.0
 #: The retries end this long after the power-off, because a technician may be working on the host by then.
 _RETRY_LIMIT_S = 1800.0
+#: A power-off waits at most this long for the ledger to have its record.
+_RECORD_WAIT_S = 0.5
+_RECORD_POLL_S = 0.005
 
 
 class PowerOnRetries:
@@ -54,10 +58,17 @@ class PowerOnRetries:
 
     # ---- the record
 
-    def record_power_off(self, node: str, boot_id: str, level: FenceLevel) -> None:
-        """Record that the level's device is being told to switch off a host that was on."""
-        if cuts_power(level) and supports(self._findings.ledger().format, Feature.POWER_ON_RETRIES):
-            self._write(node, PowerOff(boot_id, device_tag(level), int(runtime.current().time())))
+    def record_power_off(self, node: str, boot_id: str, level: FenceLevel, sightings: Sequence[GuestSighting]) -> None:
+        """Record that the level's device is about to switch off a host that is on. Call this in the device's thread."""
+        ledger_format = self._findings.ledger().format
+        if not (cuts_power(level) and supports(ledger_format, Feature.POWER_ON_RETRIES)):
+            return
+        hosts = sightings[-1].running if sightings and supports(ledger_format, Feature.POWER_OFF_HOSTS) else set()
+        host = min(hosts) if len(hosts) == 1 else ""
+        power_off = PowerOff(boot_id, device_tag(level), int(runtime.current().time()), host)
+        self._loop.call_soon_threadsafe(self._write, node, power_off)
+        if level.after == "start":
+            wait_until(lambda: self._findings.read_stored(node).power_off == power_off, _RECORD_WAIT_S, _RECORD_POLL_S)
 
     def cancel(self, node: str) -> None:
         if self._read(node) is not None:
@@ -166,13 +177,18 @@ class PowerOnRetries:
             may_be_suspended = device.resumes or bool(device.unproven_off_remedy)
             return is_off and (have_groups_waited or not may_be_suspended), device.sightings
 
+        def start(device: Device) -> None:
+            if power_off.host:
+                device.recall_stop(power_off.host)
+            switch_on(device)
+
         is_off, sightings = await self._access.call(node, level, LoginPurpose.TEST, read)
         if self._read(node) != power_off or not self._can_retry(node, level):
             return
         if is_off and not self._trust.is_distrusted(node, level):
             self._trust.check_off(node, level, sightings)
             on_request()
-            await self._access.call(node, level, LoginPurpose.TEST, switch_on)
+            await self._access.call(node, level, LoginPurpose.TEST, start)
             text = msg("{node} is powered on again through {device}", node=node, device=level_label(level))
             self._log("FENCE-POWERED-ON", "notice", text, node=node)
         if self._read(node) == power_off:

@@ -25,7 +25,7 @@ class SharedFindings:
         self._is_sending = False
 
     def read(self, node: str) -> FenceRecord:
-        record = self._read_stored(node)
+        record = self.read_stored(node)
         for change in self._queues.get(node, ()):
             record = record.with_change(change.before, change.after)
         return record
@@ -51,7 +51,7 @@ class SharedFindings:
         self._is_sending = True
         try:
             for node, queue in list(self._queues.items()):
-                stored = self._read_stored(node)
+                stored = self.read_stored(node)
                 while queue and stored == stored.with_change(queue[0].before, queue[0].after):
                     del queue[0]
                 if not queue:
@@ -62,5 +62,5 @@ class SharedFindings:
         finally:
             self._is_sending = False
 
-    def _read_stored(self, node: str) -> FenceRecord:
+    def read_stored(self, node: str) -> FenceRecord:
         return self.ledger().fence_records.get(node, FenceRecord())

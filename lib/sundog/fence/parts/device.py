@@ -104,6 +104,9 @@ class Device:
         """Request a power-on."""
         raise NotImplementedError
 
+    def recall_stop(self, host: str) -> None:
+        """Let `on` start the guest on this hypervisor, where some node has switched it off."""
+
     def close(self) -> None:
         """Release any session on the device, without waiting. No further calls follow."""
 
