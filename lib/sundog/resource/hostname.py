@@ -9,11 +9,15 @@ succeeds or the resource stops. A planned move is refused beforehand if its targ
 
 `keep` also corrects a name that has changed since the start. A restart would interrupt the resource's dependents, and
 after a mistaken takeover both sites would restart and move their groups in turn.
+
+The name server is all that such sites share, so a correction first *challenges* the other address: it raises the
+record's TTL by one second. An owner with that address puts the TTL back at its next check, and so keeps the name.
 """
 
 import os
 import socket
 import stat
+import struct
 import threading
 from binascii import crc32
 from contextlib import suppress
@@ -49,9 +53,9 @@ TRIES = 2
 #: How long a start waits for the answer to a query, and then for the update, before it leaves the update pending.
 START_ANSWER_S = 0.2
 START_UPDATE_S = 2.0
-#: The pause after a correction. Of two sites that both run the group, the one that started it later corrects last, and
-#: so has the name for most of the time. If it gives up, the other has the name back within a minute.
-CORRECTION_PAUSE_S = 40.0
+#: A challenge must stand for this long, and for this many checks, before the name is corrected.
+CORRECTION_PAUSE_S = 30.0
+_CHALLENGE_CHECKS = 3
 DEFAULT_TTL = Duration("30s")
 PORT = 53
 A = 1
@@ -63,7 +67,8 @@ COPY_KEY_REMEDY = msg(
 
 #: The problems that a standby's last test of each resource has found.
 _standby_problems: dict["Params", list[CodedProblem]] = {}
-_corrected_at: dict["Params", float] = {}
+#: The times of the checks since each resource has sent a challenge that still stands.
+_challenges: dict["Params", list[float]] = {}
 
 
 class NameNotChanged(SundogError):
@@ -163,21 +168,55 @@ def keep(host: Host, params: Params) -> None:
 
 def _correct_name(host: Host, params: Params) -> None:
     standing = _standing_update(params)
-    now = runtime.current().monotonic()
     last_error = standing.read_reason()
-    if last_error is None or now < _corrected_at.get(params, float("-inf")) + CORRECTION_PAUSE_S:
+    if last_error is None:
         return
     try:
-        state = _look_up(params)
-        if state.condition is Condition.OFFLINE:
+        resolved, is_challenged = _read_record(params)
+        checks = _challenges.pop(params, [])
+        if resolved == [target_address(params)]:
+            if is_challenged:
+                _update(host, params, guard=standing.guard)
+        elif len(resolved) != 1 or not _await_defence(host, params, resolved[0], checks if is_challenged else []):
             _update(host, params, guard=standing.guard)
-            _corrected_at[params] = now
-            log(f"sundog: corrected a DNS record: {state.detail}")
+            log(f"sundog: corrected a DNS record: {params.name} was {' and '.join(resolved) or 'unknown'}")
     except SundogError as error:
         standing.set_reason(str(error))
     else:
         if last_error:
             standing.set_reason("")
+
+
+def _await_defence(host: Host, params: Params, address: str, checks: list[float]) -> bool:
+    """Challenge the address unless a challenge has stood since `checks`. Return whether its owner may still answer."""
+    now = runtime.current().monotonic()
+    if not checks:
+        update = _build_update(params, address, _find_ttl_s(params) + 1)
+        _run_nsupdate(host, params, update, UPDATE_TIMEOUT_S, _standing_update(params).guard)
+        if _read_record(params) != ([address], True):
+            return False  # the server refuses the update or limits the TTL, so no owner can see the challenge
+    elif len(checks) >= _CHALLENGE_CHECKS and now >= checks[0] + CORRECTION_PAUSE_S:
+        return False
+    _challenges[params] = [*checks, now]
+    return True
+
+
+def _read_record(params: Params) -> tuple[list[str], bool]:
+    """Return the name's addresses, and whether they have the TTL of a challenge. Raises DnsQueryFailed."""
+    kind = AAAA if ":" in target_address(params) else A
+    reply = _query(params.server, params.name, kind, False, params.key_file)
+    # The type, class and TTL of a record are adjacent (RFC 1035, 4.1.3).
+    return addresses(reply, 0, kind, params.server), struct.pack(">HHI", kind, 1, _find_ttl_s(params) + 1) in reply
+
+
+def _find_ttl_s(params: Params) -> int:
+    return max(1, int((params.ttl or DEFAULT_TTL).seconds))
+
+
+def _build_update(params: Params, address: str, ttl_s: int) -> str:
+    record_type = "AAAA" if ":" in address else "A"
+    name = params.name.rstrip(".") + "."
+    return f"update delete {name} {record_type}\nupdate add {name} {ttl_s} {record_type} {address}"
 
 
 def _require_reply(params: Params, is_urgent: bool = False) -> State:
@@ -209,10 +248,7 @@ def _update(host: Host, params: Params, is_urgent: bool = False, guard: Sequence
     Raises NameNotChanged, DnsQueryFailed, ConfigProblem.
     """
     address = target_address(params)
-    record_type = "AAAA" if ":" in address else "A"
-    ttl_s = max(1, int((params.ttl or DEFAULT_TTL).seconds))
-    name = params.name.rstrip(".") + "."
-    update = f"update delete {name} {record_type}\nupdate add {name} {ttl_s} {record_type} {address}"
+    update = _build_update(params, address, _find_ttl_s(params))
     result = _run_nsupdate(host, params, update, START_UPDATE_S if is_urgent else UPDATE_TIMEOUT_S, guard)
     try:
         state = _require_reply(params, is_urgent)
@@ -310,6 +346,7 @@ def stop(host: Host, params: Params) -> None:
     """Cancel a pending update. The record stays, so that clients do not cache "no such name"."""
     _pending_update(params).remove()
     _standing_update(params).remove()
+    _challenges.pop(params, None)
 
 
 def probe(host: Host, params: Params) -> State:
@@ -353,7 +390,12 @@ def _look_up(params: Params, is_urgent: bool = False) -> State:
 def query_addresses(
     server: str, name: str, kind: int, is_urgent: bool = False, key_file: Optional[str] = None
 ) -> list[str]:
-    """Query a server and return the addresses that it has for a name. Raises DnsQueryFailed.
+    """Query a server and return the addresses that it has for a name. Raises DnsQueryFailed."""
+    return addresses(_query(server, name, kind, is_urgent, key_file), 0, kind, server)
+
+
+def _query(server: str, name: str, kind: int, is_urgent: bool, key_file: Optional[str]) -> bytes:
+    """Return the server's reply to a query for a name's addresses. Raises DnsQueryFailed.
 
     The query is signed like an update, because the key may be what admits it or selects its view. If the server
     rejects the key, an unsigned query still shows where the name leads.
@@ -369,8 +411,10 @@ def query_addresses(
         raise DnsQueryFailed(msg("{host} does not respond to queries for {name}", host=server, name=name)) from None
     if signed:
         with suppress(DnsReplyUnusable):
-            return addresses(_exchange(server, name, signed, is_urgent), 0, kind, server)
-    return addresses(_exchange(server, name, unsigned, is_urgent), 0, kind, server)
+            reply = _exchange(server, name, signed, is_urgent)
+            addresses(reply, 0, kind, server)
+            return reply
+    return _exchange(server, name, unsigned, is_urgent)
 
 
 def _exchange(server: str, name: str, packet: bytes, is_urgent: bool) -> bytes:

@@ -151,6 +151,8 @@ class NameServer:
 
     def __init__(self) -> None:
         self.addresses: list[str] = []
+        self.ttl_s = 30
+        self.max_ttl_s = 3600
         self.code = 0
         self.flags = 0x8400
         self.is_silent = False
@@ -165,7 +167,8 @@ class NameServer:
                 return
             if self.is_silent:
                 continue
-            records = [struct.pack(">HHHIH", 0xC00C, 1, 1, 30, 4) + socket.inet_aton(one) for one in self.addresses]
+            ttl_s = min(self.ttl_s, self.max_ttl_s)
+            records = [struct.pack(">HHHIH", 0xC00C, 1, 1, ttl_s, 4) + socket.inet_aton(one) for one in self.addresses]
             # An alias precedes the records that it points to.
             records.insert(0, struct.pack(">HHHIH", 0xC00C, 5, 1, 30, 3) + b"\1a\0")
             head = struct.pack(">5H", self.flags | self.code, 1, len(records), 0, 0)
@@ -175,7 +178,7 @@ class NameServer:
 @pytest.fixture(autouse=True)
 def pending_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(pending_update, "DIRECTORY", str(tmp_path))
-    monkeypatch.setattr(hostname, "_corrected_at", {}, raising=False)
+    monkeypatch.setattr(hostname, "_challenges", {}, raising=False)
 
 
 @pytest.fixture
@@ -402,6 +405,7 @@ def start_at_site(names: NameServer, params: hostname.Params) -> Host:
 
     def update(argv: Any, *, timeout_s: float, input: str) -> Any:
         names.addresses = [input.split()[-2]]
+        names.ttl_s = int(input.split()[-4])
         return Host().run(["/bin/true"], timeout_s=timeout_s)
 
     here = Host(update)
@@ -416,18 +420,36 @@ def test_sites_that_both_run_the_group_restart_nothing_and_the_later_one_keeps_t
     of_west = SHOP._replace(address=Address("10.1.0.7"))
     east = start_at_site(names, SHOP)
     west = start_at_site(names, of_west)
-    seen = []
-    for here, params in [(east, SHOP), (west, of_west)] * 3:
+    monkeypatch.setattr(hostname, "CORRECTION_PAUSE_S", 0.0)
+    for here, params in [(east, SHOP), (east, SHOP), (west, of_west)] * 4:
         assert hostname.probe(here, params).condition is Condition.ONLINE
         hostname.keep(here, params)
-        seen += names.addresses
-    assert seen == ["10.0.0.7", *["10.1.0.7"] * 5]
+        assert names.addresses == ["10.1.0.7"]
     assert hostname.probe(east, SHOP).unavailable and not hostname.probe(west, of_west).unavailable
     hostname.stop(west, of_west)
-    monkeypatch.setattr(hostname, "CORRECTION_PAUSE_S", 0.0)
-    hostname.keep(east, SHOP)
-    hostname.keep(west, of_west)
-    assert names.addresses == ["10.0.0.7"] and not hostname.probe(east, SHOP).unavailable
+    for _ in range(4):
+        hostname.keep(east, SHOP)
+        hostname.keep(west, of_west)
+    assert (names.addresses, names.ttl_s) == (["10.0.0.7"], 30) and not hostname.probe(east, SHOP).unavailable
+
+
+def test_frequent_checks_leave_the_other_site_its_time_to_answer(names: NameServer) -> None:
+    here = start_at_site(names, SHOP)
+    names.addresses = ["10.1.0.7"]
+    for _ in range(6):
+        hostname.keep(here, SHOP)
+    assert names.addresses == ["10.1.0.7"]
+
+
+@pytest.mark.parametrize(("addresses", "max_ttl_s"), [(["10.1.0.7", "10.0.0.7"], 60), ([], 60), (["10.1.0.7"], 30)])
+def test_name_that_no_site_can_defend_is_corrected_at_once(
+    names: NameServer, addresses: list[str], max_ttl_s: int
+) -> None:
+    here = start_at_site(names, SHOP)
+    names.addresses = addresses
+    names.max_ttl_s = max_ttl_s
+    hostname.keep(here, SHOP)
+    assert names.addresses == ["10.0.0.7"]
 
 
 def test_failed_correction_is_reported_and_repeated(names: NameServer) -> None:
