@@ -99,6 +99,24 @@ def test_cluster_starts_after_a_power_cut_although_a_tool_has_restored_an_earlie
     run_cluster(tmp_path, SHAPES["two nodes, a disk and fencing"], scene)
 
 
+def test_node_that_has_missed_the_rollback_of_a_timeout_restores_the_quorum(tmp_path):
+    async def scene(cluster):
+        await change(cluster, TIMEOUT)
+        cluster["n2"].power_off()
+        await asyncio.sleep(15)
+        assert (await apply(cluster["n1"], cluster.source)).status == 0
+        await asyncio.sleep(60)
+        for name in ("n1", "n3"):
+            cluster[name].power_off()
+        Path(cluster["n2"].paths.etc, "cluster.yaml").write_text(cluster.source)
+        for name in ("n1", "n2"):
+            cluster[name].boot()
+        await cluster.until(lambda: cluster.is_online("web"), 150)
+        await cluster.until(lambda: installed(cluster["n2"]) == cluster.source)
+
+    run_cluster(tmp_path, THREE, scene)
+
+
 def test_owner_keeps_its_group_if_its_coordinator_restarts_with_an_earlier_timeout(tmp_path):
     async def scene(cluster):
         new = await change(cluster, TIMEOUT)
