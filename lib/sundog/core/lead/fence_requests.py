@@ -106,12 +106,11 @@ def check_confirmation(view: LeaderView, ledger: Ledger, node: str, member: Memb
     if fencing.is_own_boot(view, node, member) or (node != view.me and is_heard(view, node)):
         return msg("{node} is still sending heartbeats: it is not off", node=node)
     # No group is freed before the leases expire, and an earlier confirmation would be lost if this leader failed.
-    if not member.joined and view.have_earlier_leases_expired(ledger, node):
-        return None
+    early = member.joined or not view.have_earlier_leases_expired(ledger, node)
     heard_at = view.peers.heard_at(node, member.boot_id) if member.joined else NEVER
     left_s = leases_expire_at(heard_at, view.led_at, ledger.wait_s(view.cluster.timing, node)) - view.now
     duration = format_duration(max(left_s, 1), rounding=ceil)
-    return msg("{node} may still hold a lease for {duration}", node=node, duration=duration)
+    return msg("{node} may still hold a lease for {duration}", node=node, duration=duration) if early else None
 
 
 def is_heard(view: LeaderView, node: str) -> bool:
