@@ -98,3 +98,17 @@ def test_every_disruptive_remedy_names_its_harm_or_has_been_reviewed():
 )
 def test_a_new_remedy_is_noticed(source, is_rejected):
     assert any(map(is_silent_about_harm, list_python_texts(ast.parse(source)))) == is_rejected
+
+
+def test_no_remedy_has_a_pipe():
+    """`sundog health` must replace a pipe, which a monitoring system would take for the start of performance data."""
+    found = []
+    for path in SUNDOG.rglob("*.py"):
+        source = path.read_text(encoding="utf-8")
+        for node in ast.walk(ast.parse(source)) if " | " in source else ():
+            is_message = isinstance(node, ast.Call) and getattr(node.func, "id", "") == "msg"
+            is_inspection = isinstance(node, ast.Assign) and getattr(node.targets[0], "id", "") == "INSPECT"
+            if is_message or is_inspection:
+                texts = [one.value for one in ast.walk(node) if isinstance(one, ast.Constant)]
+                found += [f"{path.name}: {text}" for text in texts if " | " in str(text)]
+    assert not found

@@ -167,7 +167,7 @@ class BaseControlServer(ABC):
                     "{followers} clients already follow the status or the journal of this node",
                     followers=self._followers,
                 ),
-                msg("end some of them, but no daemon; to list them, run 'ps -ef | grep sundog'"),
+                msg("end some of them, but no daemon; to list them, run 'ps -fp $(pgrep -d, -f sundog)'"),
             )
         self._followers += 1
         try:
@@ -189,7 +189,7 @@ class BaseControlServer(ABC):
                 if uid is None
                 else SundogError(
                     msg("too many user commands are connected to the coordinator"),
-                    msg("end some of them, but no daemon; to list them, run 'ps -ef | grep sundog'"),
+                    msg("end some of them, but no daemon; to list them, run 'ps -fp $(pgrep -d, -f sundog)'"),
                 )
             )
             writer.write(encode_line(message_codec.attach(error_reply(error))))
@@ -205,7 +205,7 @@ class BaseControlServer(ABC):
                     "error",
                     msg(
                         "the coordinator has {connected} clients and refuses further connections; to list the "
-                        "clients, run 'ps -ef | grep sundog'",
+                        "clients, run 'ps -fp $(pgrep -d, -f sundog)'",
                         connected=self._connected,
                     ),
                 )

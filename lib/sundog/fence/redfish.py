@@ -360,8 +360,8 @@ class RedfishDevice(Device):
                     certificate=params.certificate,
                 ),
                 msg(
-                    "if it has a new one: openssl s_client -connect {host_and_port} < /dev/null | openssl x509 "
-                    "> {certificate}",
+                    "if it has a new one: openssl s_client -connect {host_and_port} < /dev/null > bmc.pem && "
+                    "openssl x509 -in bmc.pem -out {certificate}",
                     host_and_port=self._host_and_port(),
                     certificate=params.certificate,
                 ),

@@ -12,7 +12,7 @@ from sundog.monitor.parts.linux_checks import read_linux
 
 TITLE = "zombie processes"
 EXAMPLE = "{type: zombies, warn: 100}"
-INSPECT = "ps -eo s,ppid,pid | grep ^Z"
+INSPECT = "ps -eo s,ppid,pid,args"
 EVERY_S = 60.0
 IS_GAUGE = True
 WITHIN_S = 20.0

@@ -278,7 +278,7 @@ class ZooKeeperClient(QuorumDeviceClient):
         remedy = (
             msg("check that user and password_file match the path's ACL")
             if type(error).__name__ in ("NoAuthError", "AuthFailedError")
-            else msg("check that a majority of its servers are running: echo srvr | nc SERVER 2181")
+            else msg("check that a majority of its servers are running: nc SERVER 2181 <<< srvr")
         )
         return QuorumDeviceFailed(msg("{where}: {reason}", where=self.where, reason=reason), remedy)
 

@@ -245,9 +245,6 @@ def run_svccfg(run: Run, batch: str) -> str:
     if not result.ok:
         raise CommandFailed(
             result,
-            msg(
-                "'svcs -a | grep sundog' lists the instances; 'svcadm restart svc:/system/manifest-import' "
-                "imports missing services"
-            ),
+            msg("'svcs -a' lists the instances; 'svcadm restart svc:/system/manifest-import' imports missing services"),
         )
     return result.out
