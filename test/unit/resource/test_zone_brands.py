@@ -271,11 +271,12 @@ def test_incomplete_zone_does_not_block_the_stop(path: Path) -> None:
         zone.start(here, ZONE, ORDERLY)
 
 
-def test_a_virtual_machine_that_hangs_is_killed_before_a_halt_waits_for_it(path: Path) -> None:
-    here, script = host_with_zone("running", path, "bhyve", pkill=NOTHING)
+@pytest.mark.parametrize(("brand", "process"), [("bhyve", "bhyve"), ("emu", "qemu-system")])
+def test_a_virtual_machine_that_hangs_is_killed_before_a_halt_waits_for_it(path: Path, brand: str, process: str):
+    here, script = host_with_zone("running", path, brand, pkill=NOTHING)
     script.answers["zoneadm -z web1 shutdown"] = (-9, "", "")
     zone.stop(here, ZONE)
-    assert zone_commands(script) == ["shutdown", "bhyve", "halt", "detach"]
+    assert zone_commands(script) == ["shutdown", process, "halt", "detach"]
 
 
 def test_zone_left_by_a_crash_is_marked_configured_if_its_files_are_gone(path: Path) -> None:
@@ -396,6 +397,7 @@ def test_path_on_the_groups_pool_is_not_local(path: Path) -> None:
     [
         ("set brand=solaris-kz", "zonecfg -z NAME export"),
         ("set brand=lx", "the state of its services"),
+        ("set brand=emu", "the state of its services"),
         (
             "set brand=bhyve; add net; set physical=vm0; set global-nic=net0; end",
             "a different MAC address on each host",

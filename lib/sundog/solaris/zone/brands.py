@@ -73,6 +73,9 @@ BRANDS: dict[str, Brand] = {
         (_NO_OPTIONS,), stop_timeout_s=420.0, vm_process="bhyve", smf=False, ipadm=False, limitations=(_NO_SMF,)
     ),
     "kvm": Brand((_NO_OPTIONS,), stop_timeout_s=180.0, smf=False, ipadm=False, limitations=(_NO_SMF,)),
+    "emu": Brand(
+        (_NO_OPTIONS,), stop_timeout_s=420.0, vm_process="qemu-system", smf=False, ipadm=False, limitations=(_NO_SMF,)
+    ),
 }
 #: The settings for a brand that is not in the table.
 DEFAULT_BRAND = Brand(roots=True, refreshes_catalogs=True)

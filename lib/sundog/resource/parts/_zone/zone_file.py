@@ -72,7 +72,7 @@ class ZoneFile(ZoneDescription):
                     msg("write the file where the zone is installed: zonecfg -z NAME export"),
                 )
             )
-        if name in ("bhyve", "kvm") and any(
+        if name in ("bhyve", "kvm", "emu") and any(
             "global-nic" in properties and "mac-addr" not in properties for _, properties in zone_resources(text)
         ):
             # OmniOS creates the VNIC with a random address, and records it only on that host (vnic.ksh, config_vnics).
