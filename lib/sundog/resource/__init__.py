@@ -51,6 +51,7 @@ These optional hooks must not change anything:
 * `brings(host, params) -> dict[str, str]`: the objects that a start would create here. The preflights of the group
   receive them in `known`.
 * `activity(host, params, known) -> Optional[Activity]`: detects a stray resource on this host.
+* `can_update(params, files) -> bool`: whether `prepare_update` may ever find an update. Without this hook, it may.
 * `probe_command(params) -> str`: the user-defined command that `probe` runs. Once trusted, it also detects strays.
 
 The other optional hooks take part in starting, stopping and cleaning up:

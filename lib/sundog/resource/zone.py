@@ -48,7 +48,7 @@ from sundog.solaris.host import Host
 from sundog.solaris.os_release import is_solaris
 from sundog.solaris.zone import _core_packages, halt_detection, root_datasets, zones
 from sundog.solaris.zone._root_descendants import can_detach
-from sundog.solaris.zone.brands import Brand, get_brand
+from sundog.solaris.zone.brands import BRANDS, Brand, get_brand
 from sundog.solaris.zone.zones import ZoneFailed
 from sundog.system import lock
 from sundog.system._answers import require_end
@@ -186,6 +186,14 @@ def _attach_and_update(host: Host, params: Params, permit: Permit, existing: Opt
     zone_update.undo_unfinished(host.run, zone.path)
     attach_zone(host, params.zone, permit, zone)
     zone_update.apply_download(host.run, params.zone, zone.path)
+
+
+def can_update(params: Params, files: Mapping[str, str]) -> bool:
+    """OmniOS names its templates after their brands. The brand of any other template is known only on a host."""
+    text = files.get(params.config, "")
+    template = zone_file.template(text)
+    brand = zone_file.global_properties(text).get("brand") or (template if template in BRANDS else "")
+    return not brand or zone_update.is_updated_by_host(brand)
 
 
 def prepare_update(host: Host, params: Params) -> bool:

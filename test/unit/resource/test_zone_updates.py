@@ -8,6 +8,8 @@ from pathlib import Path
 import pytest
 
 from sundog.config.fields import ZoneName
+from sundog.config.model import Group, Resource
+from sundog.daemon.status._patch_progress import list_updatable
 from sundog.errors import SundogError
 from sundog.resource import zone
 from sundog.resource.parts._zone import zone_next_start, zone_requirements, zone_update
@@ -334,3 +336,19 @@ def test_a_standby_whose_pkg_fails_is_only_the_last_resort(path: Path) -> None:
     known = {"zone web1": f"omnios-r151054-2b SUNWcs@{NEW}"}
     problems = zone_requirements.requirement_problems(standby, "web1", known, "create -b\n")
     assert [(one.code, one.is_doubtful) for one in problems] == [("not-checked", True)]
+
+
+@pytest.mark.parametrize(
+    ("text", "is_listed"),
+    [
+        *((f"create -b\nset brand={brand}", True) for brand in ("sparse", "lipkg")),
+        *((f"create -b\nset brand={brand}", False) for brand in ("lx", "bhyve", "solaris", "labeled")),
+        ("create -t lx", False),
+        ("create -t lx\nset brand=ipkg", True),
+        ("create", True),
+    ],
+)
+def test_a_patch_run_plans_only_with_the_zones_that_it_updates(text: str, is_listed: bool) -> None:
+    params = zone.Params(ZoneName("web1"), zone.ZoneFile("web1.cfg"))
+    group = Group("web", ("n1",), (Resource("zone", "zone", (), params),))
+    assert bool(list_updatable(group, {"web1.cfg": text})) == is_listed

@@ -27,7 +27,7 @@ from sundog.core.ledger.maintenance import find_drain, find_suspension, suspende
 from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.execution import GroupRunner
-from sundog.daemon.status._patch_progress import is_drained_by_run, list_updatable
+from sundog.daemon.status._patch_progress import is_drained_by_run, list_packaged, list_updatable
 from sundog.errors import SundogError
 from sundog.messages import join, msg
 from sundog.procedures._upgrade_conditions import DOWN, SERVING, find_patch_blockers, rank_troubled_services
@@ -172,14 +172,15 @@ class Turn:
         ledger = self._daemon.node.ledger
         groups = self._daemon.cluster.groups if self._run.updates_resources else {}
         due = [name for name in groups if name > self._run.last_group and owner(ledger, name)]
-        group = next(filter(list_updatable, (groups[name] for name in sorted(due))), None)
+        files = self._daemon.cluster.files
+        group = next((groups[name] for name in sorted(due) if list_updatable(groups[name], files)), None)
         if group is None:
             self._record(state=_patch_run.DONE)
         elif not self._is_owner(group):
             self._record(node=owner(ledger, group.name))
         else:
             running = ledger.groups[group.name].without_stopped(group)
-            count = sum(self._update_resource(group, one) for one in list_updatable(running))
+            count = sum(self._update_resource(group, one) for one in list_updatable(running, files))
             with suppress(Refused):  # health shows the outdated zones again when the run ends
                 self._control.ask(op="preflight", groups=[group.name], here=True, skip_fencing=True)
             self._record(last_group=group.name, updated_resources=self._run.updated_resources + count)
@@ -258,7 +259,7 @@ class Turn:
     def _list_later_standbys(self) -> list[str]:
         """Return the nodes whose attach would update a zone of this node, from package servers that may be down."""
         groups = [group for group in self._daemon.cluster.groups.values() if self._is_owner(group)]
-        packaged = {(group.name, one.name) for group in groups for one in list_updatable(group)}
+        packaged = {(group.name, one.name) for group in groups for one in list_packaged(group)}
         if not packaged:
             return []
         names = sorted({name for name, _ in packaged})

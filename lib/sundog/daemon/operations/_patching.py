@@ -152,7 +152,7 @@ async def _forecast(call: ClientCall, run: PatchRun) -> Answer:
             {"resource": f"{name}.{one.name}", "away_s": times[name].away_s}
             for name in sorted(cluster.groups)
             if run.updates_resources and owner(ledger, name)
-            for one in progress.list_updatable(ledger.groups[name].without_stopped(cluster.groups[name]))
+            for one in progress.list_updatable(ledger.groups[name].without_stopped(cluster.groups[name]), cluster.files)
         ],
     }
 

@@ -1,5 +1,7 @@
 """Describes a patch run, and what keeps it from its next step. Pure."""
 
+from typing import Mapping
+
 from sundog.config.model import Group, Resource
 from sundog.control.replies._patching import PatchStatus
 from sundog.core.ledger import _patch_run
@@ -24,9 +26,15 @@ def is_drained_by_run(ledger: Ledger, node: str) -> bool:
     return drain is not None and drain.reason == _patch_run.DRAIN_REASON
 
 
-def list_updatable(group: Group) -> list[Resource]:
+def list_packaged(group: Group) -> list[Resource]:
     """Return the group's resources that have packages of their own."""
     return [one for one in group.resources if hook(one.type, "prepare_update") is not None]
+
+
+def list_updatable(group: Group, files: Mapping[str, str]) -> list[Resource]:
+    """Return the group's resources whose packages a run can update. `files` are those of the configuration."""
+    checks = ((one, hook(one.type, "can_update")) for one in list_packaged(group))
+    return [one for one, can_update in checks if can_update is None or can_update(one.params, files)]
 
 
 def summarise(run: PatchRun) -> str:
