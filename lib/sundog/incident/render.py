@@ -272,7 +272,11 @@ def list_report_paragraphs(incident_json: Mapping[str, Any], translate: Callable
         if incident_json.get("missing_votes") and incident_json["leaderless"] not in owners:
             heading = msg("{node} has no quorum")
         lines.append(translate(heading.format(node=incident_json["leaderless"])))
-    outcomes = [GroupOutcome(**group) for group in incident_json["groups"]]
+    # During a downgrade, the coordinator is of a later release, and may add fields.
+    outcomes = [
+        GroupOutcome(**{name: group[name] for name in GroupOutcome._fields if name in group})
+        for group in incident_json["groups"]
+    ]
     for outcome in _name_applications(outcomes, incident_json.get("applications", ())):
         phrases = [_describe_outcome_before_reason(outcome, planned), _describe_downtime(outcome)]
         if incident_json["leaderless"] and outcome.code == entry_fields.QUORUM_LOST and outcome.state == DOWN:
