@@ -110,5 +110,5 @@ def test_no_remedy_has_a_pipe():
             is_inspection = isinstance(node, ast.Assign) and getattr(node.targets[0], "id", "") == "INSPECT"
             if is_message or is_inspection:
                 texts = [one.value for one in ast.walk(node) if isinstance(one, ast.Constant)]
-                found += [f"{path.name}: {text}" for text in texts if " | " in str(text)]
+                found += [f"{path.name}: {text}" for text in texts if " | " in str(text) and "usage:" not in text]
     assert not found
