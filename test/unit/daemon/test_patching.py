@@ -425,6 +425,28 @@ def test_resources_are_updated_after_the_last_node(tmp_path, monkeypatch, outcom
     play(tmp_path, PAIR, scene)
 
 
+def test_resource_without_a_download_holds_up_no_other_update(tmp_path, monkeypatch):
+    async def scene(cluster):
+        downloads = []
+
+        def prepare_update(host, params):
+            downloads.append(params)
+            if len(downloads) == 1:
+                raise SundogError("the tenant's publisher does not answer")
+            return True
+
+        monkeypatch.setattr(resource.module("exec"), "prepare_update", prepare_update, raising=False)
+        monkeypatch.setattr(resource.module("exec"), "finish_update", lambda host, params: None, raising=False)
+        for machine in cluster.machines:
+            machine.smf.packages.offered = 1
+        await start(cluster)
+        status = await finish(cluster, "failed")
+        assert status["patch"]["updated_resources"] == 1 and "tenant's publisher" in status["patch"]["problem"]
+        assert (count_moves(cluster, "a"), count_moves(cluster, "b")) == (0, 1)
+
+    play(tmp_path, build_source(2, DISK, a="[n1, n2]", b="[n2, n1]"), scene)
+
+
 def test_plan_does_not_promise_to_restart_a_resource_that_is_stopped_on_request(tmp_path, monkeypatch):
     async def scene(cluster):
         monkeypatch.setattr(resource.module("exec"), "prepare_update", lambda host, params: True, raising=False)

@@ -92,6 +92,7 @@ class Feature:
     APPLICATION_RECORDS = 7  # an owner records the downtime of each application
     CALLED_OFF_FAILOVERS = 7  # an owner declines a failover if the fault of its host has ended before the stop
     FORWARDING = 7  # frames and requests travel through another node while the links between two nodes fail
+    PATCH_DOWNLOAD_ERRORS = 7  # a patch run goes on after a resource's download has failed
     PATCH_BASELINES = 7  # a patch run records the services that did not serve before it, and goes on without them
     NOTE_SECTIONS = 7  # up to eight nodes exchange frames and votes through their quorum disk
     SHARED_CONDITIONS = 7  # the leader gives a dry run its reports on the copies of replicas

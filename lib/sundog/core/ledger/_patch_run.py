@@ -52,6 +52,8 @@ class PatchRun:
     attempts: int = 0  # how many turns have begun at this step
     # The best rank so far of each group and application that has not served during the run. None may get worse.
     baseline: Mapping[str, int] = field(default_factory=dict, metadata=formats.IN_SEVENTH)
+    # Why the first resource has got no download. The run updates the others, and then fails.
+    download_error: str = field(default="", metadata=formats.IN_SEVENTH)
 
     @property
     def unpatched(self) -> tuple[str, ...]:

@@ -19,8 +19,10 @@ from sundog.control.operation_table import MAX_RESTART_WAIT_S
 from sundog.control.replies.nodes import SwitchOffHazard
 from sundog.control.replies.status import ClusterStatus
 from sundog.core.cause import codes
+from sundog.core.cause.truncation import truncate_reason
 from sundog.core.group.readiness import read_finding
 from sundog.core.ledger import _patch_run
+from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._patch_run import PatchRun
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.core.ledger.maintenance import find_drain, find_suspension, suspended_parts
@@ -174,6 +176,10 @@ class Turn:
         due = [name for name in groups if name > self._run.last_group and owner(ledger, name)]
         files = self._daemon.cluster.files
         group = next((groups[name] for name in sorted(due) if list_updatable(groups[name], files)), None)
+        if group is None and self._run.download_error:
+            raise SundogError(
+                self._run.download_error, msg("see 'sundog health' for the zones that are still outdated")
+            )
         if group is None:
             self._record(state=_patch_run.DONE)
         elif not self._is_owner(group):
@@ -192,7 +198,7 @@ class Turn:
         is_suspended = find_suspension(records, group.name) or one.name in suspended_parts(records, group.name)
         if is_suspended or self._was_down(group.name, one.name):
             return False
-        if not resource.hook(one.type, "prepare_update")(self._host, one.params):
+        if not self._download(one):
             return False
         finish_update = partial(resource.hook(one.type, "finish_update"), self._plain_host, one.params)
         try:
@@ -203,6 +209,18 @@ class Turn:
             raise
         finish_update()
         return True
+
+    def _download(self, one: Resource) -> bool:
+        """Return whether an update waits. A zone chooses its publishers, so its failure must not hold up the others."""
+        try:
+            return bool(resource.hook(one.type, "prepare_update")(self._host, one.params))
+        except SundogError as error:
+            self._raise_if_over()
+            if not supports(self._daemon.node.ledger.format, Feature.PATCH_DOWNLOAD_ERRORS):
+                raise
+            first = self._run.download_error or truncate_reason(error.what)
+            self._record(download_error=first, attempts=self._run.attempts)
+            return False
 
     def _restart(self, group: Group, one: Resource) -> None:
         label = f"{group.name}.{one.name}"
