@@ -99,6 +99,13 @@ def test_the_program_of_another_user_is_refused(top, type_name):
         ("apache", "echo Include data >site/main.conf; echo LoadModule a ../app/a.so >site/data/a", "app"),
         ("apache", "echo \"export D=$PWD/app\" >site/envvars; echo 'PidFile ${D}/pid' >site/main.conf", "app"),
         ("apache", 'echo "CustomLog \\"|$PWD/app/file -x\\" common" >site/main.conf', "app"),
+        ("apache", "printf 'Include \\\\\\n  ../app/file\\n' >site/main.conf", "app"),
+        ("apache", "printf 'Include \\\\\\r\\nmore\\n' >site/main.conf; echo Include ../app/file >site/more", "app"),
+        ("apache", 'echo "RewriteMap m prg:$PWD/app/file" >site/main.conf', "app"),
+        ("apache", 'echo "RewriteMap m \\"prg:/bin/sh $PWD/app/file\\"" >site/main.conf', "app"),
+        ("apache", 'echo "SSLPassPhraseDialog exec:$PWD/app/file" >site/main.conf', "app"),
+        ("apache", 'echo "ErrorLog \\"|/bin/rotatelogs -l $PWD/app/log.%H:%M 1M\\"" >site/main.conf', "app"),
+        ("apache", "echo 'ErrorLog \"|$cat >>../app/log\"' >site/main.conf", "app"),
         ("nginx", 'echo "http { include $PWD/app/file; }" >site/main.conf', "app"),
         ("nginx", 'printf "log_format a\\nb;\\nload_module\\n  $PWD/app/a.so;" >site/main.conf', "app"),
         ("nginx", "yes 'access_log off;' | head -20000 >site/main.conf", "site/main.conf"),
@@ -119,6 +126,14 @@ def test_every_way_to_change_what_runs_is_refused(top, type_name, changes, path)
         ("apache", "mv site 'a -> b 店'; ln -s 'a -> b 店' site", "root"),
         ("apache", "ln -s /dev/null site/envvars; echo 'ErrorLog /dev/stderr' >site/main.conf", "root"),
         ("apache", "printf '# Include ../app/file\\nDocumentRoot ../app\\n' >site/main.conf", "root"),
+        ("apache", "echo 'RewriteMap m txt:../app/file' >site/main.conf", "root"),
+        ("apache", "echo 'RewriteMap m prg:../app/file daemon:daemon' >site/main.conf", "root"),
+        ("apache", "echo 'ErrorLog \"|/bin/rotatelogs data/log 1M 2>/dev/null\"' >site/main.conf", "root"),
+        (
+            "apache",
+            "{ echo 'CustomLog log \\'; echo common; yes 'Redirect /a /b' | head -20000; } >site/main.conf",
+            "root",
+        ),
         ("nginx", 'touch log; chown daemon log; echo "error_log $PWD/log;" >site/main.conf', "root"),
         ("nginx", "chown daemon site/main.conf", "daemon"),
         ("nginx", "chown -R daemon:daemon site; chmod -R g+w site", "daemon"),
@@ -133,6 +148,24 @@ def test_the_owner_is_inferred_where_that_is_safe(top, type_name, changes, user)
 
 def test_a_written_user_is_not_questioned(top):
     assert discovery.find_user(build(top, "apache", "chown daemon site", user="root").application).name == "root"
+
+
+def test_the_owner_of_the_log_directory_is_offered_as_the_user(top):
+    assert "'user: daemon'" in refusal(build(top, "apache", "echo ErrorLog ../app/log >site/main.conf")).remedy
+
+
+@pytest.mark.parametrize(
+    "who, writer",
+    [
+        ("user:daemon", (WriterKind.USER, 1)),
+        ("group:daemon", (WriterKind.GROUP, 1)),
+        ("user:gone", (WriterKind.OTHERS, 0)),
+    ],
+)
+def test_a_name_in_an_acl_is_resolved(monkeypatch, who, writer):
+    monkeypatch.setattr(ServerShell, "require", lambda *_: f"drwxr-xr-x+\n     {who}:rwxp----------:-------:allow\n")
+    entry = _path_access.PathInspector(ServerShell(Host()))._build_entry("/a", "drwxr-xr-x", True, 0, 0)
+    assert [one[:2] for one in entry.writers] == [writer]
 
 
 def test_a_posix_acl_counts_if_it_lets_someone_write(top):

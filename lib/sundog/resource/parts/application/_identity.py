@@ -127,7 +127,8 @@ def _refuse_strangers(
         if (writer.kind, writer.number) in trusted:
             continue
         if writer.kind is not WriterKind.GROUP or not _is_private_group(server.shell, writer.number, user):
-            raise _describe_stranger(server, user, writer, writer in likely_users)
+            # Apache's packages give the log directory to the user who is meant to run it.
+            raise _describe_stranger(server, user, writer, server.TYPE == "apache" or writer in likely_users)
         trusted.add((writer.kind, writer.number))
 
 

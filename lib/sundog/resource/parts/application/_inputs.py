@@ -43,7 +43,17 @@ _DEFAULT_FILES = {
 _INCLUDES = ("include", "includeoptional", ".", "source")
 _MODULES = ("loadmodule", "loadfile", "load_module")
 _OUTPUT = re.compile(
-    r"(error|custom|transfer|global|script)log|pidfile|scoreboardfile|(error|access)_log|pid|\w+_(temp|cache)_path"
+    r"(error|custom|transfer|global|script|forensic)log|pidfile|scoreboardfile|(error|access)_log|pid|"
+    r"\w+_(temp|cache)_path"
+)
+#: An argument with which Apache runs a program. A third argument of RewriteMap names another user for it.
+_COMMAND = re.compile(r"(?:\|[|$]?|prg:|exec:) *(.+)")
+_COMMAND_DIRECTIVES = ("rewritemap", "sslpassphrasedialog")
+_COMMAND_WORD = re.compile(r"""[^\s"'<>|;&=\\]+""")
+#: A line that is continued before its path, within a word, or within quotes.
+_CONTINUED_PATH = re.compile(
+    r"(?im)^[ \t]*(?=\w)(?!logformat)"
+    r'(\w+[ \t]+|(loadmodule|rewritemap|define)[ \t]+\S+[ \t]+|.*[^\s"]|[^"\n]*"[^"\n]*)\\\r?$'
 )
 _ASSIGNMENT = re.compile(r"(?:export +)?(\w+)=(\S*)")
 _VARIABLE = re.compile(r"\$\{(\w+)\}|\$(\w+)")
@@ -52,7 +62,7 @@ _WILDCARD = re.compile(r"[*?[]")
 #: The lines that may have one of these directives, an assignment, or a path that continues a directive. The rows of
 #: a table of redirects or networks do not match, because such a table may have megabytes.
 _NEEDED_LINES = (
-    "(^[^/]*|[;{}].*)(include|load|log|pid|_path|scoreboard|serverroot|define|unix:|source)|^[^#/]*[a-z0-9_]="
+    "(^[^/]*|[;{}].*)(include|load|log|pid|_path|scoreboard|serverroot|define|unix:|source|rewritemap|dialog)|^[^#/]*[a-z0-9_]="
     "|^[ \t]*[.\"'][^a-z#]*/|^[ \t]*/[^ \t]*[^/]*([;#].*)?$"
 )
 _READ_BYTES = Files.MAX_BYTES // 2
@@ -150,16 +160,23 @@ class WebConfiguration:
         self._includes = [f"{path}/*" for path, access in accesses.items() if access.kind == "d"]
         files = [self._inspector.locate(access.target) for access in accesses.values() if access.kind == "-"]
         for first in range(0, len(files), BATCH_SIZE):
-            arguments = [str(_READ_BYTES), _NEEDED_LINES, *files[first : first + BATCH_SIZE]]
-            result = self._inspector.shell.run(Files([SH, "-c", READ_MATCHING_LINES, "sh", *arguments]))
-            if not result.ok:
-                raise CommandFailed(result)
-            if len(result.out.encode()) >= _READ_BYTES:
-                self._cost += MAX_COST
-            split = _split_nginx if self._server.TYPE == "nginx" else self._split_apache
-            for words in split(result.out):
+            batch = files[first : first + BATCH_SIZE]
+            text = self._search(_NEEDED_LINES, batch)
+            is_apache = self._server.TYPE == "apache"
+            if is_apache and _CONTINUED_PATH.search(text):  # the search has dropped the lines that follow
+                text = re.sub(r"\\\r?\n", "", self._search("^", batch))
+            for words in self._split_apache(text) if is_apache else _split_nginx(text):
                 if words[1:] and self._cost < MAX_COST:
                     self._add_directive(words[0].lower(), words[1:])
+
+    def _search(self, pattern: str, files: Sequence[str]) -> str:
+        command = Files([SH, "-c", READ_MATCHING_LINES, "sh", str(_READ_BYTES), pattern, *files])
+        result = self._inspector.shell.run(command)
+        if not result.ok:
+            raise CommandFailed(result)
+        if len(result.out.encode()) >= _READ_BYTES:
+            self._cost += MAX_COST
+        return result.out
 
     def _split_apache(self, text: str) -> Iterator[list[str]]:
         for line in re.finditer(".+", text):
@@ -187,9 +204,18 @@ class WebConfiguration:
         elif name == "listen" and first.startswith("unix:"):
             self._outputs += self._resolve(first.removeprefix("unix:"))
         elif _OUTPUT.fullmatch(name) and first.startswith("|"):
-            self._programs += self._resolve("".join(first.lstrip("|$").split()[:1]))
+            self._add_command(first, has_inputs=self._is_root)
+        elif name in _COMMAND_DIRECTIVES and not arguments[2:]:
+            self._add_command(arguments[-1], has_inputs=True)
         elif _OUTPUT.fullmatch(name) and not first.startswith(("/dev/", "syslog")):
             self._outputs += self._resolve(first)
+
+    def _add_command(self, argument: str, has_inputs: bool) -> None:
+        """With `has_inputs`, each path in the command counts: it may be a script, or a log that root writes."""
+        command = _COMMAND.match(argument)
+        for number, word in enumerate(_COMMAND_WORD.findall(command[1]) if command else ()):
+            if not number or has_inputs and "/" in word and ":" not in posixpath.dirname(word):
+                self._programs += self._resolve(word)
 
     def _join(self, path: str) -> str:
         absolute = posixpath.join(self._root, path)

@@ -40,6 +40,8 @@ _ROW = re.compile(r"(\S{10})([^ 0-9]?) *[0-9]+ +([0-9]{1,10}) +([0-9]{1,10}) .*?
 #: An entry of an NFSv4 ACL, and one of UFS.
 _ACE = re.compile(r" *(.+):([-a-zA-Z]{14}):([-a-zA-Z]+):(\w+)")
 _UFS_ENTRY = re.compile(r" *\d+:(default:)?(\w+:[^:]*):?([-rwx]{3})\b.*")
+_ACL_NAME = re.compile(r"^( *(?:\d+:)?)(user|group):([A-Za-z_][\w.-]*):")
+_MAX_ACL_NAMES = 32
 #: To write, append, delete, delete a child, change the ACL and take ownership.
 _ACE_CHANGES = frozenset("wpdDCo")
 
@@ -94,6 +96,7 @@ class PathInspector:
         self.locate = locate
         self._prefix = prefix
         self._entries: dict[str, Optional[_Entry]] = {}
+        self._ids: dict[tuple[str, str], str] = {}
 
     def inspect(self, path: str) -> PathAccess:
         return self.inspect_all([path])[path]
@@ -195,13 +198,22 @@ class PathInspector:
         guests = [Writer(WriterKind.GROUP, group, path)] if mode[5] == "w" else []
         if has_acl:
             lines = self.shell.require(_LIST_ACL, self.locate(path)).splitlines()[1:]
-            writers += filter(None, (parse_acl_entry(line, path, group) for line in lines if line.strip()))
+            entries = (_ACL_NAME.sub(self._resolve_name, line, 1) for line in lines if line.strip())
+            writers += filter(None, (parse_acl_entry(line, path, group) for line in entries))
             if guests and not lines:
                 guests = [Writer(WriterKind.OTHERS, 0, path)]
         if mode[8] == "w":
             guests = [Writer(WriterKind.OTHERS, 0, path)]
         lesser = (one for one in writers if one.kind is not WriterKind.USER or one.number)
         return _Entry(mode, owner, tuple(lesser), tuple(guests))
+
+    def _resolve_name(self, named: re.Match[str]) -> str:
+        """Some versions of ls(1) print the names in an ACL despite -n. An unknown name stays, and counts as others."""
+        prefix, kind, name = named.groups()
+        if (kind, name) not in self._ids and len(self._ids) < _MAX_ACL_NAMES:
+            fields = self.shell.run(["/usr/bin/getent", "passwd" if kind == "user" else kind, name]).out.split(":")
+            self._ids[kind, name] = fields[2] if fields[2:] and fields[2].isdecimal() else name
+        return f"{prefix}{kind}:{self._ids.get((kind, name), name)}:"
 
     def _describe_unreadable(self, path: str) -> SundogError:
         return SundogError(
