@@ -8,8 +8,9 @@ import pytest
 from sundog import runtime
 from sundog.cli.upgrade import find_upgrade_blockers
 from sundog.daemon.quorum import worker_manager
-from sundog.errors import ConfigProblem
+from sundog.errors import ConfigProblem, SundogError
 from sundog.service_managers.smf import SmfServiceManager
+from sundog.units import SERVICE_BLOCKED, SERVICE_PENDING, HostServiceProblem
 from unit.daemon import test_patching
 from unit.scripted import Script
 from virtual.retry_scenes import play
@@ -18,6 +19,8 @@ from virtual.shapes import DISK, build_nodes
 pytestmark = pytest.mark.slow
 
 MAIL = "svc:/network/smtp:postfix"
+OFFLINE = ("offline", "none")
+NO_ANSWER = ("", "")
 
 
 def test_health_is_ok_when_a_command_has_started_a_group(tmp_path):
@@ -85,16 +88,30 @@ def test_refresh_of_a_service_is_no_interruption(tmp_path):
     play(tmp_path, 1, scene, f"      mail: {{type: service, fmri: '{MAIL}'}}\n")
 
 
-@pytest.mark.parametrize("offline_readings, is_recovered", [(1, False), (3, True)])
-def test_restart_of_a_service_passes_through_offline_but_may_not_stay_there(tmp_path, offline_readings, is_recovered):
+@pytest.mark.parametrize(
+    "between, problem, is_recovered",
+    [
+        ([OFFLINE], None, False),
+        ([OFFLINE] * 3, None, True),
+        ([OFFLINE] * 9, SERVICE_PENDING, False),
+        ([OFFLINE] * 3, SERVICE_BLOCKED, True),
+        ([NO_ANSWER] * 3, None, False),
+    ],
+)
+def test_restart_of_a_service_passes_through_offline_but_may_not_stay_there(tmp_path, between, problem, is_recovered):
     async def scene(shop):
         n1 = shop.cluster["n1"]
         manager = n1.run.daemon.execution.manager
         read_starts = manager.read_starts
-        states = [("online", "offline")] * 60 + [("offline", "none")] * offline_readings + [("offline", "online")] * 5
+        states = [("online", "offline")] * 60 + between + [("offline", "online")] * 5
 
         def read_next_state(names):
             state, next_state = states.pop(0) if states else ("online", "none")
+            if (state, next_state) == NO_ANSWER:
+                raise SundogError("repository server unavailable")
+            manager._service_problems.clear()
+            if problem and (state, next_state) == OFFLINE:
+                manager._service_problems["web", "mail"] = HostServiceProblem(problem, "mail", MAIL, "svc:/db:default")
             n1.resource("web", "mail").has_started = next_state == "none" and state == "online"
             properties = {"state": state, "next_state": next_state, "auxiliary_state": "restart_request"}
             output = "".join(f"{MAIL}/:properties/restarter/{key} astring {text}\n" for key, text in properties.items())

@@ -132,6 +132,8 @@ class HostServices:
         states = self._daemon.execution.manager.recall_starts(names) if may_recall else None
         if states is None:
             states = await self._gate.read_starts(*names)
+        if not states:
+            return  # the service manager has not answered, so a restart may still be going on
         for one, snapshot in self._active():
             unit = states.get(one.unit_name)
             service = states.get(one.name)
@@ -142,7 +144,7 @@ class HostServices:
             before = self._readings.get(one)
             if before is not None and before.unit.run_id != unit.run_id:
                 before = None
-            self._follow_transition(one, snapshot, service, before)
+            await self._follow_transition(one, snapshot, service, before)
             try:
                 await self._apply_rules(one, snapshot, service, before)
             except (SundogError, OSError) as error:
@@ -154,16 +156,30 @@ class HostServices:
                 )
             self._readings[one] = ServiceReading(unit, service, self._holds.has(one.name))
 
-    def _follow_transition(
+    async def _follow_transition(
         self, one: HostService, snapshot: GroupSnapshot, service: StartRecord, before: Optional[ServiceReading]
     ) -> None:
         """Failed checks are deferred while the service stops or starts, and discarded once it runs."""
-        is_between_methods = before is not None and _is_between_methods(before.service, service)
-        in_transition = service.status.in_transition or is_between_methods
+        in_transition = service.status.in_transition
+        if before is not None and service.status == UnitStatus(WAITING) and service.is_operators_request:
+            # SMF shows the service as offline between the stop and the start of an operator's restart.
+            in_transition = before.service.status.in_transition or (
+                one.resource in snapshot.services_in_transition and await self._is_start_pending(one, snapshot)
+            )
         has_ended = one.resource in snapshot.services_in_transition and not in_transition
         if has_ended and service.status.state in (RUNNING, DEGRADED):
             self._daemon.health_tracker.reset_checks(one.group, one.resource)
         self._daemon.execution.record_service_method(one.group, one.resource, in_transition, service.is_refreshing)
+
+    async def _is_start_pending(self, one: HostService, snapshot: GroupSnapshot) -> bool:
+        """Return whether the service waits only for others that will start by themselves."""
+        execution = self._daemon.execution
+        find_problems = execution.manager.find_host_service_problems
+        try:
+            problems = await self._daemon.loop.run_in_executor(execution.pool, find_problems, [snapshot.group])
+        except SundogError:
+            return True
+        return any(problem.is_pending for unit, problem in problems.items() if unit.resource == one.resource)
 
     async def _apply_rules(
         self, one: HostService, snapshot: GroupSnapshot, now: StartRecord, before: Optional[ServiceReading]
@@ -210,14 +226,6 @@ class HostServices:
         if self._gate.withhold(snapshot, one.resource, reason):
             execution = self._daemon.execution
             await self._daemon.loop.run_in_executor(execution.pool, execution.manager.stop_host_service, one.name)
-
-
-def _is_between_methods(before: StartRecord, now: StartRecord) -> bool:
-    """Return whether this reading may have fallen between the stop and the start of an operator's restart.
-
-    SMF shows the service as offline for that moment. If it is still offline at the next reading, its start is blocked.
-    """
-    return before.status.in_transition and now.status == UnitStatus(WAITING) and now.is_operators_request
 
 
 def _awaits_operators_start(service: StartRecord) -> bool:
