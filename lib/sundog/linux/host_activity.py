@@ -28,7 +28,10 @@ class LinuxHostActivity(HostActivity):
         return found
 
     def is_any_process_examined(self, run: Run) -> bool:
-        return any(process.state == _TRACED for process in host_statistics.list_processes())
+        return bool(self.list_examined(run))
+
+    def list_examined(self, run: Run) -> list[int]:
+        return [process.pid for process in host_statistics.list_processes() if process.state == _TRACED]
 
     def is_idle(self, run: Run) -> bool:
         return os.getloadavg()[0] < IDLE_LOAD * (os.cpu_count() or 1) and host_statistics.has_idle_disks()

@@ -30,6 +30,9 @@ from sundog.system._secret_scope import secrets_of
 from sundog.system.run import CommandResult, Run, run
 
 STATE_BY_CONDITION = {Condition.ONLINE: GOOD, Condition.OFFLINE: BAD, Condition.FAILED: BAD, Condition.UNKNOWN: UNKNOWN}
+#: A tool that holds a server defers its recovery for this long. A forgotten debugger must not prolong the outage.
+LONGEST_EXAMINATION_S = 600.0
+_examined_since: dict[tuple[str, str], float] = {}  # by group and check
 
 
 class ProbeOutcome(NamedTuple):
@@ -100,6 +103,33 @@ class CheckHost(Host):
 
 def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[ConnectionPool] = None) -> ProbeOutcome:
     """Run a check and return its outcome. An error in the check itself makes the result unknown."""
+    outcome = _run_check(answers, order, reserve)
+    key = order.group, order.resource
+    if outcome.result.state == GOOD:
+        _examined_since.pop(key, None)
+    pid = _find_examined(answers, order) if order.kind == SECONDARY and outcome.result.state == BAD else 0
+    if not pid or order.at >= _examined_since.setdefault(key, order.at) + LONGEST_EXAMINATION_S:
+        return outcome
+    text = msg("a debugger or a similar tool holds process {pid}", pid=pid)
+    return outcome._replace(result=outcome.result._replace(state=UNKNOWN, text=text, may_hang=False))
+
+
+def _find_examined(answers: CommandCache, order: CheckOrder) -> int:
+    """Return a process of the checked server that a tool holds, or 0."""
+    spec = order.spec
+    activity = platforms.current().host_activity
+    with contextlib.suppress(SundogError, OSError):
+        examined = set(activity.list_examined(run)) if spec.can_be_inspected else set()
+        if examined and spec.is_monitor:
+            return min(examined & {*activity.list_pids(run, spec.resource_instance, spec.resource_zone)}, default=0)
+        if examined:
+            kind = module(spec.type)
+            stopped = kind.find_stopped(CheckHost(answers, order), _build_params(kind, spec))
+            return min(examined.intersection(stopped.pids if stopped else ()), default=0)
+    return 0
+
+
+def _run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[ConnectionPool]) -> ProbeOutcome:
     if order.kind == INSPECT:
         return ProbeOutcome(name_failed_service(answers, order, _inspect(answers, order)), order.at, None)
     if order.spec.is_monitor:

@@ -39,6 +39,10 @@ class HostActivity:
         """Return whether a tool such as gcore(1) has stopped a process, and will let it continue."""
         raise NotImplementedError
 
+    def list_examined(self, run: Run) -> list[int]:
+        """Return the processes that such a tool has stopped."""
+        return []
+
     def is_idle(self, run: Run) -> bool:
         """Return whether the processors are mostly free and no I/O request is outstanding."""
         raise NotImplementedError

@@ -70,7 +70,11 @@ def _has_terminal_device(pid: int, proc: str) -> bool:
 
 
 def is_any_process_examined(run: Run, proc: str = "/proc") -> bool:
-    """Return whether a tool such as gcore(1), pstack(1) or pfiles(1) has stopped a process, and will let it continue.
+    return bool(_list_examined(run, proc))
+
+
+def _list_examined(run: Run, proc: str = "/proc") -> list[int]:
+    """Return the processes that a tool such as gcore(1), pstack(1) or pfiles(1) has stopped, and will let continue.
 
     These tools set PR_RLC (Pgrab in libproc), whereas pstop(1) clears it. Raises CommandFailed, OSError.
     """
@@ -79,7 +83,7 @@ def is_any_process_examined(run: Run, proc: str = "/proc") -> bool:
         raise CommandFailed(result)
     rows = map(str.split, result.out.splitlines())
     stopped = [fields[0] for fields in rows if len(fields) == 4 and fields[2] == "T"]
-    return any(_read_status_flags(f"{proc}/{pid}") & _RUN_ON_LAST_CLOSE for pid in stopped)
+    return [int(pid) for pid in stopped if _read_status_flags(f"{proc}/{pid}") & _RUN_ON_LAST_CLOSE]
 
 
 def _read_status_flags(directory: str) -> int:
@@ -108,6 +112,9 @@ class SolarisHostActivity(HostActivity):
 
     def is_any_process_examined(self, run: Run) -> bool:
         return is_any_process_examined(run)
+
+    def list_examined(self, run: Run) -> list[int]:
+        return _list_examined(run)
 
     def is_idle(self, run: Run) -> bool:
         return is_host_idle(run)

@@ -49,9 +49,9 @@ def server(monkeypatch):
     server.process.communicate()
 
 
-def check(kind, **params):
+def check(kind, at=0.0, **params):
     spec = CheckSpec("exec", {"start": "/opt/run &", **params}, 0.1, 30.0, ())
-    return probe.run_check(CommandCache(), CheckOrder("web", "db", spec, kind, 0.0, 0.0, False)).result
+    return probe.run_check(CommandCache(), CheckOrder("web", "db", spec, kind, 0.0, at, False)).result
 
 
 @pytest.mark.parametrize("kind", [INSPECT, SECONDARY])
@@ -100,8 +100,22 @@ def test_a_server_that_a_tool_continues_at_the_last_moment_is_not_hung(server, m
 
 
 @pytest.mark.full
-def test_a_server_that_a_tool_holds_is_left_to_the_secondary_check(server, monkeypatch):
+def test_a_tool_that_holds_a_server_defers_its_recovery_for_a_limited_time(server, monkeypatch):
+    monkeypatch.setattr(probe, "_examined_since", {})
+    monkeypatch.setattr(process_activity, "_list_examined", lambda run: [server.process.pid])
+    limit_s = probe.LONGEST_EXAMINATION_S
     server.pause()
+    assert [check(SECONDARY, at).state for at in (0, limit_s - 1, limit_s)] == [UNKNOWN, UNKNOWN, BAD]
+    server.resume_and_ask()
+    assert check(PROBE).state == GOOD
+    server.pause()
+    assert check(SECONDARY, 2 * limit_s).state == UNKNOWN
+
+
+@pytest.mark.full
+def test_a_tool_that_holds_another_process_leaves_the_server_to_the_secondary_check(server, monkeypatch):
+    server.pause()
+    monkeypatch.setattr(process_activity, "_list_examined", lambda run: [1])
     monkeypatch.setattr(process_activity, "is_any_process_examined", lambda run: True)
     assert (check(INSPECT).state, check(SECONDARY).state) == (UNKNOWN, BAD)
 
