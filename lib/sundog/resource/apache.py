@@ -32,6 +32,12 @@ _WITH_VARIABLES = 'file=$1; shift; [ -r "$file" ] && . "$file"; exec "$@"'
 #: The messages of the prefork, worker and event modules: a start or reload, and all workers in use.
 _STARTED = re.compile(r"AH00163|AH00292|AH00489")
 _FULL = re.compile(r"AH00161|AH00286|AH00287|AH00484|AH00485|AH03490|AH10159")
+#: Takes the pids of the master and its workers. Prints the workers that have sockets, but only those of the master.
+_LIST_IDLE = (
+    'master=$1; shift; for pid; do idle=; for f in /proc/$pid/fd/*; do [ -S "$f" ] || continue; idle=; '
+    'for g in /proc/$master/fd/*; do [ "$f" -ef "$g" ] && idle=$pid && break; done; [ -n "$idle" ] || break; done; '
+    "echo $idle; done"
+)
 _CONDITIONAL_SECTION = re.compile(r"(?i)[ \t]*<(/?)If")
 _SEARCHED_LOG_BYTES = 256 * 1024
 _MAX_EXPANSION = 128 * 1024
@@ -129,7 +135,7 @@ class ApacheServer(WebServer):
     def explain_silence(self, setup: ServerSetup) -> ServerReply:
         """A full Apache is as silent as a hung one. It logs that it is full, but only once after each start."""
         log = read_rotated_end(self.shell, setup.settings["log"] or self.log_file, _SEARCHED_LOG_BYTES)
-        if not _FULL.search(_STARTED.split(log)[-1]):
+        if not _FULL.search(_STARTED.split(log)[-1]) or self._has_idle_workers(setup):
             return ServerReply(ReplyKind.SILENT, msg("no response"))
         warning = msg(
             "{title} has run out of workers; find the slow requests, or raise MaxRequestWorkers", title=self.title
@@ -137,6 +143,14 @@ class ApacheServer(WebServer):
         return ServerReply(
             ReplyKind.NOT_READY, msg("the server does not respond, because it is full"), warning, "no-connection"
         )
+
+    def _has_idle_workers(self, setup: ServerSetup) -> bool:
+        """Return whether most workers have no connection, so that the overload has ended."""
+        running = self.select_processes(list_processes(self.shell))
+        for master in self.find_main(running, setup):
+            workers = [str(one.pid) for one in running if one.parent == master.pid]
+            return 2 * len(self.shell.script(_LIST_IDLE, str(master.pid), *workers).out.split()) > len(workers)
+        return False
 
 
 def _arguments(configuration: str, directive: str) -> list[str]:

@@ -16,7 +16,7 @@ from sundog.config.application_fields import (
 )
 from sundog.config.monitor_fields import Port
 from sundog.errors import ConfigProblem
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.resource.parts.application.facts import ServerFacts
 from sundog.resource.parts.application.hooks import ApplicationHooks
 from sundog.resource.parts.application.processes import ServerProcess, list_processes
@@ -373,11 +373,15 @@ class PostgreSQLServer(Application):
         if ping.rc == ACCEPTING and re.search(self.FAILURE_LINE, query.err):
             return ServerReply(ReplyKind.BROKEN, msg("database failure: {output}", output=message))
         if ping.rc == ACCEPTING:
+            warning = msg("the health check cannot log in: {output}", output=message)
+            if host.startswith("/") and re.search("pg_hba|password|authentication", first_line):
+                remedy = msg(
+                    "put the line 'local postgres {user} peer' first in pg_hba.conf, and reload the server",
+                    user=setup.user.name,
+                )
+                warning = join("; ", [warning, remedy])
             return ServerReply(
-                ReplyKind.ANSWERS,
-                msg("the server responds"),
-                msg("the health check cannot log in: {output}", output=message),
-                classify_client_error(first_line),
+                ReplyKind.ANSWERS, msg("the server responds"), warning, classify_client_error(first_line)
             )
         if ping.rc == REJECTING:
             return self._explain_rejection(message)

@@ -1,5 +1,6 @@
 """The application types with real servers, in the situations that users of other cluster products have reported."""
 
+import fcntl
 import os
 import re
 import resource
@@ -19,7 +20,7 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition
 from sundog.monitor.parts import zone_shell
 from sundog.resource.parts.application import discovery, log_rotation, shell, start
-from sundog.resource.parts.application.server_log import ServerStartFailed
+from sundog.resource.parts.application.server_log import ServerStartFailed, explain_from_output
 from sundog.system.run import CommandFailed
 from unit.ports import free_port
 from unit.proc_files import read_proc_file
@@ -291,6 +292,20 @@ def test_full_apache_is_not_restarted(create):
     assert state.unavailable.code == "no-connection"
 
 
+def test_apache_that_hangs_after_an_overload_has_failed(create):
+    server = create("apache")
+    limits = f"MinSpareServers 1\nMaxRequestWorkers 1\nServerLimit 1\nListen 127.0.0.1:{free_port()}\n"
+    limits += f"Mutex flock:{server.top} mpm-accept\n"
+    server.config.write_text(apache_config(server.top, f"127.0.0.1:{server.port}", "prefork") + limits)
+    server.start()
+    with server.connect() as client, open(next(server.top.glob("mpm-accept*"))) as mutex:
+        client.sendall(b"GET / HTTP/1.0\r\n")
+        until(lambda: "AH00161" in (server.top / "error.log").read_text())
+        fcntl.flock(mutex, fcntl.LOCK_EX)  # the worker will never accept another connection
+        client.close()
+        until(lambda: with_short_checks(server, server.second_look).condition is Condition.FAILED, 30)
+
+
 def test_refused_login_is_a_warning(create):
     server = create("postgresql")
     (server.data / "pg_hba.conf").write_text("local all all scram-sha-256\n")
@@ -298,6 +313,15 @@ def test_refused_login_is_a_warning(create):
     state = server.probe()
     assert state.condition is Condition.ONLINE and "password" in state.warning
     assert state.unavailable is None
+    line = re.search("the line '(.*?)'", state.warning)[1]
+    (server.data / "pg_hba.conf").write_text(f"{line}\nlocal all all scram-sha-256\n")
+    send(signal.SIGHUP, server.main_pid())
+    until(lambda: server.probe().detail == "read succeeded")
+
+
+def test_name_that_nginx_cannot_resolve_leads_to_the_name_server(create):
+    output = '[emerg] 7#7: host not found in upstream "app.example.com" in /shop/nginx.conf:9'
+    assert "name server" in explain_from_output(create("nginx").application, "it has failed", output).remedy
 
 
 @pytest.mark.parametrize(("type_name", "name"), [("postgresql", ".s.PGSQL.*[0-9]"), ("mysql", "mysql.sock")])

@@ -28,6 +28,9 @@ COMMON_REMEDIES = {
     r"(?i)shmget|semget|shared memory|cannot allocate memory|not enough space": (
         msg("raise the limits of its user's project (projmod), or lower the server's memory settings")
     ),
+    r"(?i)host not found|could not translate host name|cannot resolve host name": msg(
+        "check that the name server answers and knows that name, or add the name to /etc/hosts on every node"
+    ),
     r"(?i)no space left|quota exceeded": msg("free some space on its storage"),
     r"(?i)permission denied": msg(
         "correct the owner and mode of that file, and give the user the same ID on every node"
