@@ -26,7 +26,7 @@ _APPLICATION = """.core.group.readiness .linux.system_mounts .monitor.parts.back
     .resource.parts.application._identity .resource.parts.application.discovery .resource.parts.application.health
     .resource.parts.application.standby .resource.parts.application.start .resource.parts.application.stop
     .resource.parts.application.supervisor .resource.parts.application.competing_units
-    .resource.parts.stop_blockers .solaris.zone.zones"""
+    .resource.parts.stop_blockers .solaris.zone.zones hmac"""
 _SQL = ".monitor.parts.sql.client_errors .monitor.parts.sql.database_check"
 _POOL = ".monitor.parts.reserved_space .resource.parts._pool.pool_nfs_check .resource.parts.nfs_server"
 #: By resource type, for its health check. The coordinator runs that too, to find a stray resource.

@@ -110,7 +110,7 @@ class ApacheServer(WebServer):
         built_in = dict(
             re.findall(r'-D (\w+)="(.*)"', self.shell.run(self.list_arguments(setup, "-V"), setup.user).out)
         )
-        return posixpath.join(built_in.get("HTTPD_ROOT", ""), built_in.get("SERVER_CONFIG_FILE", ""))
+        return str(posixpath.join(built_in.get("HTTPD_ROOT", ""), built_in.get("SERVER_CONFIG_FILE", "")))
 
     def _is_of_other_server(self, pid_file: str) -> bool:
         """Return whether the file names a process of another Apache, which may depend on the file."""

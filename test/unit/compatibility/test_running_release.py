@@ -26,6 +26,10 @@ PLUGINS = {
 }
 #: Gaps in code that no daemon of the latest release can run in that mixture.
 NEVER_REACHED = {
+    # Only monitord records a server's paths, and it has loaded the old findings with the old host_paths.
+    "new sundog.resource.parts.application.survey.findings uses describe_contents, which the old classes lack",
+    "new sundog.resource.parts.application.survey.findings uses "
+    "sundog.resource.parts.application.survey.host_paths:describe_contents, which the old module lacks",
     # Only the follower, which is a process of its own, waits for a successor.
     "new sundog.resource.parts.application._follower uses locate_pid_file, which the old classes lack",
     # Only alertd builds the message about an incident, and it has loaded the old alertd.messages at its start.

@@ -33,7 +33,7 @@ class FileComparison(NamedTuple):
     def describe(self, paths: Iterable[str]) -> str:
         """Return the owner's record: a digest that identifies the key, and those of each file's path and contents."""
         key = _read_key()
-        words = []
+        words: list[str] = []
         for path in paths if key else ():
             digest = self._digest_file(key, path)
             if digest not in (None, _NOT_COMPARED) and len(words) < MAX_FILES:

@@ -106,8 +106,7 @@ class WebServer(Application):
         others = [one for one in everything if one.name in self.PROGRAMS and one not in own]
         by_hand = select_in_directory(self.shell, list(filter(self._has_config, others)), "root", "/")
         parents = {one.pid for one in (*own, *others)}
-        option = f" {self.SUBJECT_OPTION}"
-        unnamed = [one for one in others if one.parent not in parents and option not in one.arguments]
+        unnamed = [one for one in others if one.parent not in parents and not self._names_config(one)]
         return own + by_hand + self._select_unnamed(unnamed, everything)
 
     def _select_unnamed(
@@ -129,6 +128,9 @@ class WebServer(Application):
             members = self.shell.run(["/usr/bin/pgrep", "-g", str(master)]).out.split()
             found = [one for one in candidates if str(one.pid) in members]
         return select_in_directory(self.shell, found, "root", "/")
+
+    def _names_config(self, process: ServerProcess) -> bool:
+        return any(word.startswith(self.SUBJECT_OPTION) for word in process.arguments.split())
 
     def _has_config(self, process: ServerProcess) -> bool:
         if _CHECK_OPTIONS.intersection(process.arguments.split()):
