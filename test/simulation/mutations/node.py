@@ -105,7 +105,7 @@ MUTATIONS: tuple[Mutation, ...] = (
         ),
         ("voters.can_reach_quorum((voters.configured_set(self._cluster),), others)", "False"),
         (
-            "(self.has_vote or not self.store_id.endswith(voters.AFTER_LOSS_SUFFIX))",
+            "(is_named or not self.store_id.endswith(voters.AFTER_LOSS_SUFFIX))",
             "True",
             "blind spot: after a loss of data, the first ledger that a coordinator receives is outdated only if a "
             "frame is delayed",

@@ -124,3 +124,12 @@ def test_a_node_that_is_set_aside_after_its_shutdown_has_handed_nothing_over() -
 def test_a_forced_quorum_begins_with_no_vote_set_aside() -> None:
     world = force(lose_all_but(fail(build(), "n4"), "n2"), "n2")
     assert await_groups(world).invariants.latest.voter_names == {"n2"}
+
+
+@pytest.mark.parametrize(("named", "is_complete"), [("new+", True), ("other", False)])
+def test_a_store_that_replaced_a_lost_one_has_its_history_while_its_vote_is_set_aside(named, is_complete):
+    roll = fail(build(), "n4").machines["n1"].node.voting.roll
+    roll.store_id = "new+"
+    others = {"n2": "b", "n3": "c", "n4": "d"}
+    roll.learn_ledger(replace(roll.ledger, voters=others, next_voters={}, set_aside={"n1": named}))
+    assert (roll.has_vote, roll.has_complete_history) == (False, is_complete)

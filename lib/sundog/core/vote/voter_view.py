@@ -135,12 +135,13 @@ class VoterView:
     def has_complete_history(self) -> bool:
         """Whether the vote file records everything that earlier runs began.
 
-        A file that replaced a lost one qualifies only once the ledger names its store ID.
+        A file that replaced a lost one qualifies only once the ledger names its store ID, even as set aside.
         """
+        is_named = self.has_vote or self.ledger.set_aside.get(self.name) == self.store_id
         return (
             bool(self.ledger.version)
             and not self.distrust
-            and (self.has_vote or not self.store_id.endswith(voters.AFTER_LOSS_SUFFIX))
+            and (is_named or not self.store_id.endswith(voters.AFTER_LOSS_SUFFIX))
         )
 
     def responding_voters(self, now: float) -> Mapping[str, str]:
