@@ -286,6 +286,42 @@ def test_a_later_round_of_a_replica_gives_way(path: Path) -> None:
     assert run.having("zfs rollback") and list(run.snapshots) == [f"{ROOT}@daily"]
 
 
+class ReplicatedCommands(Commands):
+    """A round is being sent for the first `busy` attempts to destroy it, and the next one follows at once."""
+
+    def __init__(self, busy: int) -> None:
+        super().__init__("update", f"{ROOT}@sundog-{1:016x}")
+        self.busy = busy
+        self.next_rounds = [f"{ROOT}@sundog-{2:016x}"]
+        self.is_rolled_back = False
+
+    def __call__(self, argv, *, timeout_s, input=None):
+        if argv[1] == "destroy" and "@sundog-" in argv[-1] and self.busy:
+            self.busy -= 1
+            return CommandResult(tuple(argv), 1, "", "dataset is busy", False, 0.0)
+        if argv[1] == "rollback":
+            if self.next_rounds:
+                self.snapshots[self.next_rounds.pop()] = 9001
+            if max(self.snapshots, key=self.snapshots.get) != argv[-1]:
+                return CommandResult(tuple(argv), 1, "", "more recent snapshots exist", False, 0.0)
+            self.is_rolled_back = True
+        return super().__call__(argv, timeout_s=timeout_s)
+
+
+@pytest.mark.parametrize("busy", [0, 2])
+def test_the_rollback_waits_for_the_rounds_of_a_replica(path: Path, busy: int) -> None:
+    run = ReplicatedCommands(busy)
+    restart(path, run)
+    assert run.is_rolled_back and list(run.snapshots) == [f"{ROOT}@daily"]
+
+
+def test_the_rollback_gives_up_on_a_round_that_stays_busy(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("sundog.resource.parts._zone.root_snapshot.MOUNT_TIMEOUT_S", 0)
+    restart(path, ReplicatedCommands(1000))
+    with pytest.raises(SundogError, match="may be partly updated"):
+        zone_update.finish("web1")
+
+
 def interrupt_update_of_050(path: Path, snapshot_time: int) -> Commands:
     (path / "sundog-update").touch()
     os.utime(path / "sundog-update", (5001, 5001))

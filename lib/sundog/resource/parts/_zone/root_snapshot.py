@@ -7,7 +7,7 @@ import contextlib
 import os
 from typing import NamedTuple, Optional
 
-from sundog import atomic_files
+from sundog import atomic_files, polling
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.solaris.storage._listing import read_listing
@@ -20,6 +20,7 @@ MARKER = "sundog-update-snapshot"
 #: snapshot of that name, so the file must not be used while such a node may take the zone over.
 LEGACY_MARKER = "sundog-update"
 LEGACY_NAME = "before-pkg-update"
+_RETRY_S = 0.2
 
 
 class _Entry(NamedTuple):
@@ -64,10 +65,11 @@ def undo(run: Run, zonepath: str) -> None:
         return
     try:
         root_datasets.mount_last_root(run, zonepath)
-        entries = _list_entries(run, root_datasets.find_datasets(run, zonepath)[1])
+        root_dataset = root_datasets.find_datasets(run, zonepath)[1]
+        entries = _list_entries(run, root_dataset)
         own = _select_legacy(entries, began_at) if legacy_began_at else _select_recorded(entries, zonepath)
         if (_read_mtime(f"{zonepath}/root/var/adm/utmpx") or 0) <= began_at:
-            _roll_back(run, own, entries)
+            _roll_back(run, own, root_dataset)
         for snapshot in own:
             run([ZFS, "destroy", snapshot.full_name], timeout_s=MOUNT_TIMEOUT_S)  # a hold may keep it
     finally:
@@ -94,11 +96,33 @@ def _select_legacy(entries: list[_Entry], began_at: float) -> list[_Entry]:
     return [entry for entry in named if 0 <= began_at - entry.created_at <= MOUNT_TIMEOUT_S]
 
 
-def _roll_back(run: Run, own: list[_Entry], entries: list[_Entry]) -> None:
+def _roll_back(run: Run, own: list[_Entry], root_dataset: str) -> None:
+    """A replica's round is busy while it is being sent, and the next one can come between two commands."""
+    pending = list(own)
+    rounds = _list_later_rounds(run, pending, root_dataset)
+    for _ in polling.attempts(MOUNT_TIMEOUT_S, _RETRY_S):
+        try:
+            for name in rounds:
+                _run_zfs(run, "destroy", name)
+            while pending:
+                _run_zfs(run, "rollback", pending[0].full_name)
+                del pending[0]
+            return
+        except CommandFailed as error:
+            failure = error
+        earlier = rounds
+        rounds = _list_later_rounds(run, pending, root_dataset)
+        if not earlier and not rounds:
+            break
+    raise failure
+
+
+def _list_later_rounds(run: Run, own: list[_Entry], root_dataset: str) -> list[str]:
     """ZFS returns only to the newest snapshot. Of later ones, only a replica's rounds are Sundog's to destroy."""
     from sundog.replication.planning.names import ROUND_SNAPSHOT  # imported late, because few starts need it
 
     own_txgs = {snapshot.dataset: snapshot.txg for snapshot in own}
+    entries = _list_entries(run, root_dataset) if own else []
     later = [entry for entry in entries if entry.dataset in own_txgs and entry.txg > own_txgs[entry.dataset]]
     for entry in later:
         if not ROUND_SNAPSHOT.fullmatch(entry.snapshot_name):
@@ -106,10 +130,7 @@ def _roll_back(run: Run, own: list[_Entry], entries: list[_Entry]) -> None:
                 msg("a rollback to {snapshot} would destroy {later}", snapshot=own[0].full_name, later=entry.full_name),
                 msg("repeat the update, or halt the zone and roll it back by hand"),
             )
-    for entry in later:
-        _run_zfs(run, "destroy", entry.full_name)
-    for snapshot in own:
-        _run_zfs(run, "rollback", snapshot.full_name)
+    return [entry.full_name for entry in later]
 
 
 def _remove_markers(zonepath: str) -> None:
