@@ -61,6 +61,19 @@ def test_operator_chooses_the_data_if_the_source_went_back_after_a_requested_sto
     assert not losses(await_online(world, "n2"))
 
 
+@pytest.mark.parametrize("standby", ["n2", "n3"])
+def test_operator_still_chooses_the_data_after_the_changed_source_has_gone_down(standby):
+    world = in_step(("n1", "n2", "n3"))
+    image = image_of(world, "n1")
+    stop(move(move(world, "n2"), "n1")).replication.put_copy("n1", DATASET, image)
+    world.run(3).power_off("n1").run(15)
+    outcome, _, _ = forecast(world, OnlineGroup("db"))
+    reply = world.await_reply(world.submit(OnlineGroup("db"), "n2"))
+    assert not reply.ok and not outcome.ok and "--node n1 --accept-loss'" in reply.remedy
+    assert world.await_reply(world.submit(OnlineGroup("db", standby), "n2")).ok
+    await_online(world, standby)
+
+
 def test_standby_starts_by_itself_if_the_source_went_back_after_a_crash():
     world = in_step(("n1", "n2", "n3"))
     image = image_of(world, "n1")

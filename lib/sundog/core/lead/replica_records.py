@@ -38,7 +38,7 @@ def update_records(view: LeaderView, draft: PlanDraft) -> None:
             _drop_lost_copies(view, draft, name)
             _follow_restore(view, draft, name)
             _follow_rejected_copies(view, draft, name)
-            _record_requested_stop(draft, name)
+            _record_requested_stop(view, draft, name)
             if entry.state == OFFLINE:
                 _choose_source(view, draft, name)
                 _record_final_round(view, draft, name)
@@ -244,13 +244,14 @@ def _follow_rejected_copies(view: LeaderView, draft: PlanDraft, name: str) -> No
     put_record(draft, name, replace(record, rejected=rejected))
 
 
-def _record_requested_stop(draft: PlanDraft, name: str) -> None:
+def _record_requested_stop(view: LeaderView, draft: PlanDraft, name: str) -> None:
     entry = draft.entry(name)
     record = entry.replica
     if record is not None and supports(draft.ledger.format, Feature.REQUESTED_STOPS):
         was_stopped = entry.state != ONLINE and (record.was_stopped or entry.wanted != ONLINE)
-        if was_stopped != record.was_stopped:
-            put_record(draft, name, replace(record, was_stopped=was_stopped))
+        is_changed = was_stopped and data_placement.has_changed_source(entry, reported_copies(view, draft.ledger, name))
+        if (was_stopped, is_changed) != (record.was_stopped, record.is_source_changed):
+            put_record(draft, name, replace(record, was_stopped=was_stopped, is_source_changed=is_changed))
 
 
 def _choose_source(view: LeaderView, draft: PlanDraft, name: str) -> None:

@@ -80,6 +80,8 @@ class ReplicaRecord:
     rejected: tuple[str, ...] = field(default=(), metadata=formats.IN_FIFTH)
     # Until the group is online, or a request names a standby: an operator has stopped it.
     was_stopped: bool = field(default=False, metadata=formats.IN_SEVENTH)
+    # Meanwhile, the source's last report was that its dataset is rolled back or replaced.
+    is_source_changed: bool = field(default=False, metadata=formats.IN_SEVENTH)
 
     @property
     def is_restore_due_on_source(self) -> bool:

@@ -15,7 +15,7 @@ from sundog.core.cause import codes
 from sundog.core.cause.utc_times import format_utc
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.ledger.replicas import SOURCE_GONE, ReplicaRecord
-from sundog.core.messages.replicas import COMPLETE, FOREIGN, INCOMPLETE, MISSING, LocalCopy
+from sundog.core.messages.replicas import COMPLETE, FOREIGN, INCOMPLETE, MISSING, UNKNOWN, LocalCopy
 from sundog.core.replica import copy_comparison, copy_order
 from sundog.core.replica.copy_comparison import Copies
 from sundog.messages import join, msg
@@ -57,10 +57,14 @@ def has_lost_data(record: ReplicaRecord, copy: Optional[LocalCopy]) -> bool:
 def has_changed_source(entry: GroupEntry, copies: Copies) -> bool:
     """Return whether the source's dataset was rolled back or replaced after an operator had stopped the group."""
     record = entry.replica
-    if record is None or entry.state != OFFLINE or record.accepted or record.source not in copies:
+    if record is None or entry.state != OFFLINE or record.accepted:
         return False
-    source = copies[record.source]
-    return (record.was_stopped or entry.wanted != ONLINE) and source.state == FOREIGN and has_lost_data(record, source)
+    source = copies.get(record.source)
+    if source is None or source.state == UNKNOWN:
+        is_changed = record.is_source_changed
+    else:
+        is_changed = source.state == FOREIGN and has_lost_data(record, source)
+    return is_changed and (record.was_stopped or entry.wanted != ONLINE)
 
 
 def with_chosen_data(entry: GroupEntry, node: str) -> GroupEntry:
@@ -146,8 +150,8 @@ def data_objection(
         is_source_able = False
         if node == record.source != record.accepted:
             return _describe_lost_source(group.name, record, copies[node])
-        if record.was_stopped and node in (*record.final, *record.in_step) and has_changed_source(entry, copies):
-            return join("; ", [msg("it lacks the change on the source"), _describe_return(group.name, node)])
+    if record.was_stopped and node in (*record.final, *record.in_step) and has_changed_source(entry, copies):
+        return join("; ", [msg("it lacks the change on the source"), _describe_return(group.name, node)])
     if record.has_every_write(node) or node == record.accepted:
         return None
     if entry.state != OFFLINE:
