@@ -11,6 +11,7 @@ from sundog.config.model import Cluster, Group, LanLink, NodeSpec, ReplicaSpec, 
 from sundog.core.cause.utc_times import format_utc
 from sundog.core.group import exclusive_resources
 from sundog.core.ledger import formats
+from sundog.core.ledger._node_readiness import NO_OBJECTIONS
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Heartbeat, LedgerIs
 from sundog.core.messages.replicas import COMPLETE, LocalCopy, ReplicaBeat, StandbyLag
@@ -173,3 +174,19 @@ def test_a_partner_that_is_placed_first_goes_to_the_newest_copy():
     nodes = NodeConditions({"n1": "lost"}, copies={"db": copies})
     after, _ = forecast.run_forecast(replace(plain, groups=groups), nodes, ledger)
     assert {entry.owner for entry in after.groups.values()} == {"n3"}
+
+
+@pytest.mark.parametrize(
+    "nodes",
+    [
+        NodeConditions(relayed=("n1",)),
+        NodeConditions(not_ready={"n2": NO_OBJECTIONS.with_switchover_reason("db", "replication fails")}),
+    ],
+)
+def test_a_group_leaves_for_a_standby_that_is_behind_only_if_a_final_round_can_reach_it(nodes):
+    group = cluster().groups["db"]
+    assert group_placement.objection(group, "n2", nodes, running(in_step=())) is not None
+    entry = running(in_step=()).groups["db"]
+    consented = replace(entry, target="n2", replica=replace(entry.replica, accepted="n2"))
+    assert group_placement.objection(group, "n2", nodes, running().with_group("db", consented)) is None
+    assert group_placement.objection(group, "n2", nodes, running()) is None

@@ -182,16 +182,7 @@ def storage_objection(group: Group, node: str, nodes: NodeConditions, ledger: Le
     if group.pool_users and entry.state in (STARTING, ONLINE) and entry.owner != node:
         return _follower_objection(pool_ties.list_present_users(group, ledger), node, nodes, ledger)
     reason = _pool_objection(group, node, nodes, ledger) if node in group.pool_nodes else None
-    if reason or entry.replica is None or entry.replica.source not in group.pool_nodes:
-        return reason or replica_objection(group, node, nodes, entry)
-    is_source_able = any(
-        not _host_objection(group, other, nodes, failure_records.without_retried(entry))
-        and not _pool_objection(group, other, nodes, ledger)
-        and not manual_objection(group, other, nodes, entry)
-        for other in group.pool_nodes
-    )
-    copies = nodes.copies.get(group.name, {})
-    return data_placement.data_objection(group, entry, node, is_source_able, copies, nodes.down)
+    return reason or replica_objection(group, node, nodes, entry, ledger)
 
 
 def _pool_objection(user: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
@@ -241,20 +232,35 @@ def _follower_objection(names: Sequence[str], node: str, nodes: NodeConditions, 
     return None
 
 
-def replica_objection(group: Group, node: str, nodes: NodeConditions, entry: GroupEntry) -> Optional[str]:
+def replica_objection(
+    group: Group, node: str, nodes: NodeConditions, entry: GroupEntry, ledger: Optional[Ledger] = None
+) -> Optional[str]:
     """Return why the node's copy of a replicated dataset keeps the group off it, or None (rule 18)."""
     if group.replica is None:
         return None
+    is_source_able = _is_source_able(group, nodes, entry, ledger)
+    copies = nodes.copies.get(group.name, {})
+    reason = data_placement.data_objection(group, entry, node, is_source_able, copies, nodes.down)
+    if reason or entry.state != ONLINE or entry.replica is None or node == entry.replica.accepted:
+        return reason
+    # A standby that is not in step needs a final round. Without one, the group would only restart on its source.
+    is_failing = group.name in nodes.not_ready.get(node, NO_OBJECTIONS).switchover_reasons
+    is_unreachable = is_failing or nodes.are_separated(node, entry.owner)
+    return data_placement.failover_objection(entry, node) if is_unreachable and not nodes.is_switchover else None
+
+
+def _is_source_able(group: Group, nodes: NodeConditions, entry: GroupEntry, ledger: Optional[Ledger]) -> bool:
+    """Return whether a node with the source's copy has no fault of its own. A stray, for one, justifies no loss."""
     source = "" if entry.replica is None else entry.replica.source
-    is_source_able = (
-        source in group.nodes
-        and source not in nodes.down
-        and group.name not in nodes.not_ready.get(source, NO_OBJECTIONS).objections
-        and all(failure.node != source for failure in failure_records.without_retried(entry).failures)
-        and not manual_objection(group, source, nodes, entry)
-    )
-    return data_placement.data_objection(
-        group, entry, node, is_source_able, nodes.copies.get(group.name, {}), nodes.down
+    is_shared = source in group.pool_nodes
+    return any(
+        node in group.nodes
+        and not absence_objection(node, nodes)
+        and group.name not in nodes.not_ready.get(node, NO_OBJECTIONS).objections
+        and all(failure.node != node for failure in failure_records.without_retried(entry).failures)
+        and not manual_objection(group, node, nodes, entry)
+        and not (is_shared and ledger is not None and _pool_objection(group, node, nodes, ledger))
+        for node in (group.pool_nodes if is_shared else [source])
     )
 
 
