@@ -56,7 +56,7 @@ _LONGEST_PAUSE_S = 3.5
 #: The key of the finding that this node is isolated (core/member/_link_graph.py).
 _ISOLATED = "isolated"
 #: An owner with a standby in step makes that finding after this fraction of the timeout.
-_REPLICA_PATIENCE_FRACTION = 0.5
+_REPLICA_PATIENCE_FRACTION = 0.4
 
 
 class NetworkWatchContext(Coordinator, Protocol):
@@ -104,6 +104,7 @@ class NetworkWatch:
             for work in (self._follow_routes, self._follow_links, self._keep_in_touch, self._judge_periodically):
                 self._daemon.start_task(work())
             self._daemon.start_task(self._comparison.run())
+            self._daemon.start_task(self._ping_while_isolated())
 
     def is_cut_off(self, group: str) -> bool:
         """Return whether the group's network is missing now. Between two gaps, only placement avoids this node."""
@@ -227,6 +228,27 @@ class NetworkWatch:
         finally:
             self._tracker.close()
 
+    @property
+    def _is_isolation_urgent(self) -> bool:
+        """Whether a standby is in step, which it stays only for a part of the timeout, or the finding is made."""
+        owned = self._daemon.node.ledger.groups_assigned_to(self._daemon.name, self._daemon.boot.boot_id)
+        return _ISOLATED in self._findings or any(entry.replica and entry.replica.in_step for entry in owned.values())
+
+    @property
+    def _isolated_interval_s(self) -> float:
+        """The pause between the pings of an isolated node."""
+        if not self._is_isolation_urgent:
+            return ROUND_INTERVAL_S
+        return min(max(2 * self._daemon.cluster.timing.beat_s, REPLY_WAIT_S), ROUND_INTERVAL_S)
+
+    async def _ping_while_isolated(self) -> None:
+        while True:
+            interval_s = self._isolated_interval_s
+            await sleep_aligned(interval_s)
+            if interval_s < ROUND_INTERVAL_S and self._find_isolation() is not None:
+                self._tracker.run_round(self._networks)
+                self._judge_soon()
+
     def _share_contacts(self) -> bool:
         """Give the contacts to the core if either node of a pair may need them, and return whether one may."""
         daemon = self._daemon
@@ -329,11 +351,10 @@ class NetworkWatch:
         answers_s = [contact.last_s for subnet in self._networks for contact in contacts[subnet].values()]
         silent_s = min([daemon.loop.time() - isolation.since, *answers_s])
         timeout_s = daemon.cluster.timing.timeout_s
-        owned = daemon.node.ledger.groups_assigned_to(daemon.name, daemon.boot.boot_id)
         patience_s = max(PATIENCE_S, timeout_s)
-        if _ISOLATED in self._findings or any(entry.replica and entry.replica.in_step for entry in owned.values()):
+        if self._is_isolation_urgent:
             patience_s = _REPLICA_PATIENCE_FRACTION * timeout_s
-        has_answer = any(answer_s < 2 * ROUND_INTERVAL_S + REPLY_WAIT_S for answer_s in answers_s)
+        has_answer = any(answer_s < 2 * self._isolated_interval_s + REPLY_WAIT_S for answer_s in answers_s)
         if has_answer or min(silent_s, isolation.outlasted_s) < patience_s:
             return None
         return NetworkLoss(silent_s, isolation.majority)

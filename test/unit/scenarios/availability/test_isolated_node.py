@@ -21,21 +21,22 @@ class MonitoredReplicas(SiteCluster):
     has_monitord = True
 
 
-def run_group(tmp_path, owner, resources, scene, size=3):
+def run_group(tmp_path, owner, resources, scene, size=3, timeout_s=10):
     """Play `scene(cluster, cabling)` while the group db runs on `owner`."""
     others = [f"n{number}" for number in range(1, size + 1) if f"n{number}" != owner]
-    source = build_nodes(size, DISK, timeout_s=10) + "groups:\n  db:\n"
+    source = build_nodes(size, DISK, timeout_s=timeout_s) + "groups:\n  db:\n"
     source += f"    nodes: [{', '.join([owner, *others])}]\n    resources:\n"
     source += "".join(f"      {resource}\n" for resource in resources)
+    is_replicated = "zfs-replica" in source
 
     async def play(cluster):
         cabling = Cabling(cluster)
         cluster.boot()
-        await cluster.until(lambda: cluster.owner("db") and (REPLICA not in resources or cluster.is_in_step()), 120)
+        await cluster.until(lambda: cluster.owner("db") and (not is_replicated or cluster.is_in_step()), 120)
         if cluster.owner("db") != owner:
             await asyncio.sleep(5)
             assert (await cluster[owner].sundog("group", "move", "db", "--node", owner)).status == 0
-        await asyncio.sleep(15)
+        await asyncio.sleep(max(1.5 * timeout_s, 5))
         assert cluster.is_online("db", owner) and cluster[owner].run.node.leader == LEADER
         await scene(cluster, cabling)
 
@@ -117,3 +118,33 @@ def test_group_stays_if_the_port_of_its_owner_returns_last(tmp_path, owner, reso
         assert_untouched(cluster, owner)
 
     run_group(tmp_path, owner, resources, scene)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("owner", "timeout_s", "max_loss", "delay_s"),
+    [(LEADER, 10, "14.4s", 0.7), (LEADER, 2, "5s", 1.1), ("n2", 2, "4s", 0.0)],
+)
+def test_replicated_group_leaves_an_unplugged_owner_with_a_small_bound(tmp_path, owner, timeout_s, max_loss, delay_s):
+    async def scene(cluster, cabling):
+        await asyncio.sleep(delay_s)
+        cluster.stalled.update(cluster.config.nodes.keys() - {owner})  # the model's rounds are twice as frequent
+        await asyncio.sleep(0.5)
+        cluster.stalled.clear()
+        with unplugged(cluster, cabling, owner):
+            await cluster.until(lambda: cluster.owner("db") not in ("", owner), 2.5 * timeout_s)
+            assert "NETWORK-BACK" not in cluster[owner].codes()
+        assert_no_reset(cluster)
+
+    replica = REPLICA.replace("}", f", max_loss: {max_loss}}}")
+    run_group(tmp_path, owner, (APP, replica, ADDRESS), scene, timeout_s=timeout_s)
+
+
+@pytest.mark.slow
+def test_group_stays_with_a_short_timeout_while_the_router_answers_its_owner(tmp_path):
+    async def scene(cluster, cabling):
+        cluster.isolate("n2")
+        await asyncio.sleep(8)
+        assert_untouched(cluster, "n2")
+
+    run_group(tmp_path, "n2", (APP, REPLICA, ADDRESS), scene, timeout_s=2)
