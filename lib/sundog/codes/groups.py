@@ -145,6 +145,13 @@ GROUPS: dict[str, JournalCode] = {
             "'zfs destroy'"
         ),
     ),
+    "REPLICA-FULL-COPY": JournalCode(
+        564,
+        WARNING,
+        "any node",
+        "a standby gets a dataset again in full, because the two copies of it have no snapshot in common",
+        msg("leave the snapshots whose names begin with 'sundog-' alone; 'sundog replica list' shows the progress"),
+    ),
     "KEPT-DATA-DISCARDED": JournalCode(
         563, NOTICE, "any node", "a dataset that replication had set aside was destroyed at an operator's request"
     ),

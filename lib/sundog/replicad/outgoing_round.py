@@ -49,6 +49,10 @@ class OutgoingRound:
         sent = self._sent_before + self.sent
         return FullCopyProgress(sent, max(sum(sizes), sent)) if sizes else None
 
+    @property
+    def full_trees(self) -> list[str]:
+        return list(self._full_trees)
+
     def end(self) -> None:
         """Refuse further requests, and end the streams that are still running."""
         with self._lock:

@@ -23,6 +23,7 @@ from sundog.replication.duties import (
 )
 from sundog.replication.manifest_codec import encode_manifest
 from sundog.replication.model import Manifest, PlanRefused, RefusalCode
+from sundog.replication.planning.names import absolute_name
 from sundog.replication.transport.channel import PeerChannel
 from sundog.replication.transport.rate_limit import StreamRateLimiter
 from sundog.replication.transport.streams import TransferCancelled
@@ -81,6 +82,8 @@ class StandbySender:
         self._acknowledged: Optional[OfferedRound] = None
         self._unacknowledged: Optional[Manifest] = None
         self._interrupted: Optional[FullCopyProgress] = None
+        self._recopied = ""  # in the last attempt
+        self._standby_round = 0  # as in its inventory
         self._has_inventory = False
         self._retry_at = -_NEVER
         self._first_contact_by = now() + FIRST_CONTACT_S
@@ -115,8 +118,17 @@ class StandbySender:
             bytes_behind=count_bytes_behind(self._rounds.view, acknowledged.manifest if acknowledged else None),
             full_copy=outgoing.full_copy if outgoing else None,
             fault=fault,
+            recopied=(self._find_recopied(outgoing) if outgoing else "") or self._recopied,
             is_outdated=self._rounds.offline_changes.count > (acknowledged.offline_changes if acknowledged else 0),
         )
+
+    def _find_recopied(self, outgoing: OutgoingRound) -> str:
+        """Leave out a first copy, and the datasets that are known to be new since the standby's last round."""
+        acknowledged = self._acknowledged
+        if acknowledged is None:
+            return next(iter(outgoing.full_trees), "") if self._standby_round else ""
+        known = {absolute_name(self._rounds.duty.dataset, each.name) for each in acknowledged.manifest.datasets}
+        return next((name for name in outgoing.full_trees if name in known), "")
 
     def wake(self) -> None:
         with self._changed:
@@ -230,7 +242,9 @@ class StandbySender:
 
     def _fetch_inventory(self) -> None:
         if not self._has_inventory:
-            self._rounds.record_inventory(self.node, self._call(PeerOperation.INVENTORY))
+            inventory = self._call(PeerOperation.INVENTORY)
+            self._rounds.record_inventory(self.node, inventory)
+            self._standby_round = inventory.round
             self._has_inventory = True
             self._first_contact_by = -_NEVER
 
@@ -246,6 +260,7 @@ class StandbySender:
             self.is_given_up = False
         finally:
             outgoing.end()
+            self._recopied = self._find_recopied(outgoing)
             self._interrupted = outgoing.full_copy or self._interrupted
             self.outgoing = None
         self._acknowledged = offered

@@ -227,6 +227,7 @@ class StandbyReport:
     fault: Optional[ReplicationFault] = None
     suspended_s: float = 0.0  # the source's pool has been suspended for at least this long since `taken_at`
     is_outdated: bool = False  # the tree of the stopped group has changed since this standby's final round
+    recopied: str = ""  # a dataset that the standby has had, and that the present or last round sends in full
 
 
 @dataclass(frozen=True)

@@ -71,6 +71,7 @@ def test_without_any_base_a_full_copy_is_announced_and_the_old_copy_stays_meanwh
     replica.stall_stream()
     progress = replica.until(lambda: (each := replica.progress().full_copy) and each.sent and each)
     assert progress.total >= max(MIB, progress.sent)
+    assert replica.progress().recopied == replica.name("/db")
     assert replica.report(replica.standby).copy.round == complete
     replica.fail_over()
     assert replica.checksums() == old

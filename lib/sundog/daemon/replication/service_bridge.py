@@ -12,7 +12,7 @@ from typing import Callable, Iterator, Optional
 
 from sundog import runtime
 from sundog.control.operation_table import BadRequest
-from sundog.core.ledger.ledger import NEW_ENTRY
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.messages import effects, events
 from sundog.core.messages.replicas import NO_ROLE, ReplicaOrder
 from sundog.core.replica.shared_copy import uses_shared_pool
@@ -59,6 +59,7 @@ class ReplicationBridge:
         self._tasks: dict[ReplicaTask, "asyncio.Future[TaskResult]"] = {}
         self._task_count = 0
         self._round_seen_at: dict[tuple[str, int], float] = {}  # by group and `CopyReport.created`
+        self._recopies: set[tuple[str, str, str]] = set()  # the groups, standbys and datasets of the last report
         self._subscribers: set[asyncio.Event] = set()
         self._needs_upkeep = asyncio.Event()
         self._reconfigured = asyncio.Event()
@@ -116,12 +117,29 @@ class ReplicationBridge:
         rounds = [(report.group, report.copy.created) for report in self.report.replicas if report.copy.created]
         self._round_seen_at = {key: self._round_seen_at.get(key, self.reported_at) for key in rounds}
         self._daemon.submit(events.ReplicasReported(tuple(map(translation.report_for_core, self.report.replicas))))
+        self._log_recopies()
         if self._orders is None and self._may_read_unasked():
             self._order_reading()
         results = {result.id: result for result in self.report.results}
         for task in [task for task in self._tasks if task.id in results]:
             self._tasks.pop(task).set_result(results[task.id])
             self._notify_service()
+
+    def _log_recopies(self) -> None:
+        earlier = self._recopies
+        self._recopies = {
+            (report.group, each.node, each.recopied)
+            for report in self.report.replicas
+            for each in report.standbys
+            if each.recopied
+        }
+        for group, node, dataset in sorted(self._recopies - earlier):
+            text = msg(
+                "{node} gets a full copy of {dataset}, because it has no snapshot of it in common with the source",
+                node=node,
+                dataset=dataset,
+            )
+            self._daemon.log("REPLICA-FULL-COPY", "warning", text, group=group, node=node)
 
     @property
     def is_reporting(self) -> bool:
@@ -217,7 +235,7 @@ class ReplicationBridge:
         }
 
     def _remember_datasets(self) -> None:
-        """Note what to release after a removal. Of the nodes that share a pool, only its keeper does that."""
+        """Note what to release after a removal. Of the nodes that share a pool, only its keeper begins that."""
         daemon = self._daemon
         shared = self._list_shared()
         local = self.configured_datasets() - shared
@@ -226,7 +244,21 @@ class ReplicationBridge:
             self._datasets.names |= {duty.dataset for duty in self.duty_list().duties}
             records = (entry.replica for entry in daemon.node.ledger.groups.values())
             self._datasets.names -= {each.dataset for each in records if each and daemon.name in each.sharers}
+        groups = daemon.cluster.groups.values()
+        in_use = {group.replica.dataset for group in groups if group.replica and group.pool_group}
+        self._datasets.names -= (self._shared.names & in_use) - self.configured_datasets()
+        for dataset in self._shared.names - self._datasets.names - in_use:
+            self._datasets.names.add(dataset)  # the pool may come here before its keeper has finished
+            self._removals.times[dataset] = int(runtime.current().time())
         self._shared.names = ((self._shared.names & self._datasets.names) - local) | shared
+
+    def _list_elsewhere(self) -> set[str]:
+        """Return the datasets whose shared pool is not online on this node."""
+        daemon = self._daemon
+        entries = daemon.node.ledger.groups
+        here = {name for name, entry in entries.items() if (entry.state, entry.owner) == (ONLINE, daemon.name)}
+        absent = {pool for name, group in daemon.cluster.groups.items() if name not in here for pool in group.pools}
+        return {dataset for dataset in self._shared.names if dataset.partition("/")[0] in absent}
 
     async def run(self) -> None:
         """Keep the service enabled while it has work, and release the datasets that are no longer replicated."""
@@ -235,7 +267,8 @@ class ReplicationBridge:
             self._needs_upkeep.clear()
             self._remember_datasets()
             self._release_removed()
-            is_needed = bool(self._datasets.names or self._shared.names)
+            waiting = self._list_elsewhere() & self._removals.times.keys()
+            is_needed = bool((self._datasets.names | self._shared.names) - waiting)
             try:
                 if is_needed != is_enabled:
                     await in_thread(self._daemon.loop, partial(self._set_enabled, is_needed))
@@ -276,6 +309,9 @@ class ReplicationBridge:
             daemon.loop.call_later(1.0, self._needs_upkeep.set)
             return
         for dataset in sorted(removed - {task.dataset for task in releases} - self._recently_watched):
+            if dataset in self._list_elsewhere():
+                self._watch_later(dataset)
+                continue
             stage = self._release_stage(dataset)
             result = self.begin_task(ReplicaTask("", TaskKind.RELEASE, "", dataset, stage=stage))
             result.add_done_callback(partial(self._finish_release, dataset, stage))
@@ -286,6 +322,10 @@ class ReplicationBridge:
         if since is not None and abs(runtime.current().time() - since) >= RETENTION_S:
             return ReleaseStage.END
         return ReleaseStage.WATCH if dataset in self._removals.times else ReleaseStage.BEGIN
+
+    def _watch_later(self, dataset: str) -> None:
+        self._recently_watched.add(dataset)
+        self._daemon.loop.call_later(_WATCH_INTERVAL_S, self._watch_again, dataset)
 
     def _watch_again(self, dataset: str) -> None:
         self._recently_watched.discard(dataset)
@@ -303,8 +343,7 @@ class ReplicationBridge:
             elif stage is ReleaseStage.BEGIN and dataset not in self._failing_since:
                 self._failing_since[dataset] = now
                 self._log_failed_release(dataset, faults[0])
-            self._recently_watched.add(dataset)
-            self._daemon.loop.call_later(_WATCH_INTERVAL_S, self._watch_again, dataset)
+            self._watch_later(dataset)
             self._needs_upkeep.set()
             return
         if faults:
