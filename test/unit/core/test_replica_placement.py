@@ -11,7 +11,6 @@ from sundog.config.model import Cluster, Group, LanLink, NodeSpec, ReplicaSpec, 
 from sundog.core.cause.utc_times import format_utc
 from sundog.core.group import exclusive_resources
 from sundog.core.ledger import formats
-from sundog.core.ledger._node_readiness import NO_OBJECTIONS
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Heartbeat, LedgerIs
 from sundog.core.messages.replicas import COMPLETE, LocalCopy, ReplicaBeat, StandbyLag
@@ -180,7 +179,7 @@ def test_a_partner_that_is_placed_first_goes_to_the_newest_copy():
     "nodes",
     [
         NodeConditions(relayed=("n1",)),
-        NodeConditions(not_ready={"n2": NO_OBJECTIONS.with_switchover_reason("db", "replication fails")}),
+        NodeConditions(failing_copies=(("db", "n2"),)),
     ],
 )
 def test_a_group_leaves_for_a_standby_that_is_behind_only_if_a_final_round_can_reach_it(nodes):

@@ -273,7 +273,8 @@ def node_availability(view: LeaderView, ledger: Ledger) -> group_placement.NodeC
             down[node] = msg("it receives no heartbeats from the leader")
         elif peer.beat is not None and peer.beat.unfit.entries:
             unfit[node] = peer.beat.unfit
-    for name, node, reason in replica_standbys.find_failing_copies(view, ledger):
+    failing_copies = list(replica_standbys.find_failing_copies(view, ledger))
+    for name, node, reason in failing_copies:
         unfit[node] = unfit.get(node, NO_OBJECTIONS).with_switchover_reason(name, reason)
     waits = {
         **_groups_active_elsewhere(view, ledger),
@@ -299,6 +300,7 @@ def node_availability(view: LeaderView, ledger: Ledger) -> group_placement.NodeC
         copies,
         tuple(node for node in emptied if node not in down),
         lost_networks=view.lost_networks,
+        failing_copies=tuple((name, node) for name, node, _ in failing_copies),
         newcomers=tuple(
             node
             for node in (view.peers.peers if copies else ())

@@ -54,6 +54,7 @@ class NodeConditions:
     last_arrivals: tuple[str, ...] = ()  # the node that has joined last, and those that joined at about that time
     last_resort: tuple[str, ...] = ()  # a group, and the node on which its failures and failed checks do not count
     relayed: tuple[str, ...] = ()  # the nodes that the leader hears, or last heard, only through a quorum device
+    failing_copies: tuple[tuple[str, str], ...] = ()  # each running group with a node that no final round would reach
 
     def __post_init__(self) -> None:
         # A program for an earlier release passes the encoded entries.
@@ -244,8 +245,7 @@ def replica_objection(
     if reason or entry.state != ONLINE or entry.replica is None or node == entry.replica.accepted:
         return reason
     # A standby that is not in step needs a final round. Without one, the group would only restart on its source.
-    is_failing = group.name in nodes.not_ready.get(node, NO_OBJECTIONS).switchover_reasons
-    is_unreachable = is_failing or nodes.are_separated(node, entry.owner)
+    is_unreachable = (group.name, node) in nodes.failing_copies or nodes.are_separated(node, entry.owner)
     return data_placement.failover_objection(entry, node) if is_unreachable and not nodes.is_switchover else None
 
 
