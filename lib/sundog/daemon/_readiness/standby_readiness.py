@@ -233,9 +233,10 @@ class Readiness:
         return list_standby_groups(self.daemon.rollout.cluster, self.name, self.daemon.execution.active())
 
     def _plan_checks(self) -> list[GroupCheck]:
-        """Leave out the strays that a start would adopt, which a preflight would report as problems.
+        """Return a check for each group of which this node is a standby.
 
-        What a host lacks for a resource that is stopped on request does not keep the group from it.
+        The checks skip the strays that a start would adopt, because a preflight would report them as problems. They
+        also skip the resources that are stopped on request, because the group would start here without them.
         """
         entries = self.daemon.node.ledger.groups
         adoptable = self.daemon.strays.register.adoptable()
