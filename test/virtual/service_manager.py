@@ -22,6 +22,7 @@ class VirtualServiceManager(FakeManager):
         self.defined = None  # the configuration from which the units were last defined
         self._service_problems = {}  # by group and resource; they last over reboots
         self.transient_services = set()  # the FMRIs of the host's services whose effects are no processes
+        self.enabled_at_boot = set()
         self.reset()
 
     def reset(self):
@@ -49,7 +50,8 @@ class VirtualServiceManager(FakeManager):
             for config in group.resources:
                 self.machine.define_resource(group.name, config, cluster)
         kept = {unit: status for unit, status in self.now.items() if status != UnitStatus(STOPPED)}
-        self.now = {**dict.fromkeys(needs, UnitStatus(STOPPED)), **kept}
+        booting = dict.fromkeys(self.enabled_at_boot - self.now.keys(), UnitStatus(WAITING))
+        self.now = {**dict.fromkeys(needs, UnitStatus(STOPPED)), **kept, **booting}
         self._needs = needs
         if self.defined is not None:
             self.machine.cluster.invariants.forget_removed(self.defined.parts - cluster.parts)
@@ -68,8 +70,13 @@ class VirtualServiceManager(FakeManager):
         self._advance()
         self._take_time()
 
+    def disable_at_boot(self, units):
+        self._begin_command()
+        self.enabled_at_boot.difference_update(units)
+
     def stop(self, units, is_permanent=False):
         self._begin_command()
+        self.enabled_at_boot.difference_update(units if is_permanent else ())
         for unit in units:
             self._withdrawn.add(unit)
             self._record_stop(unit, STOP_COMMAND)
@@ -130,6 +137,10 @@ class VirtualServiceManager(FakeManager):
             threads.sleep(self.machine.scheduler.random.uniform(0, self.command_s))
 
     # ---- events on the host
+
+    def enable_permanently(self, unit):
+        self.enabled_at_boot.add(unit)
+        self.start([unit])
 
     def find_unit(self, group, resource=""):
         return next(unit for unit in self.now if (unit.group, unit.resource) == (group, resource))

@@ -34,6 +34,7 @@ from sundog.units import Unit
 _HALT_CHECK_INTERVAL_S = 1.0
 #: A start method waits 15 s for its permit, and a group's stop should not wait longer either.
 _RECORD_S = 6.0
+_COMMANDS_S = 3.0
 _POLL_S = 0.02
 
 
@@ -98,7 +99,14 @@ class ResourceStops:
         """Before a start method asks for its permit, request the start if an operator has enabled the unit."""
         if unit in self._daemon.execution.snapshots.latest[unit.group].left_disabled:
             self._pass_on(unit, is_stop=False)
+            with suppress(SundogError, asyncio.TimeoutError):
+                await wait_for(in_thread(self._daemon.loop, partial(self._make_temporary, unit)), _COMMANDS_S)
             await wait_until_async(lambda: unit not in self._commands, host_speed.scale(_RECORD_S), _POLL_S)
+
+    def _make_temporary(self, unit: Unit) -> None:
+        """The operator may have enabled the unit permanently, and no unit may start at a boot."""
+        self._host.manager.start([unit])
+        self._host.manager.disable_at_boot([unit])
 
     def _pass_on(self, unit: Unit, is_stop: bool) -> None:
         text = msg(

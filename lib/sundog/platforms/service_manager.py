@@ -169,6 +169,9 @@ class ServiceManager:
         """
         raise NotImplementedError
 
+    def disable_at_boot(self, units: Sequence[Unit]) -> None:
+        """Undo an operator's permanent start of these units. A unit keeps running only if `start` has started it."""
+
     # ---- states
 
     def states(self) -> UnitStates:

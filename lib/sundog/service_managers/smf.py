@@ -102,6 +102,11 @@ class SmfServiceManager(ServiceManager):
             with contextlib.suppress(RuntimeError):  # no memory for a thread
                 later.start()
 
+    def disable_at_boot(self, units: Sequence[Unit]) -> None:
+        """Unlike `svcadm disable`, this leaves the temporary setting, which takes precedence until the next boot."""
+        lines = (f"select {self.name_of(unit)}\nsetprop general/enabled = boolean: false\n" for unit in units)
+        smf.run_svccfg(self._run, "".join(lines))
+
     def _continue_processes(self, killed: Sequence[str]) -> None:
         """Continue the stopped processes of these instances. Groups that stop together share one ctstat."""
         still = self._being_killed.intersection(killed)

@@ -353,3 +353,21 @@ def test_stop_is_refused_while_versions_are_mixed(tmp_path, monkeypatch):
         assert list_active(n1) == ALL
 
     play(tmp_path, scene)
+
+
+def test_start_with_svcadm_does_not_outlast_a_reboot(tmp_path):
+    async def scene(cluster, n1, n2):
+        await stop_mail(n1)
+        await sleep(3)
+        cluster.invariants.kept_off.clear()
+        n1.smf.enable_permanently(n1.smf.find_unit("web", "mail"))
+        await cluster.until(lambda: list_active(n1) == ALL)
+        assert not n1.smf.enabled_at_boot
+
+        # Nothing shows this command, because the resource runs. It is undone after the next boot.
+        n1.smf.enable_permanently(n1.smf.find_unit("web", "data"))
+        n1.reset()
+        await cluster.until(lambda: not n1.smf.enabled_at_boot and n1.is_member, 200)
+        await cluster.until(lambda: cluster.is_online("web"), 60)
+
+    play(tmp_path, scene)

@@ -6,6 +6,7 @@ The methods report their own outcomes, and polling reveals everything else (daem
 
 import asyncio
 from concurrent.futures import Executor
+from contextlib import suppress
 from typing import AbstractSet, Callable, Collection, Iterable, Mapping, Optional, Sequence
 
 from sundog import platforms
@@ -53,7 +54,7 @@ from sundog.daemon.groups.state_poller import StatePoller
 from sundog.daemon.groups.stop_checks import StopChecker, StopQueries
 from sundog.daemon.groups.unit_requests import RequestQueue
 from sundog.daemon.request_labels import describe_request
-from sundog.daemon.tasks import TaskSet
+from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.platforms.service_manager import ServiceManager
@@ -69,7 +70,7 @@ from sundog.scripts.variables import (
 )
 from sundog.system import host_speed
 from sundog.system.async_wait import wait_for
-from sundog.units import STOPPED, Unit, UnitStates, UnitStatus
+from sundog.units import STOPPED, WAITING, Unit, UnitStates, UnitStatus
 
 LogFunction = Callable[..., None]
 
@@ -179,9 +180,17 @@ class GroupRunner:
         self.snapshots.refresh(*self.tracks)
         for snapshot in self.snapshots.latest.values():
             self.resource_commands.follow_step(Step(snapshot))
+        partial_groups = [self.tracks[name] for name, state in adopted.items() if state == "partial"]
+        waiting = [unit for track in partial_groups for unit in track.names if track.states[unit].state == WAITING]
+        if waiting:  # an operator may have enabled them permanently, which would repeat this at every boot
+            self._tasks.start_task(self._disable_at_boot(waiting))
         self.poller.begin()
         self.service_watch.read_soon()
         return {name: state for name, state in adopted.items() if state is not None}
+
+    async def _disable_at_boot(self, units: Sequence[Unit]) -> None:
+        with suppress(SundogError):
+            await in_thread(self.loop, lambda: self.manager.disable_at_boot(units))
 
     def _adopt(self, track: GroupStateMachine, states: UnitStates, assigned: Optional[str]) -> Optional[str]:
         """A group is online without the units of its released resources, as it is without suspended ones."""
