@@ -326,7 +326,16 @@ class Resource:
     def can_change_live(self, new: "Resource") -> bool:
         """Return whether the running resource can become `new` without a restart."""
         live = {key: value for key, value in new.canonical.params.items() if key in new.live_keys}
+        if self.changes_prefix(new):
+            live["address"] = new.canonical.params["address"]
         return replace(self.canonical, params={**self.canonical.params, **live}) == new.canonical
+
+    def changes_prefix(self, new: "Resource") -> bool:
+        """Return whether `new` has the same address with another prefix length, which it follows like a live key."""
+        if not (self.type == new.type and new.watch.on and getattr(new.params, "follows_prefix", False)):
+            return False
+        before, after = self.params.address, new.params.address
+        return bool(before.identity == after.identity and before.prefix != after.prefix)
 
     @property
     def param_values(self) -> tuple[Any, ...]:

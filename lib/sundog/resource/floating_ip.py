@@ -44,6 +44,8 @@ DUPLICATE_RETRY_INTERVAL_S = 1.0
 #: The second suffix is used if the first name is shown for another address: the kernel may reuse the number of an
 #: address that disappeared with its zone.
 NAME_SUFFIXES = ("", "x")
+#: By address: the prefix length that `keep` has last seen configured.
+_followed_prefixes: dict[str, int] = {}
 
 
 class AddressInUse(SundogError):
@@ -100,6 +102,11 @@ class Params(NamedTuple):
     @staticmethod
     def site_keys() -> tuple[str, ...]:
         return ("address", "interface")
+
+    @property
+    def follows_prefix(self) -> bool:
+        """Whether `keep` follows a change of the prefix length."""
+        return self.zone is None
 
 
 def stopped_within_s(params: Params) -> float:
@@ -310,6 +317,16 @@ def probe(host: Host, params: Params) -> State:
             + (msg(": {output}", output=arp_entry) if arp_entry else ""),
         )
     return State(Condition.FAILED, msg("address {address} is {state}", address=params.address, state=existing.state))
+
+
+def keep(host: Host, params: Params) -> None:
+    """Follow a change of the configured prefix length. Raises CommandFailed."""
+    cidr = params.address
+    if params.follows_prefix and _followed_prefixes.get(cidr.address) != cidr.prefix:
+        existing = find_address_object(params, ipadm.list_addresses(host.run))
+        if existing is not None and existing.prefix != cidr.prefix:
+            ipadm.set_property(host.run, existing.name, "prefixlen", str(cidr.prefix))
+        _followed_prefixes[cidr.address] = cidr.prefix
 
 
 def links_down(host: Host, params: Params) -> list[str]:

@@ -97,6 +97,7 @@ class Feature:
     NOTE_SECTIONS = 7  # up to eight nodes exchange frames and votes through their quorum disk
     SHARED_CONDITIONS = 7  # the leader gives a dry run its reports on the copies of replicas
     REQUESTED_STOPS = 7  # the record of a replica says that an operator has stopped its group
+    LIVE_PREFIXES = 7  # the prefix length of a floating address changes without a restart
     NAMED_STRAYS = 7  # reports and checks of strays name the resources, so that a group can follow them
     RESOURCE_STOPS = 7  # the ledger keeps single resources stopped
     SEVERAL_SUSPENSIONS = 7  # each caller has its own suspension of a subject

@@ -72,6 +72,7 @@ def check_live_keys(new: Cluster, ledger: Ledger, active: Cluster) -> None:
     Such a version would restart the resource, and also treats the key differently at a later start.
     """
     for name in active.groups.keys() & new.groups.keys():
+        _check_prefixes(new, ledger, active, name)
         after = {resource.name: resource for resource in new.groups[name].resources}
         known = ledger.groups[name].identities if name in ledger.groups else {}
         for old in active.groups[name].resources:
@@ -90,6 +91,20 @@ def check_live_keys(new: Cluster, ledger: Ledger, active: Cluster) -> None:
             problem = find_problem(old.params, changed.params, known) if keys and find_problem else None
             if problem is not None:
                 raise ConfigProblem(msg("{key}: {error}", key=path, error=problem.what), problem.remedy)
+
+
+def _check_prefixes(new: Cluster, ledger: Ledger, active: Cluster, name: str) -> None:
+    entry = ledger.groups.get(name)
+    if entry is None or entry.state == OFFLINE or supports(ledger.format, Feature.LIVE_PREFIXES):
+        return
+    after = new.group_at_node(name, entry.owner or "")
+    for old in active.group_at_node(name, entry.owner or "").resources:
+        changed = after.find_resource(old.name) or old
+        if old.changes_prefix(changed) and old.can_change_live(changed):
+            key = f"groups.{name}.resources.{old.name}.address"
+            raise ConfigProblem(
+                msg("{key}: it cannot change while a node may run an earlier version", key=key), VERSION_REFUSAL[1]
+            )
 
 
 def _list_settings(cluster: Cluster) -> Iterator[tuple[str, int]]:

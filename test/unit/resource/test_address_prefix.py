@@ -1,0 +1,62 @@
+"""The prefix length of a floating address changes while the address is up."""
+
+from dataclasses import replace
+
+import pytest
+
+from sundog.config.diff import resources_to_stop
+from sundog.config.fields import Cidr
+from sundog.core.ledger.ledger import ONLINE, GroupEntry, Ledger
+from sundog.daemon.config.version_compatibility import check_live_keys
+from sundog.errors import ConfigProblem
+from sundog.resource import floating_ip
+from unit import scripted
+from unit.daemon.config_changes.test_node_checks import cluster
+from virtual.shapes import DISK, build_nodes
+
+SOURCE = """
+groups:
+  web:
+    nodes: [n1, n2]
+    resources:
+      vip: {type: floating-ip, address: KEYS}
+      app: {type: exec, start: /opt/app, needs: [vip]}
+"""
+
+
+def configure(keys):
+    return cluster(build_nodes(2, DISK) + SOURCE.replace("KEYS", keys))
+
+
+@pytest.mark.parametrize(
+    "keys, restarts",
+    [
+        ("192.0.2.100/32", False),
+        ("192.0.2.101/32", True),
+        ("192.0.2.100/32, interface: net1", True),
+        ("192.0.2.100/32, watch: off", True),
+    ],
+)
+def test_only_the_prefix_length_changes_without_a_restart(keys, restarts):
+    stops = resources_to_stop(configure("192.0.2.100/24"), configure(keys), "web")
+    assert stops == (["vip", "app"] if restarts else [])
+
+
+def test_prefix_of_a_running_address_changes_only_when_every_node_is_upgraded():
+    old, new = configure("192.0.2.100/24"), configure("192.0.2.100/32")
+    running = replace(Ledger(), groups={"web": GroupEntry(state=ONLINE, owner="n1")})
+    check_live_keys(new, replace(running, format=7), old)
+    check_live_keys(new, replace(Ledger(), format=6), old)
+    with pytest.raises(ConfigProblem):
+        check_live_keys(new, replace(running, format=6), old)
+
+
+def test_address_follows_each_change_once(monkeypatch):
+    monkeypatch.setattr(floating_ip, "_followed_prefixes", {})
+    name = f"net0/{floating_ip.address_label('192.0.2.100')}"
+    host, script = scripted.host(
+        **{"ipadm show-addr": (0, f"{name}:static:ok:192.0.2.100/24\n", ""), "ipadm set-addrprop": (0, "", "")},
+    )
+    for prefix in (24, 24, 32, 32):
+        floating_ip.keep(host, floating_ip.Params(Cidr(f"192.0.2.100/{prefix}")))
+    assert script.asked[2:] == [f"ipadm set-addrprop -t -p prefixlen=32 {name}"]
