@@ -128,7 +128,23 @@ class MeteredOutages(GroupOutages):
         if self.open is not None:
             evidence = Evidence.PRESUMED if record.state == DOWN and record.serial == 1 else Evidence.UNSEEN
             self._count(evidence if last else Evidence.PROVEN, step.at - record.age_s)
+            return self._discount_overlap(step, record) if last else record.total_s
         return record.total_s
+
+    def _discount_overlap(self, step: Step, record: ServiceRecord) -> Sequence[float]:
+        """Return the totals of a new coordinator, in which the time that its predecessor has counted is only margin.
+
+        A coordinator knows only when its predecessor's last lease began, and counts from there.
+        """
+        seconds = list(record.total_s)
+        counted_from = step.at - record.uncounted_s - seconds[Evidence.PRESUMED] - seconds[Evidence.PROVEN]
+        overlap_s = max(self._counted_at - counted_from, 0.0)
+        for evidence in (Evidence.PRESUMED, Evidence.PROVEN):
+            moved_s = min(overlap_s, seconds[evidence])
+            seconds[evidence] -= moved_s
+            seconds[Evidence.MARGIN] += moved_s
+            overlap_s -= moved_s
+        return seconds
 
     def _bound_last_outage(self, added_s: Iterable[float]) -> None:
         """Give an outage whose end was unproven its upper bound."""
