@@ -48,7 +48,10 @@ def check_floating_addresses(
                         resource=place.resource,
                         networks=topology.describe_networks(),
                     ),
-                    msg("correct it, or add its network under networks"),
+                    msg(
+                        "correct it, or add its network under networks, "
+                        "and each host's own address in it to nodes.NAME.addresses"
+                    ),
                 )
             continue
         _check_prefix(place, place.word, net, topology, report)
@@ -121,7 +124,8 @@ def _check_node_subnet(
         report.say(
             place.mark,
             msg(
-                "node {node} has no address in network {network}, so it cannot host {address} of {group}.{resource}",
+                "nodes.{node}.addresses lists no address in network {network}, so {node} cannot host {address} of "
+                "{group}.{resource}",
                 node=node,
                 network=net.name,
                 address=place.word,
@@ -129,7 +133,7 @@ def _check_node_subnet(
                 resource=place.resource,
             ),
             msg(
-                "give {node} an address in {subnet}, or remove it from groups.{group}.nodes",
+                "add the host's own address in {subnet} to that list, or remove {node} from groups.{group}.nodes",
                 node=node,
                 subnet=net.net,
                 group=place.group,

@@ -280,7 +280,8 @@ def _check_link(
                 report.say(
                     mark,
                     msg(
-                        "node {node} has no address in network {link}, so {replica} cannot be copied to it",
+                        "nodes.{node}.addresses lists no address in network {link}, so {replica} cannot "
+                        "be copied to that node",
                         node=node,
                         link=link,
                         replica=replica.name,

@@ -283,7 +283,7 @@ def test_the_same_ipv6_address_in_two_spellings_is_found() -> None:
 
 def test_group_node_needs_an_address_in_the_floating_network() -> None:
     text = GOOD.replace("[10.0.0.2, 192.168.7.2]", "[192.168.7.2]")
-    assert [line for line in errors(text) if "node n2 has no address in network public, so it cannot host" in line]
+    assert [line for line in errors(text) if "nodes.n2.addresses lists no address in network public, so n2" in line]
 
 
 def test_a_network_without_a_link_holds_floating_addresses() -> None:
