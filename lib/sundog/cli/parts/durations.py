@@ -13,11 +13,14 @@ from sundog.procedures.session import longest_limit_s
 if TYPE_CHECKING:
     from sundog.control.replies.groups import GroupStatus
 
+#: Ten years: longer than any wait, and within the range of every clock and socket timeout.
+_LONGEST_S = 3660 * 86400.0
+
 
 def parse_seconds(context: click.Context, option: click.Parameter, value: str) -> float:
-    """Parse a duration with its unit, and return it in seconds."""
+    """Parse a duration with its unit, and return it in seconds. One that no timer can hold is shortened."""
     try:
-        return Duration.parse(value).seconds
+        return min(Duration.parse(value).seconds, _LONGEST_S)
     except BadValue as error:
         raise click.BadParameter(str(error), context, option) from error
 
