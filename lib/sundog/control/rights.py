@@ -357,8 +357,10 @@ def _filter_health(status: Answer, groups: frozenset[str]) -> Answer:
         if problem["group"] in groups or problem["subject"]["kind"] == "cluster" or problem["code"] == "node-down"
     ]
     causes = {None, *(problem.get("id") for problem in visible)}
+    reports = {node: {"age_s": one["age_s"], "daemons": {}} for node, one in status.get("reports", {}).items()}
     return {
         "health": status["health"],
+        "reports": reports,
         "problems": [one if one.get("caused_by") in causes else {**one, "caused_by": None} for one in visible],
     }
 

@@ -4,6 +4,8 @@ import json
 
 import pytest
 
+from sundog.cli.parts._waiting import find_missing_node
+from sundog.control.rights import Rights, filter_status
 from virtual import threads
 from virtual.site import VirtualSite, scenario
 
@@ -31,6 +33,10 @@ def test_waits_outlast_a_missing_coordinator_and_end_when_the_next_step_can_succ
     assert site.run("n3", "sundog health --wait 20s").status == 1
     site.lab.boot("n2")
     site.sh("n3", "sundog node wait n2")
+    restricted = filter_status(Rights(groups=frozenset({"tcp"})), site.status("n3"))
+    assert restricted["reports"]["n2"]["age_s"] is not None and not find_missing_node(restricted, "n2")
+    del restricted["reports"]  # as from an earlier coordinator
+    assert not find_missing_node(restricted, "n2")
     site.sh("n3", "sundog group move tcp --node n2 --no-wait")
     assert json.loads(site.sh("n3", "sundog group wait tcp --node n2 --json"))["owner"] == "n2"
     assert answers(site) == [1, 0, 1]
