@@ -143,7 +143,8 @@ def run_request(session: Session, request: str, groups: Groups, timeout: "float 
     def report(goal: GroupGoal, outcome: GoalOutcome) -> None:
         took = round(outcome.ended_at - begin, 3)
         rows[goal.group] = {"ok": outcome.ok, "text": outcome.text, "elapsed_s": took}
-        session.report(msg("{text}, after {took:.1f} s", text=formatting.printable(outcome.text), took=took))
+        if outcome.ok:  # the error at the end has the failures
+            session.report(msg("{text}, after {took:.1f} s", text=formatting.printable(outcome.text), took=took))
 
     goals = [GroupGoal("offline" if stops else "online", name, "", before) for name, before in groups.items()]
     with continues_after_interrupt(msg("the stop of the cluster") if stops else msg("the start of the cluster")):

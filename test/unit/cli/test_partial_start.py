@@ -37,3 +37,10 @@ def test_start_without_an_application_fails(coordinator, sundog, command):  # no
         code, out, _ = sundog(*command.split(), "--json")
     assert code == 1 and json.loads(out)["changed"]
     assert "web runs only in part on n2: wiki: no licence" in out
+
+
+def test_cluster_start_reports_a_partial_start_once(coordinator, sundog):  # noqa: F811
+    coordinator.becomes(**OFFLINE)
+    coordinator.on_request = lambda request: coordinator.becomes(**PARTIAL)
+    code, out, err = sundog("cluster", "start")
+    assert code == 1 and (out + err).count("runs only in part") == 1
