@@ -147,9 +147,25 @@ def test_longer_doubt_is_written_as_a_gap(service):
 def test_frequent_gaps_are_written_as_one_an_hour(service):
     for start in range(100, 250, 5):
         service.until(start + 3, UNCHECKED).until(start + 5, WELL)
-    assert (service.meter.serial, service.meter.state) == (1 + 21, State.DOUBTED)
+    assert (service.meter.serial, service.meter.state) == (1 + 21, State.SERVING)
     assert service.at(3690, WELL).until(3700, WELL).records == []
-    assert service.until(3710, WELL).written == [(SERVICE_UP, SERVES)]
+    assert metering.extend_proof(service.meter._replace(sampled_at=3709.5), 3710, 0.0, 1.0) is None
+    (record,) = service.until(3710, WELL).records
+    assert (record.code, record.figures.added_s) == (SERVICE_UP, [0, 0, 0, 3703.5 - (205 - LAG_S)])
+
+
+@pytest.mark.parametrize("groups", [1, 10, 200, 500])
+def test_gaps_of_all_groups_fill_little_of_the_history_in_a_month(service, groups):
+    for start in range(100, 30 * 86400, 1800):
+        service.at(start, WELL, groups=groups).until(start + 3, WELL, groups=groups)
+    assert service.meter.serial > 1 and (service.meter.serial - 1) * groups <= 7600
+
+
+def test_unwritten_gap_leaves_the_next_outage_exact(service):
+    for start in range(100, 250, 5):
+        service.until(start + 3, UNCHECKED).until(start + 5, WELL)
+    (record,) = service.until(300, WELL).at(300.5, CRASHED).records
+    assert record.figures.added_s == [0, 0, 6.5, 0]
 
 
 def test_adopted_service_answers_for_the_time_since_it_was_last_watched():

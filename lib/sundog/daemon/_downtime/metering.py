@@ -31,8 +31,10 @@ _FIRST_RESULT_S = 2.0
 _STALL_S = 3.0
 #: Unless they are delayed, samples come within this time.
 _POLL_S = 1.2
-#: A check that keeps timing out must not flood the history. After this many gaps, those of an hour are recorded as one.
+#: Checks that keep timing out must not flood the history. After this many gaps, those of an hour are recorded as one.
 _MAX_GAPS = 20
+#: In a cluster with more groups than this, the groups share the records of that many.
+_GROUPS_WITH_GAPS = 10
 _HOUR_S = 3600.0
 _ROUNDING_S = 0.001
 #: A lasting outage is recorded whenever it has grown by this time, and by this fraction.
@@ -105,6 +107,7 @@ class Sample(NamedTuple):
     silent_s: float = 0.0  # the time since the last keepalive of the process that runs the checks
     reset_at: float = math.inf  # when the host resets itself, if it has lost its leader
     time_scale: float = 1.0  # the factor by which a slow host lengthens its time limits
+    groups: int = 1  # how many groups share the history
 
 
 class Record(NamedTuple):
@@ -133,6 +136,7 @@ class Meter(NamedTuple):
     written_s: Sequence[float] = (0.0,) * len(Evidence)  # the totals of the last record
     serial: int = 0  # of the last record
     gap_allowed_at: float = -math.inf
+    gap_since: float = math.inf  # the beginning of the first gap that has no record yet
     announced_reset_at: float = math.inf
 
     @property
@@ -159,7 +163,7 @@ def note_method(meter: Meter, resource: str, has_started: bool) -> Meter:
 
 def extend_proof(meter: Meter, now: float, silent_s: float, time_scale: float) -> Optional[Meter]:
     """Continue a proof whose evidence has not changed. Return None if the meter needs a full sample."""
-    if meter.state is not State.SERVING or _has_stalled(meter, now, silent_s, time_scale):
+    if meter.state is not State.SERVING or _has_stalled(meter, now, silent_s, time_scale) or _is_gap_due(meter, now):
         return None
     return _prove(meter, now)
 
@@ -330,12 +334,19 @@ def _accept_proof(meter: Meter, sample: Sample, records: list[Record]) -> Meter:
     now = sample.now
     if meter.recorded_state != SERVES:
         return _close(meter, sample, State.SERVING, records)
-    if meter.state is State.SERVING or now <= meter.entered_at + SLOW_S * sample.time_scale:
+    if meter.state is State.DOUBTED and now > meter.entered_at + SLOW_S * sample.time_scale:
+        meter = meter._replace(gap_since=min(meter.gap_since, meter.counted_at))
+    if not _is_gap_due(meter, now):
         return _prove(_enter(meter, State.SERVING, now), now)
-    if now < meter.gap_allowed_at:
-        return meter
-    meter = meter._replace(gap_allowed_at=max(meter.gap_allowed_at, now - _MAX_GAPS * _HOUR_S) + _HOUR_S)
-    return _close(meter, sample, State.SERVING, records)
+    if meter.gap_since < meter.counted_at:  # one record covers all the time since the first gap
+        meter = _count(_add(meter, Evidence.UNSEEN, meter.counted_at - meter.gap_since), Evidence.UNSEEN, now)
+    pause_s = _HOUR_S * max(sample.groups / _GROUPS_WITH_GAPS, 1.0)
+    allowed_at = max(meter.gap_allowed_at, now - _MAX_GAPS * _HOUR_S) + pause_s
+    return _close(meter._replace(gap_allowed_at=allowed_at, gap_since=math.inf), sample, State.SERVING, records)
+
+
+def _is_gap_due(meter: Meter, now: float) -> bool:
+    return max(meter.gap_since, meter.gap_allowed_at) <= now
 
 
 def _close(meter: Meter, sample: Sample, state: State, records: list[Record]) -> Meter:

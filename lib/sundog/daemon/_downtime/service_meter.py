@@ -113,6 +113,7 @@ class ServiceMeter:
             silent_s=self._find_silent_s(),
             reset_at=reset_at or math.inf,
             time_scale=host_speed.scale(1.0),
+            groups=len(owner.daemon.cluster.groups),
         )
         self._advance(sample)
 
