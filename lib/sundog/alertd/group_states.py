@@ -7,7 +7,7 @@ from sundog.alert import Message
 from sundog.alert.parts.sanitize import sanitized
 from sundog.health._application_sentence import describe_applications
 from sundog.incident import render
-from sundog.incident.model import SERVES, STARTING, Incident
+from sundog.incident.model import OFF, SERVES, STARTING, Incident
 from sundog.incident.outcome_sentences import join_names
 
 Service = Mapping[str, Any]
@@ -28,6 +28,7 @@ class GroupStates:
         else:
             services = {name: one["service"] for name, one in status.get("groups", {}).items() if "service" in one}
         self._unserved = {name: one for name, one in services.items() if one["state"] not in _SETTLED}
+        self._serving = {name for name, one in services.items() if one["state"] == "serving"}
         self._applications: dict[str, Mapping[str, Service]] = {
             name: status["groups"][name].get("applications", {}) if status else {} for name in self._unserved
         }
@@ -105,10 +106,20 @@ class GroupStates:
 
         The OK about a node or a device becomes a warning while a group does not serve. It still resolves.
         """
+        message = self._name_returns(message)
         groups = list(self._unserved)
         if message.level != "ok" or message.groups or not groups:
             return self._name_applications(message)
         return self._amend(message, groups, message.kinds, "warning")
+
+    def _name_returns(self, message: Message) -> Message:
+        """Name the groups that serve again. Their incident has ended with a requested stop, and lacks that start."""
+        stopped = [one["group"] for one in message.facts.get("groups", ()) if one["state"] == OFF]
+        returned = [name for name in stopped if name in self._serving]
+        if not returned:
+            return message
+        headline = f"{message.headline}; serving again: {join_names(returned)}"
+        return sanitized(message._replace(headline=headline, facts={**message.facts, "headline": headline}))
 
     def _name_applications(self, message: Message) -> Message:
         """Say which applications serve, in those groups of an incident that serve in part."""

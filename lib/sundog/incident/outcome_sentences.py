@@ -94,7 +94,10 @@ def _describe_unavailable_groups(kind: str, node: str, names: list[str]) -> str:
         )
     if kind == OFF:
         return msg_plural(
-            "{groups} is offline as requested", "{groups} are offline as requested", len(names), groups=groups
+            "{groups} was taken offline as requested",
+            "{groups} were taken offline as requested",
+            len(names),
+            groups=groups,
         )
     return msg_plural("{groups} is down", "{groups} are down", len(names), groups=groups)
 

@@ -60,7 +60,7 @@ def test_lost_node_and_the_failover_of_its_group_are_one_incident() -> None:
     (group,) = taken.groups
     assert (group.was, group.node, group.state) == ("n2", "n1", "serves") and 1 <= (group.away_s or 0) < 3
     assert render.incident_kinds(taken) == {"moved", "well"} and not render.next_steps(taken)
-    assert (offline.asked, render.render_headline(offline)) == (True, "web is offline as requested")
+    assert (offline.asked, render.render_headline(offline)) == (True, "web was taken offline as requested")
 
 
 def test_rejoining_node_lists_missed_incidents_without_durations() -> None:
@@ -105,7 +105,7 @@ def test_group_that_waits_for_fencing_has_advice_for_the_operator() -> None:
     "last, headline",
     [
         (("GROUP-ONLINE", "n1", "an operator asked for it"), "db is online again on n1"),
-        (("OFFLINE", "n1", "it is not in the configuration"), "db is offline as requested"),
+        (("OFFLINE", "n1", "it is not in the configuration"), "db was taken offline as requested"),
     ],
 )
 def test_a_restart_lasts_until_the_group_is_back_or_removed(last: tuple[str, str, str], headline: str) -> None:
@@ -261,7 +261,7 @@ def test_incidents_can_be_read_while_no_coordinator_runs(tmp_path: Path, capsys:
     told = json.loads(capsys.readouterr().out)["incident"]
     assert (told["id"], told["groups"][0]["node"], told["nodes"][0]["node"]) == ("9", "n1", "n2")
     assert run(["incident", "show", "--directory", str(tmp_path)]) == 0
-    assert capsys.readouterr().out.startswith("web is offline as requested\n")
+    assert capsys.readouterr().out.startswith("web was taken offline as requested\n")
     assert run(["incident", "show", "5", "--directory", str(tmp_path)]) == 2
     assert "there is no incident '5': the latest is 12" in capsys.readouterr().err.replace(";", ":")
     assert run(["incident", "list", "--directory", str(tmp_path / "nowhere")]) == 2

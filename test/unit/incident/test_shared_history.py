@@ -296,7 +296,7 @@ def test_a_shutdown_without_quorum_is_no_incident_when_the_cluster_boots_again(c
     cluster.now += 3600
     cluster.start("db", "n2", Cause(codes.NODE_REBOOTED, "n1"), force=True)
     assert cluster.incidents() == []
-    assert [one["headline"] for one in cluster.incidents(planned=True)] == ["db is offline as requested"]
+    assert [one["headline"] for one in cluster.incidents(planned=True)] == ["db was taken offline as requested"]
 
 
 def test_a_drained_node_that_dies_with_a_group_is_an_incident(cluster):
