@@ -36,6 +36,7 @@ from sundog.monitord.health_state import (
     update_slowest,
 )
 from sundog.resource import trait
+from sundog.unavailability import Unavailability
 
 #: As in sundog.kinds. A running monitord of an earlier release has loaded that module without the name.
 _BOOT_PREFIX = "boot "
@@ -616,9 +617,25 @@ class CheckScheduler:
 
     def _report(self, item: ScheduledCheck, now: float) -> None:
         excuse = self._blame_dependency(item, now) if item.health.state == BAD else ""
+        if excuse and self._is_kept_waiting(item):
+            failing = item.availability.confirmed or Unavailability("failing", item.health.text)
+            item.availability = item.availability._replace(confirmed=failing)
         report = item.take_report(self.groups[item.group].epoch, now, excuse)
         if report is not None:
             self.reports.append(report)
+
+    def _is_kept_waiting(self, item: ScheduledCheck) -> bool:
+        """Return whether a failed check awaits a dependency that was checked in vain, or has yet to be tried again.
+
+        Only its recovery waits for that. Its clients cannot work in any case.
+        """
+        if item.spec.is_monitor and any(MONITORS.hook(item.spec.type, one) for one in ("COMPARED", "IS_GAUGE")):
+            return False
+        needed = list(self._dependencies(item))
+        return all(one.health.state != BAD for one in needed) and any(
+            one.conclusive_at < item.trouble_at and (one.health.state == UNKNOWN or one.confirm_at < float("inf"))
+            for one in needed
+        )
 
     def _blame_dependency(self, item: ScheduledCheck, now: float) -> str:
         """Return a suffix for a failure's text if a dependency is unhealthy or must be checked first, or else ""."""

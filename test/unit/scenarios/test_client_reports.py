@@ -11,6 +11,7 @@ from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.daemon._history.history_store import HistoryStore
 from sundog.daemon.service_verdicts import ServiceVerdicts
 from sundog.health import group_problems, service_state
+from sundog.monitord.health_state import UNKNOWN, ProbeResult
 from virtual import threads
 from virtual.judge.applications import BLOCKED, FAILS
 from virtual.judge.outputs import read_outputs
@@ -288,6 +289,43 @@ async def recover_unchecked_after_a_freeze(sequence):
 )
 def test_reports_agree_with_the_client(tmp_path, script, shape):
     judge(tmp_path, script, shape)
+
+
+@pytest.mark.full
+def test_stop_does_not_hide_a_failed_monitor_that_awaits_the_check_of_its_resource(tmp_path):
+    async def script(sequence):
+        owner = sequence.cluster["n1"]
+        bad_results = owner.run.daemon.health_tracker.bad_results
+        breakage = asyncio.ensure_future(sequence.faults.break_for([sequence.client.applications["web"]["n1"]], 7))
+        await sequence.cluster.until(lambda: bad_results.find("web", "page"))
+        run_check = owner.run_check
+        owner.run_check = lambda order: ProbeResult(UNKNOWN, "busy") if order.resource == "app" else run_check(order)
+        await sequence.cluster.until(lambda: (run := bad_results.find("web", "page")).last_at > run.first_at)
+        await asyncio.sleep(0.2)
+        assert "RESTARTING" not in owner.codes()
+        await run_command(sequence, "group move web")
+        owner.run_check = run_check
+        await breakage
+        [outage] = (await owner.ask(op="timeline", group="web"))["outages"]
+        assert not outage["planned"]
+        await sequence.cluster.until(lambda: sequence.cluster.mailbox, 60)
+
+    judge(tmp_path, script)
+
+
+@pytest.mark.full
+def test_late_alert_about_an_offline_group_says_that_it_serves_again(tmp_path):
+    async def script(sequence):
+        blockage = asyncio.ensure_future(sequence.faults.block_clients(None, 30, "web"))
+        await asyncio.sleep(28)
+        await run_command(sequence, "group offline web")
+        await blockage
+        await run_command(sequence, "group online web")
+        await asyncio.sleep(20)
+        mails = [line for line in sequence.cluster.trace if "MAIL" in line]
+        assert mails[-1].endswith("web was taken offline as requested; serving again: web"), mails
+
+    judge(tmp_path, script)
 
 
 @pytest.mark.full
