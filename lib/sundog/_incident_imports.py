@@ -41,6 +41,7 @@ CHECKS = {
     "oracle": f"{_APPLICATION} {_SQL} .monitor.oracle .resource.parts.application.survey.oracle",
     "postgresql": f"{_APPLICATION} {_SQL} .resource.parts.application.survey.postgresql",
     "zfs-replica": _POOL,
+    "zone": ".solaris.net._link_states .solaris.net.ipadm",
     "zpool": _POOL,
 }
 _HOLDERS = ".resource.parts._forced_unmount .resource.parts._storage_holders .resource.parts.stop_blockers"

@@ -16,6 +16,7 @@ from sundog.messages import msg, text_of
 from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import host_dependencies
 from sundog.resource.parts._file_comparison import KEY_PATH
+from sundog.resource.parts._lost_links import describe_lost_link
 from sundog.resource.parts._zone import zone_edits, zone_file, zone_update, zone_vnic_cleanup
 from sundog.resource.parts._zone.guest_files import list_guest_files
 from sundog.resource.parts._zone.host_config import CONFIG_COPIES_DIR as CONFIG_COPIES_DIR  # for daemons of 0.5.0
@@ -446,6 +447,12 @@ def probe(host: Host, params: Params) -> State:
                 multi_user=MULTI_USER,
             ),
         )
+    with contextlib.suppress(CommandFailed, CommandNotRun):  # that is no reason to doubt the zone
+        links = _read_links(host, params)
+        if links and all(links.values()):
+            return describe_lost_link(
+                msg("zone {zone} has no link on {links}", zone=params.zone, links=", ".join(links))
+            )
     return State(Condition.ONLINE, existing.state, warning=_describe_waiting_change(host, params))
 
 
@@ -576,7 +583,12 @@ def brings(host: Host, params: Params) -> dict[str, str]:
 
 
 def links_down(host: Host, params: Params) -> list[str]:
-    """Return the datalinks of this host that the zone may use and that are down. Raises CommandFailed.
+    """Return the datalinks of this host that the zone may use and that are down. Raises CommandFailed."""
+    return [name for name, is_down in _read_links(host, params).items() if is_down]
+
+
+def _read_links(host: Host, params: Params) -> dict[str, bool]:
+    """Return, for each datalink of this host that the zone may use, whether it is down.
 
     With `lower-link=auto`, that is the link below each anet of a running zone, and else any physical link or
     aggregation. While one of those is up, the ones without an IP interface count as spare ports.
@@ -597,7 +609,7 @@ def links_down(host: Host, params: Params) -> list[str]:
             interfaces = ipadm.list_interfaces(host.run)
             ports = [name for name in ports if interfaces.get(name, "disabled") != "disabled"]
         wanted += ports
-    return [name for name in dict.fromkeys(wanted) if is_down(present, name)]
+    return {name: is_down(present, name) for name in wanted}
 
 
 def lacks(params: Params, files: Mapping[str, str]) -> list[Problem]:

@@ -83,7 +83,11 @@ def test_halt_waits_for_the_brands_last_script_on_solaris(tmp_path):
     [("", False), ("migrating-out", False), ("panicked", True), ("debugging", True), ("debugging,panicked", True)],
 )
 def test_kernel_zone_whose_kernel_has_stopped_is_unavailable_and_keeps_its_dump(auxiliary, is_unavailable):
-    here, script = host(uname=SOLARIS, zoneadm_list=listings("running", brand="solaris-kz"))
+    here, script = host(
+        uname=SOLARIS,
+        zoneadm_list=listings("running", brand="solaris-kz"),
+        dladm=(0, "web1/net0:vnic:up:net0\nnet0:phys:up:\n", ""),
+    )
     table = f"NAME   STATUS   AUXILIARY STATE\nglobal running\nweb1   running  {auxiliary}\nweb12  running  panicked\n"
     script.answers["zoneadm list -s"] = (0, table, "")
     state = zone.probe(here, ZONE)

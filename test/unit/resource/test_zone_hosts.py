@@ -268,6 +268,17 @@ def test_links_down_reports_only_the_zones_links(file: Path, state: str, down: A
     assert zone.links_down(here, ZONE) == down
 
 
+@pytest.mark.parametrize(("second", "code"), [("up", None), ("down", "no-connection")])
+def test_zone_without_any_link_is_unavailable(file: Path, monkeypatch, second: str, code: Any) -> None:
+    monkeypatch.setattr(zone, "read_lowered_milestone", lambda *_: "")
+    file.write_text("create -b\nadd anet; set lower-link=net0; end\nadd anet; set lower-link=net1; end\n")
+    here, script = host_with_zone("running", "/tank/web1", dladm=(0, f"net0:phys:down:\nnet1:phys:{second}:\n", ""))
+    state = zone.probe(here, ZONE)
+    assert (state.condition, state.unavailable and state.unavailable.code) == (Condition.ONLINE, code)
+    script.answers["dladm"] = (1, "", "dladm: out of memory\n")
+    assert zone.probe(here, ZONE).condition is Condition.ONLINE
+
+
 def test_persistent_vnic_is_down_with_the_link_below_it(file: Path) -> None:
     file.write_text("create -b\nset ip-type=exclusive\nadd net; set physical=mail0; end\n")
     here, _ = host(dladm=(0, "net0:phys:down:\nmail0:vnic:up:net0\nwiki0:vnic:up:net0\n", ""))
