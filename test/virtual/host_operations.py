@@ -116,6 +116,9 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
     def is_powering_off(self):
         return self.power_off_begun
 
+    def has_panicked(self):
+        return self.machine.has_crash_dump
+
     def get_update_host(self):
         return Host(self.packages.run)
 

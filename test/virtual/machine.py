@@ -76,6 +76,7 @@ class Machine(Host):
         self.task = None
         self.coordinator = None
         self.power_cuts = 0
+        self.has_crash_dump = False  # a kernel panic has ended the previous boot
         self._runs = []
 
     def note(self, text):
@@ -104,6 +105,7 @@ class Machine(Host):
     def power_off(self):
         self.note("goes down")
         self.power_cuts += 1
+        self.has_crash_dump = False
         self.has_power = False
         self.is_shutting_down = False
         self.smf.power_off_begun = False
@@ -130,6 +132,12 @@ class Machine(Host):
             self.power_off()
             if how != "halt":
                 self.power_on()
+
+    def panic(self):
+        """Reboot after a fault of the kernel. Unlike `reset`, this leaves evidence for the next boot."""
+        if self.is_on:
+            self.reset()
+            self.has_crash_dump = True
 
     def shut_down(self, is_reboot=False):
         """Begin an orderly shutdown, as `init 5` or `init 6` does."""

@@ -40,6 +40,7 @@ class HeartbeatSender:
         self.rechecks: Mapping[str, Recheck] = {}
         self.strays: Optional[tuple[StrayReport, ...]] = None
         self.lost_networks: tuple[LostNetwork, ...] = ()
+        self.has_panicked = False
         self._seq = 0
         self._had_lease = False  # whether the node held a lease at the previous interval
 
@@ -174,6 +175,7 @@ class HeartbeatSender:
             lease_shortened_in=self._state.shortening.confirmed_version(self._state.ledger),
             lost_networks=self.lost_networks if supports(self._state.ledger.format, Feature.LOST_NETWORKS) else (),
             saw_succession=self._state.has_sites_to_await and self._state.continuity.saw_succession,
+            has_panicked=self.has_panicked and supports(self._state.ledger.format, Feature.HOST_PANICS),
         )
 
     def _groups_without_config(self, now: float) -> dict[str, str]:

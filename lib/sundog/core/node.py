@@ -451,6 +451,9 @@ class Node:
         self._heartbeats.lost_networks = event.lost
         self._state.agent.cut_off_groups = {group for loss in event.lost for group in loss.groups}
 
+    def on_panic_found(self, now: float, event: events.PanicFound) -> None:
+        self._heartbeats.has_panicked = True
+
     def on_strays_found(self, now: float, event: events.StraysFound) -> None:
         self._heartbeats.strays = event.reports
 

@@ -11,6 +11,7 @@ from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STOPPING
 from sundog.daemon._history.history_store import HistoryStore
 from sundog.daemon._history_feeds.history_sync import HistorySync
+from sundog.daemon._panic_report import report_panic
 from sundog.daemon._patching.scheduler import PatchScheduler
 from sundog.daemon._resource_stops import ResourceStops
 from sundog.daemon.components import Daemon
@@ -278,6 +279,7 @@ def _attach_reports(run: OpenedRun, daemon: Daemon) -> None:
     local_report = LocalReportBuilder(daemon, space, daemon.readiness.warnings)
     if not daemon.cluster.single:
         daemon.start_task(local_report.detect_hypervisor())
+        daemon.start_task(report_panic(daemon, run.host.has_panicked))
     daemon.board = HealthAggregator(daemon, local_report, daemon.defects)
     daemon.exchange = HealthExchange(daemon, daemon.board, daemon.peers, daemon.control.notify_watchers, daemon.defects)
     daemon.journal.follow(lambda entry: daemon.exchange.assess_soon())

@@ -22,6 +22,10 @@ class HostControl:
         """Return whether a shutdown is under way after which the host must not boot. Raises SundogError."""
         raise NotImplementedError
 
+    def has_panicked(self, run: Run) -> bool:
+        """Return whether the host has recorded a kernel panic as the end of its previous boot. Raises SundogError."""
+        return False
+
     def reset(self, how: str) -> None:
         """Reset this host now, without stopping a service or flushing a file system. Returns only if that failed.
 

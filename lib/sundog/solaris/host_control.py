@@ -1,12 +1,20 @@
 """The identity, the shutdown and the reset of a Solaris host."""
 
+import re
+import time
+
 from sundog.failfast.host_reset import reset_host
 from sundog.platforms.host_control import HostControl
 from sundog.solaris import smf
 from sundog.solaris.host import COMMAND_TIMEOUT_S, Host
-from sundog.system.run import Run
+from sundog.system.run import CommandFailed, Run
 
 WHO = "/usr/bin/who"
+FMDUMP = "/usr/sbin/fmdump"
+#: savecore raises this event at every boot that finds an unsaved crash dump (savecore.c, raise_event).
+_DUMP_EVENT = "ireport.os.sunos.panic.dump_pending_on_device"
+#: The message of a panic that failfast or an operator has asked for (uadmin.c, kadmin).
+_REQUESTED_PANIC = "forced crash dump initiated at user request"
 
 
 class SolarisHostControl(HostControl):
@@ -24,5 +32,19 @@ class SolarisHostControl(HostControl):
         output = run([WHO, "-r"], timeout_s=COMMAND_TIMEOUT_S).out
         return "run-level 0" in output or "run-level 5" in output
 
+    def has_panicked(self, run: Run) -> bool:
+        since_boot = f"{int(time.monotonic()) + 1}s"
+        found = _list_crash_times(run, "-t", since_boot)
+        return bool(found and found - _list_crash_times(run, "-T", since_boot))
+
     def reset(self, how: str) -> None:
         reset_host(how)
+
+
+def _list_crash_times(run: Run, *period: str) -> set[str]:
+    """Return the times of the panics whose dumps were found in this period, except those that were requested."""
+    done = run([FMDUMP, "-I", "-V", "-c", _DUMP_EVENT, *period], timeout_s=COMMAND_TIMEOUT_S)
+    if not done.ok:
+        raise CommandFailed(done)
+    events = (event for event in done.out.split(_DUMP_EVENT) if _REQUESTED_PANIC not in event)
+    return {found for event in events for found in re.findall(r"(?m)^\s*crashtime = (\S+)$", event)}

@@ -11,6 +11,9 @@ USAGE = "Usage: fmdump [-v] [-u uuid]\n"
 
 
 def main(argv: list[str]) -> int:
+    if argv[:4] == ["-I", "-V", "-c", "ireport.os.sunos.panic.dump_pending_on_device"]:
+        sys.stdout.write("TIME                           UUID\n")  # a lab node writes no crash dump
+        return 0
     letters = "".join(word[1:] for word in argv if word.startswith("-"))
     if set(letters) - set("vu"):
         sys.stderr.write(f"fmdump: -{sorted(set(letters) - set('vu'))[0]}: not modelled in this lab\n{USAGE}")

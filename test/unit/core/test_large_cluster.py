@@ -197,7 +197,9 @@ def test_ledger_keeps_the_host_loss_and_the_move_of_every_group(after_loss):
     entries = {}
     for name, entry in after_loss[1].groups.items():
         loss = HostLoss(entry.owner, entry.epoch, 2, True, PAUSED, detail=random.randbytes(50).hex())
-        entries[name] = replace(entry, host_loss=loss, used_moves={"data": random.choice(large_cluster.HOSTS)})
+        entries[name] = replace(
+            entry, host_loss=loss, used_moves={"data": random.choice(large_cluster.HOSTS)}, lost_hosts=(entry.owner,)
+        )
     ledger = with_power_offs(with_fence_records(replace(after_loss[1], groups=entries, format=formats.NEWEST)))
     ledger = ledger_size.fit_ledger(ledger, measure_ledger)
     assert len(pack_body(Write(1, Block("n1", ledger=ledger)))) < min(SLOT_BYTES, serial_link.MAX_MESSAGE_BYTES)

@@ -272,3 +272,49 @@ def test_power_cut_during_a_start_is_followed_by_a_failover(tmp_path):
             assert "group-cost-host" not in await read_problems(shop)
 
     play(tmp_path, 2, scene, MAIL)
+
+
+def panic_when_online(shop):
+    def panic(machine, boot):
+        if machine.power_cuts == boot and shop.runs(machine.name, "data"):
+            machine.panic()
+
+    def arm(machine):
+        shop.cluster.scheduler.call_later(25.0, partial(panic, machine, machine.power_cuts))
+
+    for machine in shop.cluster.machines:
+        machine.resource("web", "data").during_start = partial(arm, machine)
+    shop.cluster[shop.server()].panic()
+
+
+@pytest.mark.parametrize("neighbours, most", [((), 3), (("mail", "news"), 5)])
+def test_group_that_panics_its_hosts_once_online_is_paused_and_its_neighbours_serve(tmp_path, neighbours, most):
+    async def scene(shop):
+        lost = watch_losses(shop)
+        panic_when_online(shop)
+        await sleep(45 * most)
+        assert 3 <= len(lost) <= most
+        before = len(lost)
+        await sleep(75)
+        assert len(lost) == before and not shop.server()
+        assert all(shop.runs("n1", "app", name) or shop.runs("n2", "app", name) for name in neighbours)
+        problems = json.loads((await run(shop, "status", "--json")).out)["problems"]
+        assert [one["group"] for one in problems if one["code"] == "group-cost-host"] == ["web"]
+        repair(shop)
+        await run(shop, "group", "clear", "web")
+        await shop.expect_service(within_s=20)
+
+    play(tmp_path, 2, scene, "".join(MAIL.replace("mail", name).replace("n2, n1", "n1, n2") for name in neighbours))
+
+
+def test_power_cuts_in_a_row_after_a_panic_keep_no_group_down(tmp_path):
+    async def scene(shop):
+        for lose in ("panic", "reset", "reset", "reset", "reset"):
+            owner = shop.cluster[shop.server()]
+            getattr(owner, lose)()
+            await shop.expect_service(within_s=30)
+            await shop.cluster.until(lambda owner=owner: owner.is_member, 60)
+            await sleep(5)
+        assert "group-cost-host" not in await read_problems(shop)
+
+    play(tmp_path, 2, scene, MAIL)

@@ -16,19 +16,33 @@ from sundog.core.ledger import failure_causes
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._host_loss import ALONE, IDLE_HOST, PAUSED, UNRESTRAINED, HostLoss
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, Failure, GroupEntry
+from sundog.core.member import join
 from sundog.core.placement import constraints, state_transitions
 from sundog.core.recovery import _host_losses
 from sundog.messages import msg
 
 _MAX_DETAIL_LENGTH = 100
+#: A group that is suspected of panics is no longer restrained once it has been online for this long.
+_TRIAL_S = 600.0
 
 
 def release_groups(draft: PlanDraft, owned: Mapping[str, GroupEntry], cause: Cause) -> None:
     """Take these groups from a boot that has ended, and record the loss for those that may have caused it."""
-    losses = _blame_groups(owned) if supports(draft.ledger.format, Feature.HOST_LOSSES) else {}
+    ledger = draft.ledger
+    losses = _blame_groups(owned) if supports(ledger.format, Feature.HOST_LOSSES) else {}
+    is_explained = any(loss.by_stop or loss.by_panic for loss in losses.values())
     for name, entry in owned.items():
         released = state_transitions.release_from_owner(entry, cause)
-        draft.put(name, replace(released, host_loss=losses[name]) if name in losses else released)
+        if name in losses:
+            released = replace(released, host_loss=losses[name])
+        elif entry.state == ONLINE and not is_explained and supports(ledger.format, Feature.HOST_PANICS):
+            released = replace(released, lost_hosts=tuple(sorted({*entry.lost_hosts, entry.owner or ""})))
+        draft.put(name, released)
+    # The groups that shared the suspicion of these, and have not shared this loss, are innocent.
+    narrowed = {_host_losses.identify_suspicion(owned[name]) for name in losses} - {None}
+    for name, entry in draft.ledger.groups.items() if narrowed else ():
+        if _host_losses.identify_suspicion(entry) in narrowed:
+            draft.put(name, replace(entry, host_loss=None))
 
 
 def _blame_groups(owned: Mapping[str, GroupEntry]) -> dict[str, HostLoss]:
@@ -39,12 +53,36 @@ def _blame_groups(owned: Mapping[str, GroupEntry]) -> dict[str, HostLoss]:
         return {
             name: _add_loss(entry, PAUSED if _find_failure(entry) else UNRESTRAINED) for name, entry in certain.items()
         }
-    suspects = {name: entry for name, entry in owned.items() if _is_suspect(entry)}
-    most = max(map(_count_losses, suspects.values()), default=0)
-    likeliest = {name: entry for name, entry in suspects.items() if _count_losses(entry) == most}
+    return _blame_likeliest({name: entry for name, entry in owned.items() if _is_suspect(entry)})
+
+
+def _blame_likeliest(suspects: Mapping[str, GroupEntry]) -> dict[str, HostLoss]:
+    """Return the new records of those suspects that have cost the most hosts, if possible of restrained ones."""
+    ranks = {
+        name: (_count_losses(entry), bool(entry.host_loss and entry.host_loss.restraint))
+        for name, entry in suspects.items()
+    }
+    highest = max(ranks.values(), default=(0, False))
+    likeliest = {name: entry for name, entry in suspects.items() if ranks[name] == highest}
     # Two power cuts may hit two starts in a row, so a start is the culprit only if it has had another chance.
-    is_clear = len(likeliest) == 1 and (most >= 2 or all(entry.state == STOPPING for entry in likeliest.values()))
+    is_stop = all(entry.state == STOPPING for entry in likeliest.values())
+    is_clear = len(likeliest) == 1 and (highest[0] >= 2 or is_stop)
     return {name: _add_loss(entry, PAUSED if is_clear else ALONE) for name, entry in likeliest.items()}
+
+
+def _count_panic(draft: PlanDraft, node: str) -> None:
+    """Record the loss of a host that has panicked. Its next panic in a row says more about it than about its groups."""
+    present = {name: entry for name, entry in draft.ledger.groups.items() if node in entry.lost_hosts}
+    losses = _blame_likeliest(
+        {
+            name: replace(entry, state=ONLINE, owner=node)  # as it was then
+            for name, entry in present.items()
+            if entry.host_loss is None or not (entry.host_loss.by_stop or entry.host_loss.node == node)
+        }
+    )
+    for name, entry in present.items():
+        others = tuple(other for other in entry.lost_hosts if other != node)
+        draft.put(name, replace(entry, lost_hosts=others, host_loss=losses.get(name, entry.host_loss)))
 
 
 def _count_losses(entry: GroupEntry) -> int:
@@ -57,7 +95,12 @@ def _find_failure(entry: GroupEntry) -> Optional[Failure]:
 
 
 def _is_suspect(entry: GroupEntry) -> bool:
-    """Return whether the group was starting, or stopping after a failure that no outside fault explains."""
+    """Return whether the group was starting, or stopping after a failure that no outside fault explains.
+
+    After two panics, an online group is a suspect too, because the next host is lost before this one can report.
+    """
+    if entry.state == ONLINE:
+        return _host_losses.identify_suspicion(entry) is not None
     failure = _find_failure(entry) if entry.state == STOPPING else None
     return entry.state == STARTING or (failure is not None and failure.cause not in failure_causes.EXPLAINED)
 
@@ -76,14 +119,16 @@ def _describe_error(entry: GroupEntry) -> str:
 def _add_loss(entry: GroupEntry, restraint: str) -> HostLoss:
     """Return the group's record after one more loss. The restraint applies from the second loss on."""
     earlier = entry.host_loss
+    by_stop = entry.state not in (STARTING, ONLINE)
     return HostLoss(
         entry.owner or "",
         entry.epoch,
         _count_losses(entry) + 1,
-        by_stop=entry.state != STARTING,
+        by_stop=by_stop,
         restraint=UNRESTRAINED if earlier is None else restraint,
         pauses=0 if earlier is None else earlier.pauses,
-        detail=truncate_reason(_describe_error(entry), _MAX_DETAIL_LENGTH),
+        detail=truncate_reason(_describe_error(entry), _MAX_DETAIL_LENGTH) if by_stop else "",
+        by_panic=entry.state == ONLINE or (not by_stop and earlier is not None and earlier.by_panic),
     )
 
 
@@ -95,9 +140,17 @@ def may_reset_owner(view: LeaderView, draft: PlanDraft, name: str) -> bool:
 
 
 def update_losses(view: LeaderView, draft: PlanDraft) -> None:
-    """End the pauses that are over, and drop the records that no longer apply."""
+    """Count the reported panics, end the pauses that are over, and drop the records that no longer apply."""
+    for node, peer in view.peers.peers.items():
+        if peer.beat is not None and peer.beat.has_panicked and join.is_member(node, peer.beat.boot_id, draft.ledger):
+            _count_panic(draft, node)
     for name, entry in draft.ledger.groups.items():
-        if entry.host_loss is not None and name in view.cluster.groups:
+        if not (entry.host_loss or entry.lost_hosts) or name not in view.cluster.groups:
+            continue
+        is_well = cluster_stop.is_in_wanted_state(entry) and not entry.awaits_recovery
+        if is_well and view.evidence.age_s(view.now, ("well", name, entry.epoch)) >= view.cluster.recovery.window_s:
+            draft.put(name, replace(entry, host_loss=None, lost_hosts=()))
+        elif entry.host_loss is not None:
             draft.put(name, _update_loss(view, draft, name, entry, entry.host_loss))
 
 
@@ -106,13 +159,12 @@ def _update_loss(view: LeaderView, draft: PlanDraft, name: str, entry: GroupEntr
         return view.evidence.age_s(view.now, (condition, name, entry.epoch, loss.pauses)) >= seconds
 
     has_host_survived = entry.epoch > loss.epoch and entry.state in (ONLINE, OFFLINE)
-    if has_host_survived and not loss.by_stop:
+    if loss.by_panic:
+        has_host_survived = entry.state == ONLINE and has_lasted("online", _TRIAL_S)
+    elif has_host_survived and not loss.by_stop:
         return replace(entry, host_loss=None)
     if has_host_survived and loss.restraint:
         return replace(entry, host_loss=replace(loss, restraint=UNRESTRAINED))
-    is_well = cluster_stop.is_in_wanted_state(entry) and not entry.awaits_recovery
-    if is_well and has_lasted("well", view.cluster.recovery.window_s):
-        return replace(entry, host_loss=None)
     if loss.restraint == PAUSED and has_lasted("paused", _host_losses.pause_s(loss)):
         return replace(entry, host_loss=replace(loss, restraint=IDLE_HOST, pauses=loss.pauses + 1))
     if _is_stop_retried(view, draft, entry):

@@ -570,6 +570,7 @@ def _reset_removed_groups(view: LeaderView, draft: PlanDraft) -> None:
                     failures=(),
                     target=None,
                     host_loss=None,
+                    lost_hosts=(),
                 )
                 draft.put(group, removed.with_causes(Cause(codes.REMOVED)))
 

@@ -114,6 +114,6 @@ def _without_failures(entry: GroupEntry) -> GroupEntry:
 
 def _without_host_loss(entry: GroupEntry) -> GroupEntry:
     """Drop the records that keep a group's fault from harming others, and so are dropped last."""
-    if not (entry.host_loss or entry.open_failures or entry.used_moves):
+    if not (entry.host_loss or entry.open_failures or entry.used_moves or entry.lost_hosts):
         return entry
-    return replace(entry, host_loss=None, open_failures=(), used_moves={})
+    return replace(entry, host_loss=None, open_failures=(), used_moves={}, lost_hosts=())

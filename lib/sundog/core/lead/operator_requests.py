@@ -525,7 +525,7 @@ def _hand_over(
 def _clear_failures(
     request: ClearFailures, ledger: Ledger, group: Group, entry: GroupEntry, nodes: group_placement.NodeConditions
 ) -> RequestOutcome:
-    new = replace(failure_records.clear_failures(entry, request.node), used_moves={})
+    new = replace(failure_records.clear_failures(entry, request.node), used_moves={}, lost_hosts=())
     if entry.host_loss is not None and request.node in ("", entry.host_loss.node):
         new = _host_losses.after_repair(new, entry.host_loss.node)
     text = msg("failures of group {group} are cleared", group=request.group)

@@ -101,6 +101,7 @@ class Feature:
     NAMED_STRAYS = 7  # reports and checks of strays name the resources, so that a group can follow them
     RESOURCE_STOPS = 7  # the ledger keeps single resources stopped
     SEVERAL_SUSPENSIONS = 7  # each caller has its own suspension of a subject
+    HOST_PANICS = 7  # a node reports a kernel panic, which counts against the groups that were online there
     USED_MOVES = 7  # the ledger records that a group has moved for a resource's failure
     ZONE_EDITS = 7  # every node reports its changes with zonecfg under a code of their own
     FAILOVER_NOTICES = 7  # the leader tells the standbys of a silent owner, so that they prepare its methods

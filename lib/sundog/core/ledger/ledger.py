@@ -197,6 +197,8 @@ class GroupEntry:
     stop_records: Mapping[str, StopRecord] = field(default_factory=dict, metadata=formats.IN_SEVENTH)
     # Each resource for whose failure the group has moved -> the node that it left (core/lead/_used_moves.py).
     used_moves: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SEVENTH)
+    # The nodes that were lost while the group was online there, and have reported no kernel panic so far.
+    lost_hosts: tuple[str, ...] = field(default=(), metadata=formats.IN_SEVENTH)
 
     @property
     def causes(self) -> Causes:

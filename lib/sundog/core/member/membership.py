@@ -43,6 +43,7 @@ class LastHeartbeat(NamedTuple):
     lost_networks: tuple[LostNetwork, ...] = ()
     lease_shortened_in: int = 0
     saw_succession: bool = False
+    has_panicked: bool = False
 
     def has_same_content(self, other: "LastHeartbeat") -> bool:
         return (
@@ -56,6 +57,7 @@ class LastHeartbeat(NamedTuple):
             and self.rechecks == other.rechecks
             and self.lease_shortened_in == other.lease_shortened_in
             and self.saw_succession == other.saw_succession
+            and self.has_panicked == other.has_panicked
             and self.strays == other.strays
             and self.lost_networks == other.lost_networks
             and (
@@ -156,6 +158,7 @@ class Membership:
             lease_shortened_in=body.lease_shortened_in,
             lost_networks=body.lost_networks,
             saw_succession=body.saw_succession,
+            has_panicked=body.has_panicked,
         )
         peer.beat = new
         peer.leaving_run = (boot_id, incarnation) if new.unfit.is_leaving else None

@@ -258,6 +258,11 @@ class OwnControllerFound:
 
 
 @dataclass(frozen=True)
+class PanicFound:
+    """A kernel panic has ended this host's previous boot."""
+
+
+@dataclass(frozen=True)
 class RolloutFailed:
     """This node could not install configuration `version`, which changes groups. It keeps trying."""
 
@@ -360,6 +365,7 @@ Event = Union[
     FenceDone,
     PowerRead,
     OwnControllerFound,
+    PanicFound,
     DeadlineAcknowledged,
     RolloutFailed,
     PreflightChecked,

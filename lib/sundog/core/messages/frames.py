@@ -164,6 +164,7 @@ class Heartbeat:
     saw_succession: bool = field(default=False, metadata=formats.IN_FIFTH)
     # those that the sender's ledger lacks, or that the receiver does not seem to know
     abandoned: tuple[Abandonment, ...] = field(default=(), metadata=formats.IN_FIFTH)
+    has_panicked: bool = field(default=False, metadata=formats.IN_SEVENTH)  # a kernel panic ended the previous boot
 
 
 @dataclass(frozen=True)

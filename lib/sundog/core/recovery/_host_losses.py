@@ -10,6 +10,10 @@ the same on every node, so the ledger keeps a record (`GroupEntry.host_loss`), w
 * After a second loss, the group starts only after a pause, and only on a host that serves no other group. If that
   loss was during a start, it may have been a power cut, so the group first gets one start beside no other start.
 
+A host that is lost under online groups counts only if it reports a kernel panic after its boot, so power cuts never do.
+All those groups are then suspects. From the second panic on, at most half of them start on one node, and each further
+loss acquits the others, until one is left.
+
 This module answers from the ledger alone. The leader writes the record, and times the pauses
 (core/lead/_host_loss_records.py).
 """
@@ -54,6 +58,22 @@ def after_repair(entry: GroupEntry, node: str) -> GroupEntry:
     return replace(entry, host_loss=None) if is_ended else entry
 
 
+def identify_suspicion(entry: GroupEntry) -> Optional[tuple[str, int]]:
+    """Return a value that is equal for the groups which are suspected of the same repeated panics, or None."""
+    loss = entry.host_loss
+    return (loss.node, loss.count) if loss is not None and loss.by_panic and loss.count >= 2 else None
+
+
+def _has_half_of_suspects(node: str, entry: GroupEntry, ledger: Ledger) -> bool:
+    suspicion = identify_suspicion(entry)
+    suspects = [
+        other
+        for other in ledger.groups.values()
+        if other.host_loss is not None and other.host_loss.restraint and identify_suspicion(other) == suspicion
+    ]
+    return 2 * sum(other.owner == node and other.state in (STARTING, ONLINE) for other in suspects) >= len(suspects)
+
+
 def start_objection(group: Group, node: str, ledger: Ledger) -> Optional[str]:
     """Return why the hosts that an offline group has cost keep it off the node, or None."""
     entry = ledger.groups.get(group.name, NEW_ENTRY)
@@ -61,7 +81,9 @@ def start_objection(group: Group, node: str, ledger: Ledger) -> Optional[str]:
     if loss is None or not loss.restraint or entry.state != OFFLINE:
         return None
     neighbours = _list_neighbours(group, node, ledger)
-    if loss.restraint == ALONE and any(other.state == STARTING for other in neighbours):
+    if loss.restraint == ALONE and loss.by_panic and _has_half_of_suspects(node, entry, ledger):
+        return msg("its hosts have panicked, and half of the groups that may be the cause already run here")
+    if loss.restraint == ALONE and not loss.by_panic and any(other.state == STARTING for other in neighbours):
         return msg("hosts were lost while it started, so it waits until other groups have started")
     # Groups that one outage has held together must all be able to return.
     is_busy = any(other.host_loss is None or other.host_loss.count < 2 for other in neighbours)
@@ -97,6 +119,8 @@ def describe_restriction(group: str, entry: GroupEntry) -> str:
 
 def _describe_loss(loss: HostLoss) -> str:
     """Return how the latest host was lost."""
+    if loss.by_panic:
+        return msg("hosts have panicked while the group ran there, and {node} was lost last", node=loss.node)
     if not loss.by_stop:
         return msg("{node} was lost while the group started there", node=loss.node)
     text = msg("{node} was lost because the group did not stop there", node=loss.node)
@@ -113,6 +137,8 @@ def _describe_outlook(entry: GroupEntry) -> str:
         return msg("it is retried after a pause of {pause}, on a node that serves no other group", pause=pause)
     if entry.host_loss.restraint == IDLE_HOST:
         return msg("it starts only on a node that serves no other group")
+    if entry.host_loss.restraint == ALONE and entry.host_loss.by_panic:
+        return msg("it starts beside at most half of the groups that may be the cause")
     if entry.host_loss.restraint == ALONE:
         return msg("it starts only while no other group starts on its node")
     return msg("Sundog interrupts no other application to recover it")

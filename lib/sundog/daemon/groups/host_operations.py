@@ -117,6 +117,10 @@ class HostOperations(GroupHost):
         """Return whether a shutdown is under way after which this host must not boot."""
         raise NotImplementedError
 
+    def has_panicked(self) -> bool:
+        """Return whether the host has recorded a kernel panic as the end of its previous boot."""
+        return False
+
     def cancel_checks(self) -> None:
         """Cancel the commands of the checks in other threads, because their results are no longer needed."""
         raise NotImplementedError
@@ -275,6 +279,9 @@ class LocalHostOperations(LocalStopForces, HostOperations):
 
     def is_powering_off(self) -> bool:
         return self.platform.host_control.is_powering_off(self.host.run)
+
+    def has_panicked(self) -> bool:
+        return self.platform.host_control.has_panicked(self.host.run)
 
     def cancel_checks(self) -> None:
         self._cancelled.set()
