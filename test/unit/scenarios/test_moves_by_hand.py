@@ -157,6 +157,19 @@ def test_group_follows_what_can_be_adopted(tmp_path, moved, pause_s):
     assert (site.entry().cause.code, site.entry().failures) == ("moved-by-hand", ())
 
 
+@scenario
+def test_restart_of_the_owners_coordinator_after_a_move_by_hand_records_no_failure(tmp_path):
+    site = Shop(tmp_path, SHOP.replace("      db: {type: exec, start: /opt/db, needs: [pool]}\n", ""))
+    site.move("n3", "app")
+    site.until("the failure is reported", lambda: site.entry().is_unhealthy)
+    site["n1"].coordinator.kill()
+    site.start("n1")
+    threads.sleep(20)
+    assert site.count_starts("app") == [1, 0, 0] and site.entry().failures == ()
+    site.by_hand.clear()
+    site.until("it runs on its owner again", lambda: site.count_starts("app") == [2, 0, 0], 60)
+
+
 @pytest.mark.parametrize("case", ["two nodes", "drained", "with a server", "earlier format"])
 @scenario
 def test_group_stays_if_it_could_not_adopt_everything(tmp_path, monkeypatch, case):

@@ -135,7 +135,9 @@ def apply_report(entry: GroupEntry, report: GroupReport, current: bool, resets: 
 
 def _record_failure(entry: GroupEntry, report: GroupReport, ran: bool) -> GroupEntry:
     assert entry.owner is not None
-    failed = failure_records.add_failure(entry, entry.owner, report.finding, ran, report.cause)
+    failed = entry
+    if not entry.find_copy(report.finding.resource):  # otherwise its start was refused, which is no fault of the node
+        failed = failure_records.add_failure(entry, entry.owner, report.finding, ran, report.cause)
     return replace(failed, target=None).with_causes(report.finding.with_code(codes.FAILED, entry.owner))
 
 
