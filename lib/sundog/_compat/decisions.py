@@ -17,7 +17,7 @@ from sundog.core.placement.group_placement import list_retry_nodes
 from sundog.core.placement.standby_forecast import StandbyForecast
 from sundog.core.recovery._applications import list_optional_resources
 from sundog.core.recovery._rounds import DisplacingRounds, Rounds
-from sundog.core.recovery.retries import LONGEST_PAUSE_S, Pauses, has_working_part
+from sundog.core.recovery.retries import LONGEST_PAUSE_S, has_working_part
 from sundog.core.vote.paxos import PaxosWriter
 from sundog.core.vote.voter_view import VoterView
 from sundog.json_types import Plain
@@ -59,10 +59,6 @@ def assess_standbys(group: Group, nodes: NodeConditions, ledger: Ledger) -> Plai
 
 def list_dispensable(group: Group, entry: GroupEntry, node: str) -> tuple[str, ...]:
     return list_optional_resources(group)
-
-
-def pause_s(retries: int, longest_s: float = LONGEST_PAUSE_S) -> float:
-    return Pauses(longest_s=longest_s, retries=retries).length_s
 
 
 def sort_by_oldest_failure(nodes: Iterable[str], entry: GroupEntry) -> list[str]:

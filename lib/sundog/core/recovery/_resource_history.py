@@ -3,7 +3,7 @@
 from typing import Optional
 
 from sundog.config.model import Steps
-from sundog.core.recovery.retries import LONGEST_PAUSE_S, NEVER, STABLE_S, Pauses, can_retry_restart
+from sundog.core.recovery.retries import LONGEST_PAUSE_S, NEVER, STABLE_S, Pauses, can_retry_restart, pause_s
 from sundog.core.recovery.start_speed import StartSpeed
 
 #: A failure that no restart addresses must last this long before it moves a group beyond its limit.
@@ -124,8 +124,7 @@ class ResourceHistory:
             return False
         # The rounds restart a group that has returned. More restarts would not leave a slow server its time.
         window_s = steps.restart_window_s
-        pauses = Pauses(longest_s=window_s, retries=self._restarts_in_vain)
-        patience_s = window_s if self._has_returned else pauses.length_s
+        patience_s = window_s if self._has_returned else pause_s(self._restarts_in_vain, window_s)
         if now < self.speed.quick_until:
             patience_s = min(patience_s, LONGEST_PAUSE_S)
         if not self.is_stopped and now < self._started_at + patience_s:

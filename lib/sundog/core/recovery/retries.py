@@ -61,6 +61,11 @@ class Pauses:
         return now >= max(self._began_at + self.length_s, failed_at + FIRST_PAUSE_S)
 
 
+def pause_s(retries: int, longest_s: float = LONGEST_PAUSE_S) -> float:
+    """Return the pause that follows this many retries, for a caller that counts them itself."""
+    return Pauses(FIRST_PAUSE_S, longest_s, retries).length_s
+
+
 def can_retry_restart(steps: Steps) -> bool:
     return steps.restarts > 0 and not _has_strict_limits(steps)
 
