@@ -52,8 +52,8 @@ def reboot(site, *nodes):
 
 @situation()
 def nightly_job_meets_an_operators_suspension(site):
-    site.type("n1", "sundog group suspend web --reason repair")
-    site.type("n1", "sundog group suspend web --reason backup && sundog group resume web")
+    site.type("n1", "sundog group suspend web --for 1h --reason repair")
+    site.type("n1", "sundog group suspend web --for 1h --reason backup && sundog group resume web")
     status = site.type("n2", "sundog status web")
     assert "repair" in status and "backup" not in status, status
     site.type("n2", "sundog group resume web")
@@ -102,7 +102,7 @@ def stop_script_hangs_during_a_switchover(site):
 @situation()
 def server_is_moved_by_hand_during_a_suspension(site):
     site.bring_to("web", "n2")
-    site.type("n1", "sundog group suspend web")
+    site.type("n1", "sundog group suspend web --for 1h")
     site.run("n2", "/opt/server stop 7003 && /opt/server stop 7002")
     site.run("n2", "ipadm delete-addr $(ipadm show-addr -p -o addrobj,addr | grep 10.0.0.112/ | cut -d: -f1)")
     site.run("n1", "/opt/server start 7002")
