@@ -31,6 +31,7 @@ from sundog.solaris.storage import (
 from sundog.solaris.storage import zpool as pools
 from sundog.solaris.zone import _brand_datasets, _root_descendants, halt_detection, root_datasets, zones
 from sundog.system.run import CommandResult
+from unit import scripted
 
 #: The exit status, the output, the error output, and whether the command has timed out.
 ENDINGS = {
@@ -160,6 +161,18 @@ def test_service_whose_properties_are_unread_may_run_the_server(ending):
     server = Mock(shell=ServerShell(make_host(ending, svcs="online - svc:/db:default\n")), SERVICES=["db"])
     with pytest.raises(SundogError):
         list(supervisor._find_competing_services(server))
+
+
+def test_rc_script_with_the_name_of_a_server_does_not_fail_its_start():
+    """A pattern of svcs also matches rc scripts, which svcprop refuses (lowlevel.c, scf_walk_fmri)."""
+    script = "lrc:/etc/rc3_d/S99mysql"
+    answers = {
+        "svcs": (0, f"legacy_run - {script}\nonline - svc:/ooce/mysql:default\n", ""),
+        f"svcprop {script}": (1, "", f"svcprop: Operation not supported for legacy service '{script}'\n"),
+        "svcprop": (0, "mysql/data astring /data\n", ""),
+    }
+    server = Mock(shell=ServerShell(Host(scripted.Script(answers))), SERVICES=["*mysql*"])
+    assert list(supervisor._find_competing_services(server)) == ["svc:/ooce/mysql:default"]
 
 
 def test_killed_command_says_nothing_against_storage():

@@ -24,7 +24,8 @@ from sundog.system._answers import require_answer
 from sundog.system.log import log
 from sundog.system.run import CommandMissing, CommandResult, Run
 
-_OWN_SERVICES = "svc:/system/sundog/"
+#: Sundog's own instances, and the rc scripts that svcs lists too. SMF restarts no script, and svcprop refuses them.
+_NOT_COMPETING = ("svc:/system/sundog/", "lrc:/")
 _POLL_INTERVAL_S = 0.2
 
 
@@ -123,7 +124,7 @@ def _find_competing_services(server: Application) -> Iterator[str]:
     except CommandMissing:
         return
     for fmri, state in states.items():
-        if (state.moving or state.state != smf.DISABLED) and not fmri.startswith(_OWN_SERVICES):
+        if (state.moving or state.state != smf.DISABLED) and not fmri.startswith(_NOT_COMPETING):
             # svcprop escapes the spaces within a value, and a value may be a path or a whole command line.
             result = require_answer(server.shell.run([smf.SVCPROP, fmri]), "doesn't match any entities")
             text = result.out.replace("file://localhost", "")
