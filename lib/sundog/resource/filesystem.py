@@ -324,10 +324,10 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
 
 
 def is_mounted_at_boot(device: str) -> bool:
-    """Return whether vfstab(5) mounts the device at boot."""
+    """Return whether vfstab(5) mounts the device at boot, which includes the start of the iSCSI initiator."""
     try:
         with open(VFSTAB, encoding="utf-8", errors="replace") as file:
             rows = [line.split() for line in file if not line.startswith("#")]
     except OSError:
         return False
-    return any(len(row) > 5 and row[5] == "yes" and is_same_disk(row[0], device) for row in rows)
+    return any(len(row) > 5 and row[5] in ("yes", "iscsi") and is_same_disk(row[0], device) for row in rows)

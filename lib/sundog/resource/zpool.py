@@ -251,11 +251,13 @@ def came_up(host: Host, params: Params) -> bool:
 def _is_in_boot_cache(pool: str) -> bool:
     """Return whether the kernel may have imported the pool at boot. This needs no answer from ZFS.
 
-    The kernel imports only the pools of this file (spa_config.c, spa_config_load), where a null byte follows each name.
+    The kernel imports only the pools of this file (spa_config.c, spa_config_load). There, a name stands between null
+    bytes, or in the encoding XDR after its length.
     """
     try:
         with open(BOOT_CACHE, "rb") as file:
-            return f"{pool}\0".encode() in file.read()
+            cache = file.read()
+        return any(bytes([before]) + f"{pool}\0".encode() in cache for before in (0, len(pool) % 256))
     except OSError as error:
         return not isinstance(error, FileNotFoundError)
 

@@ -89,8 +89,22 @@ def test_pool_in_the_cache_file_counts_as_imported_at_boot_while_zfs_is_silent(f
     assert zpool.came_up(host, zpool.Params("tan"))
 
 
-def test_disk_in_vfstab_counts_as_mounted_at_boot_while_the_mounts_are_unread(tmp_path, monkeypatch):
-    (tmp_path / "vfstab").write_text("/dev/dsk/c0t1d0s0 - /u ufs 2 yes -\n")
+@pytest.mark.parametrize(
+    "pair",
+    [b"name\0\0\0\0rpool\0\0\0", b"name\0\0\0\x09\0\0\0\x01\0\0\0\x05rpool\0\0\0"],
+    ids=["native", "XDR"],
+)
+def test_end_of_another_name_in_the_cache_file_is_no_pool(pair, tmp_path, monkeypatch):
+    (tmp_path / "zpool.cache").write_bytes(pair)
+    monkeypatch.setattr(zpool, "BOOT_CACHE", str(tmp_path / "zpool.cache"))
+    host, _ = scripted.host(zpool=TIMEOUT, mount=(0, "", ""))
+    assert zpool.came_up(host, zpool.Params("rpool"))
+    assert not zpool.came_up(host, zpool.Params("pool"))
+
+
+@pytest.mark.parametrize("at_boot", ["yes", "iscsi"])
+def test_disk_in_vfstab_counts_as_mounted_at_boot_while_the_mounts_are_unread(at_boot, tmp_path, monkeypatch):
+    (tmp_path / "vfstab").write_text(f"/dev/dsk/c0t1d0s0 - /u ufs 2 {at_boot} -\n")
     monkeypatch.setattr(filesystem, "VFSTAB", str(tmp_path / "vfstab"))
     host, _ = scripted.host(mount=TIMEOUT)
     assert filesystem.came_up(host, Mock(device="/dev/dsk/c0t1d0s0"))
