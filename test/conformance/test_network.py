@@ -172,6 +172,13 @@ def test_address_may_have_the_prefix_local(host: Target, interface: str) -> None
     assert field(host, f"{interface}/v4", "addr") == A
 
 
+@illumos
+@row("IPADM-PREFIX-01", "ipadm_addr.c, i_ipadm_set_prefixlen")
+def test_prefix_length_of_an_address_cannot_become_31(host: Target, interface: str) -> None:
+    host.do(f"ipadm create-addr -t -T static -a {A} {interface}/v4")
+    assert "Invalid argument" in host.fails(f"ipadm set-addrprop -t -p prefixlen=31 {interface}/v4")
+
+
 @both
 @row("IPADM-CREATE-03", "libipadm, IPADM_ADDROBJ_EXISTS")
 def test_address_object_cannot_be_created_twice(host: Target, interface: str) -> None:

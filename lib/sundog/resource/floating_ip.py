@@ -105,8 +105,8 @@ class Params(NamedTuple):
 
     @property
     def follows_prefix(self) -> bool:
-        """Whether `keep` follows a change of the prefix length."""
-        return self.zone is None
+        """Whether `keep` follows a change of the prefix length. ipadm(8) sets 31 and 127 only for a new address."""
+        return self.zone is None and self.address.prefix != (127 if ":" in self.address else 31)
 
 
 def stopped_within_s(params: Params) -> float:

@@ -35,7 +35,7 @@ def broadcast_address(addrobj: AddressObject) -> str:
 def property_row(addrobj: AddressObject, name: str) -> dict[str, str]:
     """Return the row of `show-addrprop` for one property of an address object."""
     is_persistent = addrobj.up_at_boot is not None
-    max_prefix = 128 if ":" in addrobj.address else 32
+    prefixes = "1-126,128" if ":" in addrobj.address else "1-30,32"
     deprecated_at_boot = "on" if addrobj.deprecated_at_boot else "off"
     from sunlab.net import zone_isolation
 
@@ -48,7 +48,7 @@ def property_row(addrobj: AddressObject, name: str) -> dict[str, str]:
             "off",
             "on,off",
         ),
-        "prefixlen": ("rw", str(addrobj.prefix), str(addrobj.prefix) if is_persistent else "", "", f"1-{max_prefix}"),
+        "prefixlen": ("rw", str(addrobj.prefix), str(addrobj.prefix) if is_persistent else "", "", prefixes),
         "zone": ("rw", zone_isolation.read_assignments().get(addrobj.address, "global"), "", "global", ""),
     }
     perm, current, at_boot, default, possible = values[name]
@@ -175,10 +175,9 @@ def check_value(addrobj: AddressObject, error_prefix: str, name: str, value: str
         if value not in ("on", "off"):
             raise NetCommandError(f"{error_prefix}: Invalid argument provided")
         return
-    if not value.isdigit():
+    bits = 128 if ":" in addrobj.address else 32
+    if not value.isdigit() or int(value) not in (*range(1, bits - 1), bits):  # ipadm_addr.c, i_ipadm_set_prefixlen
         raise NetCommandError(f"{error_prefix}: Invalid argument provided")
-    if not 1 <= int(value) <= (128 if ":" in addrobj.address else 32):
-        raise NetCommandError(f"{error_prefix}: Value is outside the allowed range")
 
 
 def set_ifprop(args: list[str]) -> None:

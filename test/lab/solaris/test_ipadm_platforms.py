@@ -236,11 +236,8 @@ def test_unplugging_an_unknown_interface_is_refused(hosts: Hosts) -> None:
         ("i1", "ipadm delete-ipmp ipmp9", "Could not delete ipmp9: Interface does not exist"),
         ("i1", "ipadm set-prop -p forwarding=on ipv4", "sunlab: set-prop: not modelled in this lab"),
         ("i1", "ipadm set-addrprop -p zone=global net0/v4", "set-addrprop: zone: Operation not supported"),
-        (
-            "i1",
-            "ipadm set-addrprop -p prefixlen=40 net0/v4",
-            "set-addrprop: prefixlen: Value is outside the allowed range",
-        ),
+        ("i1", "ipadm set-addrprop -p prefixlen=31 net0/v4", "set-addrprop: prefixlen: Invalid argument provided"),
+        ("i1", "ipadm set-addrprop -p prefixlen=40 net0/v4", "set-addrprop: prefixlen: Invalid argument provided"),
     ],
 )
 def test_invalid_command_prints_an_error_and_exits_1(hosts: Hosts, node: str, line: str, text: str) -> None:

@@ -32,6 +32,7 @@ def configure(keys):
     "keys, restarts",
     [
         ("192.0.2.100/32", False),
+        ("192.0.2.100/31", True),
         ("192.0.2.101/32", True),
         ("192.0.2.100/32, interface: net1", True),
         ("192.0.2.100/32, watch: off", True),
