@@ -360,6 +360,7 @@ class ReplicationBridge:
                 ),
             )
         self._datasets.names.discard(dataset)
+        self._shared.names.discard(dataset)
         self._needs_upkeep.set()
 
     def _log_failed_release(self, dataset: str, fault: ReplicationFault) -> None:

@@ -1,8 +1,11 @@
 """What the coordinator makes of the service's reports and of removed replicas, without a cluster."""
 
 import json
+from concurrent.futures import Future
 from dataclasses import replace
 from unittest import mock
+
+import pytest
 
 from sundog.core.ledger.ledger import ONLINE, GroupEntry, Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
@@ -54,6 +57,20 @@ def test_a_removed_replica_on_a_shared_pool_is_released_wherever_that_pool_is(tm
     assert list_stages(daemon, bridge, {"storage": storage, "shop": shop}, "n1") == []
     assert list_stages(daemon, bridge, {"storage": storage}, "n1") == []
     assert list_stages(daemon, bridge, {"storage": storage}, "n2") == [ReleaseStage.WATCH]
+
+
+@pytest.mark.parametrize("name", ["n1", "n2"])
+def test_the_release_of_a_replica_on_a_shared_pool_ends(tmp_path, name):
+    shop = replace(read(config(SHOP)).cluster.groups["shop"], pool_group="storage", pool_nodes=("n1", "n2"))
+    storage = mock.Mock(replica=None, pools=("tank",), nodes=("n1", "n2"))
+    daemon, bridge = build_bridge(tmp_path, name)
+    daemon.loop.create_future = Future
+    list_stages(daemon, bridge, {"storage": storage, "shop": shop}, "n1")
+    assert list_stages(daemon, bridge, {"storage": storage}, name)
+    results = tuple(duties.TaskResult(task.id) for task in bridge.duty_list().tasks)
+    bridge.receive_report(json.dumps(duties.encode_message(duties.ServiceReport(results=results))))
+    assert daemon.log.call_args.args[0] == "REPLICA-RELEASED"
+    assert list_stages(daemon, bridge, {"storage": storage}, name) == []
 
 
 def test_a_node_that_leaves_a_group_releases_nothing_on_the_pool_that_the_group_still_uses(tmp_path):
