@@ -19,6 +19,7 @@ from sundog.system.run import run
 
 DIRECTORY = f"{RUN}/{PRIVATE}/logins"
 LOGIN_SCRIPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "login.py")
+_ID = "/usr/bin/id"
 #: A lookup gets this long if the user has a record, and the longer time otherwise.
 _PATIENCE_S = 2.0
 _TIMEOUT_S = 30.0
@@ -82,14 +83,15 @@ def recall_user(user: str) -> Optional[pwd.struct_passwd]:
 def list_groups(uid: int) -> list[int]:
     """Return the IDs of the user's groups, or none if they are unknown.
 
-    os.getgrouplist would stop all threads of this process while a name service hangs.
+    os.getgrouplist would stop all threads of this process while a name service hangs. A record may be outdated, so it
+    counts only then.
     """
-    with contextlib.suppress(OSError):
-        for login in map(_read_login, os.listdir(DIRECTORY)):
-            if login is not None and login.entry.pw_uid == uid:
+    with contextlib.suppress(OSError, SundogError):
+        for login in filter(None, map(_read_login, os.listdir(DIRECTORY))):
+            if login.entry.pw_uid == uid and run([_ID, "-G", login.entry.pw_name], timeout_s=_PATIENCE_S).timed_out:
                 return [login.entry.pw_gid, *login.groups]
     with contextlib.suppress(KeyError, SundogError):
-        result = run(["/usr/bin/id", "-G", pwd.getpwuid(uid).pw_name], timeout_s=_TIMEOUT_S)
+        result = run([_ID, "-G", pwd.getpwuid(uid).pw_name], timeout_s=_TIMEOUT_S)
         return [int(word) for word in result.out.split() if word.isdigit()]
     return []
 

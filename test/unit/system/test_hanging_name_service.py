@@ -9,7 +9,7 @@ from unittest.mock import Mock, call
 import pytest
 
 from sundog.solaris.storage import fuser
-from sundog.system import login
+from sundog.system import _accounts, login
 from sundog.system.run import CommandResult
 
 PROGRAM = """
@@ -52,6 +52,15 @@ def test_commands_run_with_the_credentials_of_the_last_login(tmp_path, database,
     done = subprocess.run(argv, stdout=subprocess.PIPE, text=True, timeout=60, env=environment, check=True)
     user = pwd.getpwnam("nobody")
     assert done.stdout.split() == [str(user.pw_uid), "Groups:", str(user.pw_gid)]
+
+
+@pytest.mark.parametrize("name", ["nobody", "root", "removed-user"])
+def test_recorded_groups_give_no_access_while_the_name_service_answers(tmp_path, monkeypatch, name):
+    """The user has left a group since the login, or has got the uid that another user had then."""
+    user = pwd.getpwnam("nobody")
+    monkeypatch.setattr(_accounts, "DIRECTORY", str(tmp_path))
+    (tmp_path / name).write_text(f"{user.pw_uid}\n{user.pw_gid}\n4242\n/\n\n\n")
+    assert set(_accounts.list_groups(user.pw_uid)) == set(os.getgrouplist("nobody", user.pw_gid))
 
 
 def test_project_and_privileges_of_the_last_login_are_restored(monkeypatch):
