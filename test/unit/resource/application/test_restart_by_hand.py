@@ -1,5 +1,6 @@
 """An operator restarts a real server with its own tools. The follower finds the successor, and a stop ends it."""
 
+import shutil
 import signal
 import subprocess
 from pathlib import Path
@@ -10,7 +11,7 @@ import pytest
 from sundog.kinds import Condition
 from sundog.resource.parts.application import _follower, discovery
 from unit.ports import free_port
-from unit.resource.application.servers import POSTGRES, is_running, send, until
+from unit.resource.application.servers import POSTGRES, is_running, run_as, send, until
 
 pytestmark = [pytest.mark.full, pytest.mark.slow, pytest.mark.xdist_group("application-servers")]
 
@@ -114,6 +115,22 @@ def test_a_server_without_arguments_counts_only_if_the_configuration_is_the_defa
         found = server.pids()
         master.kill()
     assert found == ([master.pid] if is_default else [])
+
+
+def test_a_user_cannot_name_the_server_of_another_in_the_pid_file(create, monkeypatch):
+    server = create("nginx")
+    shutil.chown(server.top, "daemon")
+    server.keys["user"] = "daemon"
+    monkeypatch.setattr(type(server.application), "read_default_config", lambda self, setup: self.subject)
+    server.start()
+    server.stop()
+    (server.top / "nginx").symlink_to("/bin/sleep")
+    with subprocess.Popen([server.top / "nginx", "1000"], user="nobody") as other:
+        run_as("daemon", "sh", "-c", f"echo {other.pid} >{server.pid_file}")
+        server.stop()
+        status = other.poll()
+        other.kill()
+    assert status is None
 
 
 @pytest.mark.parametrize(

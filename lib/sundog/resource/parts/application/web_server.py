@@ -29,6 +29,8 @@ from sundog.resource.parts.application.server import (
 from sundog.resource.parts.application.shell import SH
 from sundog.system.run import CommandResult
 
+#: Takes a pid file and a pid. The server's user must not be able to name another user's process, even through a link.
+_HAS_SAME_OWNER = 'uid=$(/usr/bin/ps -o uid= -p "$2") && [ -n "$(find "$1" -prune -type f -links 1 -user $uid)" ]'
 #: The server answers this itself, also on a TLS port, so a slow or failed application behind it causes no restart.
 SERVER_REQUEST = "OPTIONS *"
 PAGE_REQUEST = "HEAD /"
@@ -123,7 +125,9 @@ class WebServer(Application):
         if setup is None:
             return []
         master = setup.settings.get("master")
-        found = self.named_in_pid_file(candidates, self.locate_pid_file(setup)) if setup.settings.get("default") else []
+        pid_file = self.locate_pid_file(setup)
+        named = self.named_in_pid_file(candidates, pid_file) if setup.settings.get("default") else []
+        found = [one for one in named if self.shell.script(_HAS_SAME_OWNER, pid_file, str(one.pid)).ok]
         if not found and master and all(one.pid != master for one in everything):
             members = self.shell.run(["/usr/bin/pgrep", "-g", str(master)]).out.split()
             found = [one for one in candidates if str(one.pid) in members]
