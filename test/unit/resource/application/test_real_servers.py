@@ -187,6 +187,20 @@ def test_stop_does_not_wait_for_the_archiver_once_the_data_is_closed(create):
     assert list((server.data / "pg_wal/archive_status").glob("*.ready"))
 
 
+@pytest.mark.timeout(120)
+def test_stop_leaves_no_partial_copy_in_the_archive_of_an_archiver_that_is_only_behind(create):
+    server = create("postgresql")
+    archive = server.top / "archive"
+    run_as("postgres", "mkdir", archive)
+    server.configure(f"archive_mode=on\narchive_command='touch {archive}/%f && sleep 0.5 && cp %p {archive}/%f'")
+    server.keys["stop_timeout"] = "1h"
+    server.start()
+    server.sql("create table t as select repeat('x', 1000) from generate_series(1, 50000)")
+    server.stop()
+    assert list((server.data / "pg_wal/archive_status").glob("*.ready"))
+    assert {segment.stat().st_size for segment in archive.iterdir()} == {1 << 20}
+
+
 def test_data_of_a_running_postgresql_is_not_closed(create):
     server = create("postgresql")
     server.start()

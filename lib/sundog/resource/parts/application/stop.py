@@ -103,6 +103,9 @@ def _wait_for_exit(
             return running
         if main and {process.pid for process in main}.isdisjoint(process.pid for process in running):
             deadline = min(deadline, time.monotonic() + ORPHANS_TIMEOUT_S * stretch)
-        elif has_next_stage and pause_s >= LONGEST_PAUSE_S and is_data_closed():
+        elif main and has_next_stage and pause_s >= LONGEST_PAUSE_S and is_data_closed():
             deadline = min(deadline, time.monotonic() + CLOSED_DATA_TIMEOUT_S * stretch)
+            # The next stage would interrupt a worker's command. On this signal, the archiver ends after its copy.
+            parents = {process.parent for process in running} - {process.pid for process in main}
+            send_signal(server.shell, "TERM", [one for one in server.select_processes(running) if one.pid in parents])
         pause_s = min(pause_s * 1.5, LONGEST_PAUSE_S)
