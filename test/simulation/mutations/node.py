@@ -110,7 +110,7 @@ MUTATIONS: tuple[Mutation, ...] = (
             "blind spot: after a loss of data, the first ledger that a coordinator receives is outdated only if a "
             "frame is delayed",
         ),
-        ("and not self.distrust and (self.has_vote", "and (self.has_vote"),
+        ("and not self.distrust and (is_named", "and (is_named"),
         ("if ledger.distrusted.get(self.name) == self.store_id and not self.distrust:", "if False:"),
     ),
     *of("vote/voting", ("not self.leads or now >= self.led_at + self.roll.ledger.wait_s(self._timing)", "True")),

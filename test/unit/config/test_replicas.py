@@ -78,7 +78,7 @@ def test_the_settings_change_without_a_restart_and_the_dataset_does_not():
         (config(SHOP, other="type: zpool, pool: tank"), "has no standby"),
         (config(f"{SHOP}, link: privat"), "did you mean 'private'"),
         (config(f"{SHOP}, link: line"), "not a network"),
-        (config(f"{SHOP}, link: half"), "node n2 has no address"),
+        (config(f"{SHOP}, link: half"), "nodes.n2.addresses lists no address"),
         (config(f"{SHOP}, max_loss: 3s"), "cannot meet max_loss 3s"),
         (config(f"{SHOP}, every: 1m, max_loss: 1m"), "cannot meet max_loss 1m"),
         (config(f"{SHOP}, max_loss: 10s") + "timing: {timeout: 10s}\n", "cannot meet max_loss 10s"),
