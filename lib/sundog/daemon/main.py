@@ -128,12 +128,20 @@ class DaemonRun:
             self.store, *(os.path.join(directory, "incarnation") for directory in (paths.var, paths.run))
         )
         set_aside_abandoned_records(paths.var, stored)
-        active = _earlier_timing.find_replacement(self.cluster, stored.ledger, paths.var, types, self._has_active_units)
-        self._had_earlier_timing = False
+        active = _earlier_timing.find_replacement(
+            self.cluster,
+            stored.ledger,
+            paths.var,
+            self.bundle_store,
+            types,
+            self._has_active_units,
+            self._read_layout_digest(),
+        )
+        self._has_replaced_files = False
         if active is not None and self.name in active.nodes:
             _earlier_timing.replace_files(self.cluster, active, paths.etc)
             self.cluster = active
-            self._had_earlier_timing = True
+            self._has_replaced_files = True
         load_incident_modules(self.cluster)
         self.boot = Boot(load_boot_id(os.path.join(paths.run, "boot_id")), stored.incarnation, host.hostid())
         self.racks = QuorumDeviceRegistry(os.path.join(paths.var, "holders"))
@@ -213,8 +221,8 @@ class DaemonRun:
                     cloned_vote_file=self._cloned_vote_file,
                 ),
             )
-        if self._had_earlier_timing:
-            text = msg("cluster.yaml was an earlier version with another timing; this node uses its latest version")
+        if self._has_replaced_files:
+            text = msg("cluster.yaml had other heartbeat settings than the cluster; this node uses its latest version")
             self.daemon.log("CONFIGURED", "notice", text)
         if self._edited_path and not manual_edits.has_digest(
             self._edited_path, self.node.ledger.config_digest, self.types

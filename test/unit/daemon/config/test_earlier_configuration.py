@@ -14,6 +14,7 @@ from virtual.shapes import SHAPES
 pytestmark = pytest.mark.slow
 
 ONE_PORT = ("private: {type: lan,", "private: {type: lan, port: 4000,")
+OTHER_PORT = ("public: {type: lan,", "public: {type: lan, port: 4001,")
 
 
 async def change(cluster, *edits):
@@ -124,6 +125,22 @@ def test_owner_keeps_its_group_if_its_coordinator_restarts_with_an_earlier_timeo
         cluster["n3"].kill()
         await asyncio.sleep(30)
         assert cluster.is_online("db", "n3") and not cluster["n3"].resets and installed(cluster["n3"]) == new
+
+    run_cluster(tmp_path, THREE, scene)
+
+
+@pytest.mark.parametrize("is_earlier", [True, False], ids=["earlier version", "manual edit"])
+def test_owner_keeps_its_group_if_its_coordinator_restarts_with_other_links(tmp_path, is_earlier):
+    async def scene(cluster):
+        edits = (ONE_PORT, OTHER_PORT) if is_earlier else ()
+        active = await change(cluster, *edits)
+        written = cluster.source if is_earlier else cluster.source.replace(*ONE_PORT).replace(*OTHER_PORT)
+        owner = cluster["n3"]
+        Path(owner.paths.etc, "cluster.yaml").write_text(written)
+        owner.kill()
+        await asyncio.sleep(20)
+        assert cluster.is_online("db", "n3") and not owner.resets and installed(owner) == active
+        assert Path(owner.paths.etc, "before/cluster.yaml").read_text() == written
 
     run_cluster(tmp_path, THREE, scene)
 
