@@ -1,5 +1,6 @@
 """Decides when a health problem is sent, and when its end is sent. The problems themselves come from the status."""
 
+import math
 import os
 from collections import Counter
 from typing import Any, Collection, Iterator, Mapping, NamedTuple, Optional, Sequence
@@ -126,7 +127,11 @@ class ProblemTracker:
             key: now if _is_folded(one) else self._folded_at.get(key, float("-inf")) for key, one in present.items()
         }
         self._folded_at.update(dict.fromkeys(view.explained_losses, now))
-        lasting = {key: one for key, one in present.items() if _has_lasted(one, now - self._find_excused_at(key, one))}
+        lasting = {
+            key: one
+            for key, one in present.items()
+            if _has_lasted(one, min(now - self._find_excused_at(key, one), view.find_uptime_s(one)))
+        }
         for key in lasting.keys() & self._opened.keys():
             if _is_folded(self._opened[key].problem) and not _is_folded(lasting[key]):
                 del self._opened[key]  # it has outlasted its cause, so it is news
@@ -272,6 +277,7 @@ class _StatusView:
             losses = [by_key.get(one.get("caused_by") or "", one) for one in problems if one["code"] == NO_QUORUM]
             self.problems = [_add_groups(one, self._me, owners) for one in losses]
         self._up = {name for name, node in status["nodes"].items() if node["state"] == "up"}
+        self._uptimes_s: dict[str, float] = {name: status["nodes"][name].get("since_s", math.inf) for name in self._up}
         self.problems = [add_reporters(problem, sorted(self._up)) for problem in self.problems]
         self._silenced = {one["node"] for one in problems if one["code"] in _SILENCING}
         self._unheard = (status["nodes"].keys() - self._up) | {
@@ -286,6 +292,12 @@ class _StatusView:
         self._troubled = {one.group for one in outcomes if one.state not in (SERVES, OFF)}
         self._quorum_losses = [one for one in unresolved if one.leaderless and not one.asked]
         self._bad_hosts: set[str] = {incident.finding.node for incident in unresolved if incident.finding}
+
+    def find_uptime_s(self, problem: Problem) -> float:
+        """Return how long the problem's node has had to catch up since it rejoined. A critical problem cannot wait."""
+        if problem["severity"] == "critical":
+            return math.inf
+        return self._uptimes_s.get(problem.get("node") or "", math.inf)
 
     def _seems_forgotten(self, problem: Problem) -> bool:
         is_endless_drain = problem["code"] == "maintenance" and problem.get("node") in self._drained_without_end

@@ -116,6 +116,7 @@ class Site:
         self.cluster = validate(TWO + GROUPS + alerts, name="c.yaml", types=parameters(), fetch=lambda _: "").cluster
         self.leader = "n2"
         self.up = {"n2", "n3", *names}
+        self.up_since = {}
         self.problems = {}
         self.services = {}  # the state of each group
         self.sent = []
@@ -145,7 +146,13 @@ class Site:
             "leader": self.leader,
             "problems": problems,
             "groups": {name: {"service": _build_service(state)} for name, state in self.services.items()},
-            "nodes": {name: {"state": "up" if name in self.up else "down"} for name in ("n1", "n2", "n3")},
+            "nodes": {
+                name: {
+                    "state": "up" if name in self.up else "down",
+                    "since_s": self.now - self.up_since.get(name, -1e6),
+                }
+                for name in ("n1", "n2", "n3")
+            },
         }
 
     def begin(self, code, name, node=None, group=None, planned=False, cause=None):

@@ -28,6 +28,17 @@ def test_a_lasting_problem_is_sent_once_and_so_is_its_end(site, code, level):
     assert "To do: repair it" in opened.text and closed.text.startswith(f"resolved: x has {code}\n")
 
 
+def test_a_node_that_has_rejoined_gets_time_to_catch_up(site):
+    site.begin("replica-behind", "db", "n1", "db")
+    site.until(40)
+    site.up.add("n1")
+    site.up_since["n1"] = 40
+    site.until(99)
+    assert not site.sent
+    site.until(120)
+    assert [message.resolved for _, message in site.sent] == [False]
+
+
 def test_a_problem_has_every_field_of_an_incident(site):
     site.happens(fails(0), serves(1))
     site.begin("vote-lost", "witness")
