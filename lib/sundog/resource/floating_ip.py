@@ -106,7 +106,7 @@ class Params(NamedTuple):
     @property
     def follows_prefix(self) -> bool:
         """Whether `keep` follows a change of the prefix length. ipadm(8) sets 31 and 127 only for a new address."""
-        return self.zone is None and self.address.prefix != (127 if ":" in self.address else 31)
+        return self.address.prefix != (127 if ":" in self.address else 31)
 
 
 def stopped_within_s(params: Params) -> float:
@@ -322,7 +322,7 @@ def probe(host: Host, params: Params) -> State:
 def keep(host: Host, params: Params) -> None:
     """Follow a change of the configured prefix length. Raises CommandFailed."""
     cidr = params.address
-    if params.follows_prefix and _followed_prefixes.get(cidr.address) != cidr.prefix:
+    if _followed_prefixes.get(cidr.address) != cidr.prefix:
         existing = find_address_object(params, ipadm.list_addresses(host.run))
         if existing is not None and existing.prefix != cidr.prefix:
             ipadm.set_property(host.run, existing.name, "prefixlen", str(cidr.prefix))

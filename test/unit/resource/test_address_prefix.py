@@ -52,12 +52,19 @@ def test_prefix_of_a_running_address_changes_only_when_every_node_is_upgraded():
         check_live_keys(new, replace(running, format=6), old)
 
 
-def test_address_follows_each_change_once(monkeypatch):
+def test_address_of_a_zone_changes_without_a_restart_too():
+    old = configure("192.0.2.100/24").groups["web"].find_resource("vip")
+    old = replace(old, params=old.params._replace(zone="web1"))
+    assert old.changes_prefix(replace(old, params=old.params._replace(address=Cidr("192.0.2.100/32"))))
+
+
+@pytest.mark.parametrize("zone", [None, "web1"])
+def test_address_follows_each_change_once(monkeypatch, zone):
     monkeypatch.setattr(floating_ip, "_followed_prefixes", {})
     name = f"net0/{floating_ip.address_label('192.0.2.100')}"
     host, script = scripted.host(
         **{"ipadm show-addr": (0, f"{name}:static:ok:192.0.2.100/24\n", ""), "ipadm set-addrprop": (0, "", "")},
     )
     for prefix in (24, 24, 32, 32):
-        floating_ip.keep(host, floating_ip.Params(Cidr(f"192.0.2.100/{prefix}")))
+        floating_ip.keep(host, floating_ip.Params(Cidr(f"192.0.2.100/{prefix}"), zone=zone))
     assert script.asked[2:] == [f"ipadm set-addrprop -t -p prefixlen=32 {name}"]
