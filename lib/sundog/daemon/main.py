@@ -32,7 +32,7 @@ from sundog.daemon._readiness.standby_readiness import Readiness
 from sundog.daemon._vote_file.boot_identity import load_boot_id, load_stored_state, set_aside_cloned_vote_file
 from sundog.daemon._vote_file.vote_store import VoteStore
 from sundog.daemon.components import Daemon
-from sundog.daemon.config import _earlier_timing, key_history, manual_edits
+from sundog.daemon.config import _heartbeat_settings, key_history, manual_edits
 from sundog.daemon.config.bundle_store_and_transfer import Bundle, BundleStore, ConfigStoreError
 from sundog.daemon.config.installation import load_incident_modules
 from sundog.daemon.config.node_name_and_key import NodeIdentity
@@ -128,7 +128,7 @@ class DaemonRun:
             self.store, *(os.path.join(directory, "incarnation") for directory in (paths.var, paths.run))
         )
         set_aside_abandoned_records(paths.var, stored)
-        active = _earlier_timing.find_replacement(
+        active = _heartbeat_settings.find_replacement(
             self.cluster,
             stored.ledger,
             paths.var,
@@ -139,7 +139,7 @@ class DaemonRun:
         )
         self._has_replaced_files = False
         if active is not None and self.name in active.nodes:
-            _earlier_timing.replace_files(self.cluster, active, paths.etc)
+            _heartbeat_settings.replace_files(self.cluster, active, paths.etc)
             self.cluster = active
             self._has_replaced_files = True
         load_incident_modules(self.cluster)
