@@ -536,7 +536,7 @@ def suspend(session: Session, group: str, reason: str, for_s: int, fail_over: bo
 @command.command(epilog=EXITS)
 @click.argument("group", shell_complete=completion.complete_groups)
 @maintenance.resume_options
-def resume(session: Session, group: str, ends_all: bool = False) -> None:
+def resume(session: Session, group: str, ends_all: bool = False, reason: str = "") -> None:
     """End the maintenance of GROUP.
 
     This undoes 'sundog group suspend'. To end the maintenance of the whole cluster, use 'sundog resume'.
@@ -545,4 +545,4 @@ def resume(session: Session, group: str, ends_all: bool = False) -> None:
     Example:
       sundog group resume web
     """
-    maintenance.run_request(session, "resume", group=group, which="all" if ends_all else "own")
+    maintenance.run_request(session, "resume", group=group, **maintenance.select_suspensions(ends_all, reason))

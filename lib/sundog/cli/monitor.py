@@ -382,7 +382,7 @@ def freeze(session: Session, monitor: str, reason: str, for_s: int) -> None:
 @command.command(epilog=EXITS)
 @click.argument("monitor", shell_complete=completion.complete_monitors)
 @maintenance.resume_options
-def thaw(session: Session, monitor: str, ends_all: bool = False) -> None:
+def thaw(session: Session, monitor: str, ends_all: bool = False, reason: str = "") -> None:
     """End the freeze of MONITOR.
 
     If its health check is failing, recovery starts immediately.
@@ -391,7 +391,9 @@ def thaw(session: Session, monitor: str, ends_all: bool = False) -> None:
     Example:
       sundog monitor thaw db.sql
     """
-    recovery_suspension.send_request(session, "resume", "monitor", monitor, which="all" if ends_all else "own")
+    recovery_suspension.send_request(
+        session, "resume", "monitor", monitor, **maintenance.select_suspensions(ends_all, reason)
+    )
 
 
 def _query(session: Session, op: str, wanted: str, **params: Any) -> Any:

@@ -215,7 +215,7 @@ def suspend(session: Session, resource: str, reason: str, for_s: int) -> None:
 @command.command(epilog=EXITS)
 @click.argument("resource", shell_complete=completion.complete_resources)
 @maintenance.resume_options
-def resume(session: Session, resource: str, ends_all: bool = False) -> None:
+def resume(session: Session, resource: str, ends_all: bool = False, reason: str = "") -> None:
     """End the maintenance of RESOURCE.
 
     If the resource is unhealthy, recovery starts immediately.
@@ -224,4 +224,6 @@ def resume(session: Session, resource: str, ends_all: bool = False) -> None:
     Example:
       sundog resource resume shop.db
     """
-    recovery_suspension.send_request(session, "resume", "resource", resource, which="all" if ends_all else "own")
+    recovery_suspension.send_request(
+        session, "resume", "resource", resource, **maintenance.select_suspensions(ends_all, reason)
+    )

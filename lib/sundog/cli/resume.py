@@ -3,12 +3,12 @@
 import click
 
 from sundog.cli.parts.command_context import EXITS, Session
-from sundog.cli.parts.maintenance import resume_options, run_request
+from sundog.cli.parts.maintenance import resume_options, run_request, select_suspensions
 
 
 @click.command(epilog=EXITS)
 @resume_options
-def command(session: Session, ends_all: bool = False) -> None:
+def command(session: Session, ends_all: bool = False, reason: str = "") -> None:
     """Take the cluster out of maintenance mode.
 
     This undoes 'sundog suspend'. Recovery of groups that are down or unhealthy starts immediately.
@@ -22,4 +22,4 @@ def command(session: Session, ends_all: bool = False) -> None:
     Example:
       sundog resume
     """
-    run_request(session, "resume", which="all" if ends_all else "own")
+    run_request(session, "resume", **select_suspensions(ends_all, reason))

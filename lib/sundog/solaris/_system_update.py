@@ -54,7 +54,7 @@ def refresh_catalogs(run: Run) -> None:
         text = clean(result.said) or CommandFailed(result).what
         raise SundogError(
             msg("pkg cannot refresh its catalogs: {text}", text=text),
-            msg("correct or disable that origin with 'pkg set-publisher', which also sets a proxy"),
+            msg("try again when the server answers; 'pkg set-publisher' corrects an origin or sets a proxy"),
         )
 
 

@@ -52,6 +52,32 @@ def test_job_leaves_the_suspension_of_an_operator(tmp_path):
         expect()
 
 
+@scenario
+def test_reason_selects_among_the_suspensions_of_separate_logins(tmp_path):
+    site = VirtualSite(tmp_path, ("n1", "n2", "n3")).boot()
+    for subject in ("{}", "group {} tcp", "resource {} tcp.ip"):
+        resume = f"sundog {subject.format('resume')}"
+        site.sh("n1", f"sundog {subject.format('suspend')} --for 1h --reason upgrade")
+        site.sh("n1", f"sundog {subject.format('suspend')} --for 2h --reason backup")
+        assert site.run("n1", f"{resume} --reason backup --all").status == 2
+        assert site.run("n1", f"{resume} --reason ''").status == 2
+        assert not site.run("n1", f"{resume} --reason misspelt --json").json()["changed"]
+        assert "ended now: backup" in site.sh("n2", f"{resume} --reason backup")
+        site.until("only the operator's suspension is left", lambda: list_reasons(site) == ["upgrade"])
+        assert not site.run("n1", f"{resume} --reason backup --json").json()["changed"]
+        site.sh("n1", f"{resume} --reason upgrade")
+        site.until("no suspension is left", lambda: not list_reasons(site))
+
+
+@scenario
+def test_refused_move_names_one_command_that_ends_all_suspensions(tmp_path):
+    site = VirtualSite(tmp_path, ("n1", "n2", "n3")).boot()
+    site.sh("n1", "sundog group suspend tcp --for 1h --reason upgrade")
+    site.sh("n1", "sundog group suspend tcp --for 1h --reason backup")
+    site.until("both are shown", lambda: len(list_reasons(site)) == 2)
+    assert site.run("n1", "sundog group move tcp").err.endswith("ends with 'sundog group resume tcp --all'\n")
+
+
 def test_commands_of_one_script_have_the_same_session_and_parent():
     program = "from sundog.cli.parts.maintenance import describe_caller; print(describe_caller())"
     script = f'echo $$; "$0" -c "{program}"; exec "$0" -c "{program}"'

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections import Counter
 from typing import TYPE_CHECKING, Any, Callable, Iterable, Mapping, NamedTuple, Optional
 
 import click
@@ -89,7 +90,19 @@ def resume_options(handler: Callable[..., Any]) -> Callable[..., Any]:
     handler = click.option(
         "--all", "ends_all", is_flag=True, help="Also end the suspensions that other operators or jobs have begun."
     )(handler)
+    handler = click.option(
+        "--reason", metavar="TEXT", callback=parse_reason, help="End only the suspension that has this reason."
+    )(handler)
     return json_option(pass_session(handler))
+
+
+def select_suspensions(ends_all: bool, reason: str) -> dict[str, str]:
+    """Return the fields that tell a `resume` which suspensions to end."""
+    if ends_all and reason:
+        raise click.UsageError(msg("give either --all or --reason"))
+    if reason:
+        return {"which": "reason", "reason": reason}
+    return {"which": "all" if ends_all else "own"}
 
 
 def describe_caller() -> str:
@@ -239,15 +252,16 @@ def resume_remedy(status: ClusterStatus, groups: Iterable[str], node: str = "") 
     there is none.
     """
     names = set(groups)
-    due = []
+    commands = []
     for entry in status.get("maintenance") or ():
         group = entry["scope"]["group"]
         if is_about(entry):
-            due.append("'sundog resume'")
+            commands.append("sundog resume")
         elif is_about(entry, node=node):
-            due.append(f"'sundog node resume {node}'")
+            commands.append(f"sundog node resume {node}")
         elif group in names and is_about(entry, group=group):
-            due.append(f"'sundog group resume {group}'")
+            commands.append(f"sundog group resume {group}")
+    due = [f"'{command} --all'" if count > 1 else f"'{command}'" for command, count in Counter(commands).items()]
     return msg("the maintenance ends with {commands}", commands=join(msg(" and "), due)) if due else ""
 
 

@@ -128,10 +128,12 @@ def _resume(request: EndMaintenance, name: str, ledger: Ledger) -> RequestOutcom
     old = ledger.maintenance.get(name)
     rest = None if old is None else _find_rest(request, old, ledger)
     if rest is not None:
+        ended = [one.describe() for one in _suspensions.list_active(old) if one not in _suspensions.list_active(rest)]
         text = msg(
-            "{subject} stays suspended for others: {rest}; to end every suspension, add --all",
+            "{subject} stays suspended: {rest}; ended now: {ended}; to end another, add --reason TEXT or --all",
             subject=describe_subject(name),
             rest=_suspensions.describe_active(rest),
+            ended=join(", ", ended) or msg("no suspension"),
         )
         return RequestOutcome(replace(ledger, maintenance={**ledger.maintenance, name: rest}), True, text)
     remaining = {subject_key: entry for subject_key, entry in ledger.maintenance.items() if subject_key != name}

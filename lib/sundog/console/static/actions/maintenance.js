@@ -81,12 +81,13 @@ function resumeRequest(status, { factor, what, reason, scope: { node, group, nam
   const request = "resume";
   const isOneOfSeveral = status.maintenance.filter((entry) => entry.what === what).length > 1;
   const which = isOneOfSeveral ? { which: "reason", reason } : { which: "all" };
+  const options = isOneOfSeveral && ["--reason", reason];
   if (factor) return [["timeouts", "reset", group], "stretch", { factor: 1, group }];
   if (node) return [["node", "resume", node], "maintain", { request, node }];
-  if (!name) return [[group && "group", "resume", group], "maintain", { request, group, ...which }];
+  if (!name) return [[group && "group", "resume", group, options], "maintain", { request, group, ...which }];
   const isResource = Object.hasOwn(status.groups[group]?.resources ?? {}, name);
   const verb = isResource ? ["resource", "resume"] : ["monitor", "thaw"];
-  return [[verb, monitorName({ group, monitor: name })], "freeze", { request, group, name, ...which }];
+  return [[verb, monitorName({ group, monitor: name }), options], "freeze", { request, group, name, ...which }];
 }
 
 export function resumeButton(cluster, held, label = t("Resume"), isOwnZone = false) {
