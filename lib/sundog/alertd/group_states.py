@@ -114,7 +114,7 @@ class GroupStates:
 
     def _name_returns(self, message: Message) -> Message:
         """Name the groups that serve again. Their incident has ended with a requested stop, and lacks that start."""
-        stopped = [one["group"] for one in message.facts.get("groups", ()) if one["state"] == OFF]
+        stopped = [one["group"] for one in message.facts.get("groups", ()) if one.get("state") == OFF]
         returned = [name for name in stopped if name in self._serving]
         if not returned:
             return message

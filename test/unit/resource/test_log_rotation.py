@@ -137,4 +137,5 @@ def test_the_exit_reason_of_an_agent_survives_a_rotation(tmp_path):
 def test_a_full_apache_is_not_taken_for_hung_after_a_rotation(application):
     Path(f"{application.log_file}.0").write_text("AH00484: server reached MaxRequestWorkers setting\n")
     Path(application.log_file).touch()
+    application._has_idle_workers = lambda setup: False
     assert apache.ApacheServer.explain_silence(application, SETUP).kind is server.ReplyKind.NOT_READY

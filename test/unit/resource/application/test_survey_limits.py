@@ -50,7 +50,8 @@ def survey(data, zone="", is_slow=False):
     here.check_interval_s = 5.0
     here.surroundings = {"has_standbys": True, "storage": ["tank/shop"], "may_record": True}
     server = ScriptedServer(ServerShell(here, zone), SimpleNamespace(data=data, is_slow=is_slow))
-    return survey_if_due(here, server, None, 7, 15.0), schedule.latest_record(server)
+    setup = SimpleNamespace(user=SimpleNamespace(uid=0))
+    return survey_if_due(here, server, setup, 7, 15.0), schedule.latest_record(server)
 
 
 @pytest.mark.parametrize("data", ["/shop/pg", "/export/pg"])
