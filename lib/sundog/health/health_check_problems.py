@@ -33,7 +33,7 @@ def find_result_problems(
         remedy = (
             _describe_results(name)
             if isinstance(check, Monitor)
-            else msg("see 'sundog status {group}' on {node}", group=group.name, node=node)
+            else msg("to see when it began, run 'sundog log --group {group}'", group=group.name)
         )
         problem = _problem_of_result(name, node, check, {**row, "for_s": min(row["for_s"], online_s)}, remedy)
         if problem is not None:

@@ -171,6 +171,17 @@ def test_the_warning_of_a_pool_leads_to_its_datasets(tmp_path):
     play(tmp_path, fail_check("erp.data", ProbeResult(GOOD, warning="tank is 91% full")), check)
 
 
+def test_the_warning_of_an_application_leads_to_the_journal_and_not_back_to_the_status(tmp_path):
+    async def check(cluster):
+        await asyncio.sleep(35)
+        (root,) = await list_roots(cluster["n2"])
+        command = root["remedy"].split("'")[1].split()
+        assert command[:2] == ["sundog", "log"]
+        assert "cannot log in" in (await cluster["n2"].sundog(*command[1:])).out
+
+    play(tmp_path, fail_check("erp.app", ProbeResult(GOOD, warning="the health check cannot log in")), check)
+
+
 def test_a_silent_router_is_logged_once_and_so_is_its_return(tmp_path):
     def list_codes(machine):
         return [code for code in machine.codes() if code.startswith("NETWORK-")]
