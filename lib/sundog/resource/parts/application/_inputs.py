@@ -48,12 +48,12 @@ _OUTPUT = re.compile(
 )
 #: An argument with which Apache runs a program. A third argument of RewriteMap names another user for it.
 _COMMAND = re.compile(r"(?:\|[|$]?|prg:|exec:) *(.+)")
-_COMMAND_DIRECTIVES = ("rewritemap", "sslpassphrasedialog")
+_COMMAND_DIRECTIVES = ("rewritemap", "sslpassphrasedialog", "sslrandomseed")
 _COMMAND_WORD = re.compile(r"""[^\s"'<>|;&=\\]+""")
 #: A line that is continued before its path, within a word, or within quotes.
 _CONTINUED_PATH = re.compile(
     r"(?im)^[ \t]*(?=\w)(?!logformat)"
-    r'(\w+[ \t]+|(loadmodule|rewritemap|define)[ \t]+\S+[ \t]+|.*[^\s"]|[^"\n]*"[^"\n]*)\\\r?$'
+    r'(\w+[ \t]+|(loadmodule|rewritemap|sslrandomseed|define)[ \t]+\S+[ \t]+|.*[^\s"]|[^"\n]*"[^"\n]*)\\\r?$'
 )
 _ASSIGNMENT = re.compile(r"(?:export +)?(\w+)=(\S*)")
 _VARIABLE = re.compile(r"\$\{(\w+)\}|\$(\w+)")
@@ -62,8 +62,8 @@ _WILDCARD = re.compile(r"[*?[]")
 #: The lines that may have one of these directives, an assignment, or a path that continues a directive. The rows of
 #: a table of redirects or networks do not match, because such a table may have megabytes.
 _NEEDED_LINES = (
-    "(^[^/]*|[;{}].*)(include|load|log|pid|_path|scoreboard|serverroot|define|unix:|source|rewritemap|dialog)|^[^#/]*[a-z0-9_]="
-    "|^[ \t]*[.\"'][^a-z#]*/|^[ \t]*/[^ \t]*[^/]*([;#].*)?$"
+    "(^[^/]*|[;{}].*)(include|load|log|pid|_path|scoreboard|serverroot|define|unix:|source|rewritemap|dialog|seed)"
+    "|^[^#/]*[a-z0-9_]=|^[ \t]*[.\"'][^a-z#]*/|^[ \t]*/[^ \t]*[^/]*([;#].*)?$"
 )
 _READ_BYTES = Files.MAX_BYTES // 2
 #: A configuration beyond these limits counts as one that anyone can change. A path costs its length for each name.
@@ -205,8 +205,9 @@ class WebConfiguration:
             self._outputs += self._resolve(first.removeprefix("unix:"))
         elif _OUTPUT.fullmatch(name) and first.startswith("|"):
             self._add_command(first, has_inputs=self._is_root)
-        elif name in _COMMAND_DIRECTIVES and not arguments[2:]:
-            self._add_command(arguments[-1], has_inputs=True)
+        elif name in _COMMAND_DIRECTIVES and not (name == "rewritemap" and arguments[2:]):
+            for argument in arguments[:2]:
+                self._add_command(argument, has_inputs=True)
         elif _OUTPUT.fullmatch(name) and not first.startswith(("/dev/", "syslog")):
             self._outputs += self._resolve(first)
 
