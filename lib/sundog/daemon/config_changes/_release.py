@@ -23,7 +23,7 @@ from sundog.core.ledger.ledger import ONLINE
 from sundog.core.messages.effects import FetchConfig
 from sundog.core.messages.requests import OfflineGroup
 from sundog.core.placement import pending_restart_marks
-from sundog.core.recovery.retries import Pauses
+from sundog.core.recovery.retries import pause_s
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config_changes import impact
 from sundog.daemon.config_changes.node_checks import CHECK_TIMEOUT_S, limit_check_time
@@ -129,8 +129,7 @@ class Releases:
             return is_superseded() or (daemon.rollout.version is not None and daemon.node.leader is not None)
 
         for attempt in count(2):
-            pause_s = Pauses(longest_s=_LONGEST_PAUSE_S, retries=attempt).length_s
-            if await polling.wait_until_async(is_due, host_speed.scale(pause_s), _POLL_S):
+            if await polling.wait_until_async(is_due, host_speed.scale(pause_s(attempt, _LONGEST_PAUSE_S)), _POLL_S):
                 break
             await self._repeat_aborted_stops(release)
         async with self._busy:

@@ -9,7 +9,7 @@ from typing import Callable, Collection, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.model import Cluster, Group, Resource
 from sundog.core.ledger.maintenance import MaintenanceRecords, find_suspension, suspended_parts
-from sundog.core.recovery.retries import Pauses
+from sundog.core.recovery.retries import pause_s
 from sundog.daemon.groups._stop_patience import StopPatience
 from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.state_machine import ACTIVE, HELD, IDLE, PAUSED
@@ -88,8 +88,7 @@ class ResourcePauser:
                 for group in resources:
                     self._execution.resume(group)
                 failures = 1 if failed is None else failed.failures + 1
-                pause_s = Pauses(longest_s=_LONGEST_PAUSE_S, retries=failures + 1).length_s
-                retry_at = loop.time() + host_speed.scale(pause_s)
+                retry_at = loop.time() + host_speed.scale(pause_s(failures + 1, _LONGEST_PAUSE_S))
                 self._failed = _FailedAttempt(version, error, failures, retry_at)
                 raise error
         self._failed = None
