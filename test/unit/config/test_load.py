@@ -281,6 +281,11 @@ def test_the_same_ipv6_address_in_two_spellings_is_found() -> None:
     assert any("address fd00:0::1 of node n2 is already used by node n1" in line for line in errors(text))
 
 
+def test_address_outside_every_network_names_both_keys() -> None:
+    (line,) = errors(GOOD.replace("10.0.0.100/24", "'fd00:83::100/64'"))
+    assert "under networks" in line and "nodes.NAME.addresses" in line
+
+
 def test_group_node_needs_an_address_in_the_floating_network() -> None:
     text = GOOD.replace("[10.0.0.2, 192.168.7.2]", "[192.168.7.2]")
     assert [line for line in errors(text) if "nodes.n2.addresses lists no address in network public, so n2" in line]

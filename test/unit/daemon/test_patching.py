@@ -14,6 +14,7 @@ from sundog.daemon._readiness import standby_readiness
 from sundog.errors import SundogError
 from sundog.monitord.health_state import BAD, ProbeResult
 from virtual.cluster import run_cluster
+from virtual.containment.estate import ZoneWithoutFile
 from virtual.shapes import DISK, build_nodes
 from virtual.two_sites import run_on_sites
 
@@ -38,13 +39,13 @@ async def settle(cluster):
         machine.smf.packages.offered = 2
 
 
-def play(tmp_path, source, scene):
+def play(tmp_path, source, scene, **options):
     async def settled(cluster):
         await asyncio.sleep(2)
         await settle(cluster)
         await scene(cluster)
 
-    run_cluster(tmp_path, source, settled)
+    run_cluster(tmp_path, source, settled, **options)
 
 
 def read_run(cluster):
@@ -684,3 +685,32 @@ def test_broken_application_blocks_nothing_but_a_further_one_stops_the_run(tmp_p
         assert ("pool.www" in status["patch"]["problem"]) == gets_worse and "media" not in status["patch"]["problem"]
 
     play(tmp_path, POOL, scene)
+
+
+ZONES = (
+    build_nodes(2, DISK)
+    + """
+groups:
+  pool:
+    nodes: [n1, n2]
+    resources:
+      shop: {type: zone, zone: shop}
+      wiki: {type: zone, zone: wiki, critical: false}
+      web: {type: nginx, zone: wiki, config: /n.conf, needs: [wiki]}
+"""
+)
+
+
+def test_failing_server_in_a_zone_that_is_not_critical_holds_up_no_host_and_no_other_zone(tmp_path, monkeypatch):
+    downloads = []
+    monkeypatch.setattr(resource.module("zone"), "prepare_update", lambda host, params: downloads.append(params.zone))
+
+    async def scene(cluster):
+        for machine in cluster.machines:
+            machine.check_results["pool.web"] = ProbeResult(BAD, "status 500")
+        await asyncio.sleep(60)
+        await start(cluster, "--timeout", "3m")
+        await finish(cluster)
+        assert (versions(cluster), downloads) == ([2, 2], ["shop"])
+
+    play(tmp_path, ZONES, scene, types={**resource.parameters(), "zone": ZoneWithoutFile})
