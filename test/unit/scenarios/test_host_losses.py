@@ -6,6 +6,7 @@ from functools import partial
 
 import pytest
 
+from sundog.core.lead import failback
 from sundog.core.recovery import _host_losses
 from sundog.kinds import RESET
 from sundog.monitord.health_state import BAD, ProbeResult
@@ -318,3 +319,38 @@ def test_power_cuts_in_a_row_after_a_panic_keep_no_group_down(tmp_path):
         assert "group-cost-host" not in await read_problems(shop)
 
     play(tmp_path, 2, scene, MAIL)
+
+
+async def panic_in_turn(shop, *nodes):
+    watch_losses(shop)
+    for node in nodes:
+        shop.cluster[node].panic()
+        await sleep(BOOT_S + 10)
+
+
+def list_neighbours(keys):
+    return "".join(MAIL.replace("mail", name).replace("[n2, n1]", keys) for name in ("mail", "news", "wiki"))
+
+
+def test_drain_after_two_panics_keeps_no_suspect_down(tmp_path):
+    async def scene(shop):
+        await panic_in_turn(shop, "n1", "n2")
+        assert "group-cost-host" in await read_problems(shop)
+        drained = await run(shop, "node", "drain", "n1", "--reason", "repair")
+        assert len(shop.cluster["n2"].active_groups()) == 4 and drained.status == 0, drained
+
+    play(tmp_path, 2, scene, list_neighbours("[n1, n2]"))
+
+
+def test_failback_does_not_reunite_the_suspects_of_panics(tmp_path, monkeypatch):
+    monkeypatch.setattr(failback, "_required_uptime_s", lambda view, node: BOOT_S)
+
+    async def scene(shop):
+        await panic_in_turn(shop, "n2", "n1", "n2")
+        starts = [shop.count_starts("app", name) for name in ("mail", "news", "wiki")]
+        for _ in range(60):
+            await sleep(1)
+            assert [shop.count_starts("app", name) for name in ("mail", "news", "wiki")] == starts
+        assert sum(len(machine.active_groups()) for machine in shop.cluster.machines) == 4
+
+    play(tmp_path, 2, scene, list_neighbours("[n2, n1], failback: automatic"))

@@ -46,7 +46,7 @@ def fail_back(view: LeaderView, draft: PlanDraft, group: Group, nodes: group_pla
     """
     entry = draft.entry(group.name)
     homes = preferred_nodes(group, entry.owner) if entry.state == ONLINE else ()
-    if not homes or _host_losses.has_lost_host_by_stop(entry):
+    if not homes or _host_losses.must_stay(entry):
         return
     is_placed = _is_placed_by_operator(group, draft.ledger)
     if (is_placed or entry.reconfigured) and view.operator_placed.get(group.name, (0, 0.0))[0] != entry.epoch:

@@ -41,6 +41,11 @@ def has_lost_host_by_stop(entry: GroupEntry) -> bool:
     return entry.host_loss is not None and entry.host_loss.by_stop
 
 
+def must_stay(entry: GroupEntry) -> bool:
+    """Return whether the group may not fail back: its stop may cost a host, or it is kept apart from other suspects."""
+    return entry.host_loss is not None and (entry.host_loss.by_stop or bool(entry.host_loss.restraint))
+
+
 def must_spare_owner(group: Group, ledger: Ledger) -> bool:
     """Return whether the group's owner must not be reset for this group."""
     entry = ledger.groups.get(group.name, NEW_ENTRY)
@@ -80,6 +85,8 @@ def start_objection(group: Group, node: str, ledger: Ledger) -> Optional[str]:
     loss = entry.host_loss
     if loss is None or not loss.restraint or entry.state != OFFLINE:
         return None
+    if loss.by_panic and not entry.force:
+        return None  # it has run since the loss, and a move or restart that has stopped it must be able to finish
     neighbours = _list_neighbours(group, node, ledger)
     if loss.restraint == ALONE and loss.by_panic and _has_half_of_suspects(node, entry, ledger):
         return msg("its hosts have panicked, and half of the groups that may be the cause already run here")
