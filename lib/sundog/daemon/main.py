@@ -139,7 +139,7 @@ class DaemonRun:
         )
         self._has_replaced_files = False
         if active is not None and self.name in active.nodes:
-            _heartbeat_settings.replace_files(self.cluster, active, paths.etc)
+            _heartbeat_settings.replace_files(self.cluster, active, self.bundle_store)
             self.cluster = active
             self._has_replaced_files = True
         load_incident_modules(self.cluster)

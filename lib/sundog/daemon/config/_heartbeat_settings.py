@@ -9,6 +9,7 @@ therefore keeps all its heartbeat settings, whoever has changed the file.
 """
 
 import os
+from contextlib import suppress
 from typing import Callable, Mapping, Optional
 
 from sundog.config import offline_change
@@ -62,9 +63,11 @@ def find_replacement(
     return active
 
 
-def replace_files(loaded: Cluster, active: Cluster, etc: str) -> None:
+def replace_files(loaded: Cluster, active: Cluster, bundles: BundleStore) -> None:
     """A full disk must not keep the node out of the cluster, so a failure is only logged. The next start retries."""
-    for cluster, directory in ((loaded, os.path.join(etc, PREVIOUS_SUBDIR)), (active, etc)):
+    with suppress(SundogError):
+        bundles.put(Bundle(loaded.source, loaded.files))  # a rollback that this node has missed may have activated it
+    for cluster, directory in ((loaded, os.path.join(bundles.etc, PREVIOUS_SUBDIR)), (active, bundles.etc)):
         try:
             install(cluster.source, cluster.files, directory)
         except SundogError as error:

@@ -9,7 +9,7 @@ import pytest
 from sundog.config.load import parse
 from unit.daemon.config.test_offline_changes import APP, THREE, TIMEOUT, apply, installed, settle
 from virtual.cluster import run_cluster
-from virtual.shapes import SHAPES
+from virtual.shapes import DISK, SHAPES, build_source
 
 pytestmark = pytest.mark.slow
 
@@ -116,6 +116,22 @@ def test_node_that_has_missed_the_rollback_of_a_timeout_restores_the_quorum(tmp_
         await cluster.until(lambda: installed(cluster["n2"]) == cluster.source)
 
     run_cluster(tmp_path, THREE, scene)
+
+
+def test_node_that_has_missed_the_rollback_of_a_timeout_serves_with_only_its_quorum_disk(tmp_path):
+    async def scene(cluster):
+        await change(cluster, TIMEOUT)
+        cluster["n2"].power_off()
+        await asyncio.sleep(20)
+        assert (await apply(cluster["n1"], cluster.source)).status == 0
+        await asyncio.sleep(60)
+        cluster["n1"].power_off()
+        Path(cluster["n2"].paths.etc, "cluster.yaml").write_text(cluster.source)
+        cluster["n2"].boot()
+        await cluster.until(lambda: cluster.is_online("web", "n2"), 150)
+        await cluster.until(lambda: installed(cluster["n2"]) == cluster.source)
+
+    run_cluster(tmp_path, build_source(2, DISK), scene)
 
 
 def test_owner_keeps_its_group_if_its_coordinator_restarts_with_an_earlier_timeout(tmp_path):
