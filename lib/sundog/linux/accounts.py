@@ -1,7 +1,6 @@
 """Keeps the rights of users as memberships of Unix groups, one for each right, with groupadd(8) and gpasswd(1)."""
 
 import grp
-import os
 import pwd
 import re
 from typing import Iterable, Sequence
@@ -15,6 +14,7 @@ from sundog.system.run import CommandFailed, Run
 
 GROUPADD = "/usr/sbin/groupadd"
 GPASSWD = "/usr/bin/gpasswd"
+ID = "/usr/bin/id"
 COMMAND_TIMEOUT_S = 15.0
 _UNIX_GROUPS = {authorisation: f"sundog-{right}" for right, authorisation in AUTHORISATIONS.items()}
 _AUTHORISATIONS = {group: authorisation for authorisation, group in _UNIX_GROUPS.items()}
@@ -28,13 +28,18 @@ class UnixGroupAccounts(Accounts):
         """Return the authorisations that follow from a user's groups, including those in name services.
 
         The group database counts, not the groups of the calling process, so a change needs no new login.
+        Raises SundogError.
         """
         try:
-            primary = pwd.getpwnam(user).pw_gid
+            pwd.getpwnam(user)
         except KeyError:
             return []
+        # os.getgrouplist would stop all threads of a daemon while a name service hangs.
+        result = run([ID, "-G", "--", user], timeout_s=COMMAND_TIMEOUT_S)
+        if not result.ok:
+            raise CommandFailed(result)
         names = []
-        for gid in os.getgrouplist(user, primary):
+        for gid in map(int, result.out.split()):
             try:
                 names.append(grp.getgrgid(gid).gr_name)
             except KeyError:

@@ -1,7 +1,6 @@
 """On Linux, rights are Unix groups, and the console gets a PAM service with the host's own rules."""
 
 import grp
-import os
 import pwd
 
 import pytest
@@ -26,14 +25,16 @@ def members(monkeypatch):
     def entry(name):
         return grp.struct_group((name, "x", list(table).index(name), table[name]))
 
+    def run_id(argv, timeout_s):
+        gids = [999, *(group.gr_gid for group in grp.getgrall() if argv[-1] in group.gr_mem)]
+        return CommandResult(tuple(argv), 0, " ".join(map(str, gids)), "", False, 0.0)
+
     monkeypatch.setenv(platforms.OVERRIDE_VARIABLE, "linux")
     monkeypatch.setattr(pwd, "getpwnam", {"ann": pwd.struct_passwd(("ann", "x", 700, 999, "", "/", ""))}.__getitem__)
     monkeypatch.setattr(grp, "getgrall", lambda: list(map(entry, table)))
     monkeypatch.setattr(grp, "getgrnam", lambda name: {name: entry(name) for name in table}[name])
     monkeypatch.setattr(grp, "getgrgid", lambda gid: dict(enumerate(map(entry, table)))[gid])
-    monkeypatch.setattr(
-        os, "getgrouplist", lambda user, gid: [gid, *(g.gr_gid for g in grp.getgrall() if user in g[3])]
-    )
+    monkeypatch.setattr(caller_rights, "run", run_id)
     return table
 
 

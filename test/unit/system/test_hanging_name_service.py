@@ -54,6 +54,31 @@ def test_commands_run_with_the_credentials_of_the_last_login(tmp_path, database,
     assert done.stdout.split() == [str(user.pw_uid), "Groups:", str(user.pw_gid)]
 
 
+RIGHTS_PROGRAM = """
+import os, subprocess, sys, threading, time
+from sundog.linux.accounts import UnixGroupAccounts
+from sundog.system.run import run
+
+pipe = f"{sys.argv[1]}/silent"
+os.mkfifo(pipe)
+subprocess.run(["mount", "--bind", pipe, "/etc/group"], check=True)
+threading.Thread(target=UnixGroupAccounts().list_authorisations, args=(run, "nobody"), daemon=True).start()
+time.sleep(1)  # this never returns if the lookup keeps the interpreter's lock
+subprocess.run(["umount", "-l", "/etc/group"], check=True)
+os.open(pipe, os.O_RDWR)  # this ends the lookup
+os._exit(0)
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(os.geteuid() != 0 or sys.platform != "linux", reason="needs root and a mount namespace")
+def test_a_daemon_goes_on_while_the_lookup_of_a_callers_rights_hangs(tmp_path):
+    if subprocess.run(["unshare", "-m", "true"]).returncode:
+        pytest.skip("needs a mount namespace")
+    argv = ["unshare", "-m", sys.executable, "-c", RIGHTS_PROGRAM, str(tmp_path)]
+    subprocess.run(argv, timeout=30, env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}, check=True)
+
+
 @pytest.mark.parametrize("name", ["nobody", "root", "removed-user"])
 def test_recorded_groups_give_no_access_while_the_name_service_answers(tmp_path, monkeypatch, name):
     """The user has left a group since the login, or has got the uid that another user had then."""
