@@ -28,7 +28,7 @@ def test_waits_outlast_a_missing_coordinator_and_end_when_the_next_step_can_succ
         assert not site.status("n2")
         site.sh("n2", f"sundog {wait}")
     site.lab.kill("n2")
-    site.until("n2 is down", lambda: site.status("n1")["nodes"]["n2"]["state"] != "up")
+    site.until("n2 is down", lambda: site.status("n3")["nodes"]["n2"]["state"] != "up")
     assert site.run("n3", "sundog node wait n2 --timeout 20s").status == 4
     assert site.run("n3", "sundog health --wait 20s").status == 1
     site.lab.boot("n2")
