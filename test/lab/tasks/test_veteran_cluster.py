@@ -102,7 +102,7 @@ def stop_script_hangs_during_a_switchover(site):
 @situation()
 def server_is_moved_by_hand_during_a_suspension(site):
     site.bring_to("web", "n2")
-    site.type("n1", "sundog group suspend web --for 1h")
+    site.type("n1", "sundog group suspend web --for 1h --reason repair")
     site.run("n2", "/opt/server stop 7003 && /opt/server stop 7002")
     site.run("n2", "ipadm delete-addr $(ipadm show-addr -p -o addrobj,addr | grep 10.0.0.112/ | cut -d: -f1)")
     site.run("n1", "/opt/server start 7002")
