@@ -117,6 +117,7 @@ class PostgreSQLServer(Application):
     TYPE = "postgresql"
     PRODUCT = "PostgreSQL"
     PROGRAMS = ("postgres", "postmaster")
+    RESTART_TOOL = "pg_ctl"
     DIRECTORIES = (
         "/opt/ooce/pgsql-*/bin",  # OmniOS
         "/usr/postgres/*/bin",  # OpenIndiana

@@ -3,13 +3,14 @@
 import shutil
 import signal
 import subprocess
+import threading
 from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
 
 from sundog.kinds import Condition
-from sundog.resource.parts.application import _follower, discovery
+from sundog.resource.parts.application import _follower, discovery, stop
 from unit.ports import free_port
 from unit.resource.application.servers import POSTGRES, is_running, run_as, send, until
 
@@ -74,6 +75,24 @@ def test_the_follower_does_not_wait_after_a_crash(create, monkeypatch, type_name
     server.crash()
     monkeypatch.setattr(_follower, "polling", Mock(spec=[]))
     assert _follower._await_successor(server.application, old) is None
+
+
+def test_a_stop_in_the_middle_of_a_restart_ends_the_successor(create, monkeypatch):
+    monkeypatch.setattr(stop, "RESTART_WAIT_S", 60)
+    server = create("postgresql")
+    server.start()
+    old = server.main_pid()
+    send(signal.SIGSTOP, old)
+    command = [f"{POSTGRES}/pg_ctl", "-D", server.data, "-l", server.top / "log", "restart"]
+    with subprocess.Popen(command, user=server.user, cwd="/", stdout=subprocess.PIPE) as tool:
+        tool.stdout.read(1)  # it now waits for the old server
+        tool.send_signal(signal.SIGSTOP)
+        send(signal.SIGCONT, old)
+        until(lambda: not server.pids())
+        threading.Timer(1, tool.send_signal, [signal.SIGCONT]).start()
+        server.stop()
+        tool.communicate()
+    assert server.pids() == []
 
 
 def test_mysqld_safe_does_not_undo_the_kill_of_a_server(create):

@@ -88,6 +88,8 @@ class Application(ABC):
     PROGRAMS: ClassVar[tuple[str, ...]]
     DIRECTORIES: ClassVar[tuple[str, ...]] = ()
     VERSION_OPTION: ClassVar[str] = "--version"
+    #: The program with which an operator restarts the server, if it outlives the old server to start the new one.
+    RESTART_TOOL: ClassVar[str] = ""
     #: Patterns for the names of the host's own services that may run the same server.
     SERVICES: ClassVar[tuple[str, ...]] = ()
     #: The `subject` that each systemd unit of a Linux package runs without naming it, unless it has `SUBJECT_OPTION`.

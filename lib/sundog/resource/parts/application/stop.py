@@ -3,11 +3,11 @@
 import time
 from typing import Optional, Sequence
 
-from sundog import platforms
+from sundog import platforms, polling
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.resource.parts.application import _identity, discovery, supervisor
-from sundog.resource.parts.application.processes import ProcessTracker, ServerProcess, send_signal
+from sundog.resource.parts.application.processes import ProcessTracker, ServerProcess, list_processes, send_signal
 from sundog.resource.parts.application.server import Application, ServerSetup
 from sundog.solaris.process_contracts import ProcessStuck
 from sundog.system.log import log
@@ -18,6 +18,8 @@ KILL_TIMEOUT_S = 30.0
 ORPHANS_TIMEOUT_S = 3.0
 #: Once the data is closed, a server only does what its next start can do too, such as archiving its last logs.
 CLOSED_DATA_TIMEOUT_S = 3.0
+#: `pg_ctl restart` needs less than this between two servers. Any user can run a program of that name.
+RESTART_WAIT_S = 2.0
 FIRST_PAUSE_S = 0.05
 LONGEST_PAUSE_S = 1.0
 
@@ -31,7 +33,7 @@ def stop_server(server: Application) -> None:
         zone = zones.list_zones(shell.host.run).get(shell.zone)
         if zone is None or zone.state != "running":
             return
-    if not ProcessTracker(shell, server.select_processes).list_current():
+    if not _is_running_or_restarting(server):
         return
     began_at = time.monotonic()
     try:
@@ -39,6 +41,20 @@ def stop_server(server: Application) -> None:
     except SundogError as error:
         log(f"sundog: {error}")
     stop_processes(server, discovery.load_setup(server), began_at)
+    if getattr(server, "RESTART_TOOL", "") and _is_running_or_restarting(server):
+        stop_processes(server, discovery.load_setup(server), began_at)
+
+
+def _is_running_or_restarting(server: Application) -> bool:
+    """Return whether the server runs. While its tool runs, first wait briefly for a server that the tool may start."""
+    tool = getattr(server, "RESTART_TOOL", "")  # a running daemon of an earlier release has servers without it
+    for _ in polling.attempts(RESTART_WAIT_S * server.shell.host.stretch, FIRST_PAUSE_S):
+        everything = list_processes(server.shell)
+        if server.select_processes(everything):
+            return True
+        if not tool or all(process.name != tool for process in everything):
+            break
+    return False
 
 
 def stop_processes(server: Application, setup: Optional[ServerSetup], began_at: Optional[float] = None) -> None:
