@@ -10,7 +10,7 @@ from sundog.drill.events import NotTried
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.replication.planning.names import is_within
-from sundog.system import _untrusted
+from sundog.system import _untrusted, _untrusted_files
 
 MAX_LINKS = 40
 #: A pattern counts as this much of a configuration's size, because Python keeps its compiled form.
@@ -66,7 +66,7 @@ class ClonePaths:
 
     def _open(self, path: str, flags: int) -> ContextManager[int]:
         """Open a file of the clone without following any link, because the server's user may replace a directory."""
-        return _untrusted.open_below(self.directory, os.path.relpath(path, self.directory), flags)
+        return _untrusted_files.open_below(self.directory, os.path.relpath(path, self.directory), flags)
 
     def confine_tree(self, top: str) -> list[str]:
         """Make all links below a directory stay in the clone, and return its files. Raises NotTried, SundogError."""
@@ -104,7 +104,7 @@ class ClonePaths:
     def edit(self, path: str, change: Callable[[str], str]) -> str:
         """Change a file of the clone, and return its new text."""
         with self._open(path, os.O_RDONLY) as descriptor:
-            data = _untrusted.read_open_file(path, descriptor, _untrusted.Files.MAX_BYTES)
+            data = _untrusted_files.read_open_file(path, descriptor, _untrusted.Files.MAX_BYTES)
         self._require_small(path, len(data))
         old = os.fsdecode(data)
         new = change(old)
@@ -159,7 +159,7 @@ class ClonePaths:
         """
         import tempfile
 
-        data, status = _untrusted.read_start(path, _untrusted.Files.MAX_BYTES)
+        data, status = _untrusted_files.read_start(path, _untrusted.Files.MAX_BYTES)
         self._require_small(path, len(data))
         parent, name = os.path.split(path)
         top = tempfile.mkdtemp(prefix=".config-", dir=self.directory)

@@ -12,7 +12,7 @@ from contextlib import suppress
 from typing import Iterator, Optional
 
 from sundog.platforms.service_manager import PROCESS, FailedRun
-from sundog.system._untrusted import read_end
+from sundog.system._untrusted_files import read_end
 
 DIRECTORY = "/var/svc/log"
 #: Only this much of the end of a log is searched.

@@ -22,7 +22,7 @@ from sundog.messages import msg, strerror, text_of
 from sundog.secret import redaction
 from sundog.support.coordinator_client import DiagnosticClient, SilentClient
 from sundog.support.message_id_removal import without_message_ids
-from sundog.system._untrusted import read_end
+from sundog.system._untrusted_files import read_end
 from sundog.system._whole_lines import keep_end
 from sundog.system.run import run as run_command
 from sundog.terminal import formatting

@@ -16,7 +16,7 @@ PROGRAM = """
 import os, subprocess, sys, time
 from sundog.resource import exec as exec_
 from sundog.solaris.host import Host
-from sundog.system import _untrusted, spawner
+from sundog.system import _untrusted_files, spawner
 
 top, database, first_use, has_spawner = sys.argv[1:]
 subprocess.run(["mount", "-t", "tmpfs", "none", "/run"], check=True)
@@ -34,7 +34,7 @@ os.mkfifo(f"{top}/silent")
 subprocess.run(["mount", "--bind", f"{top}/silent", f"/etc/{database}"], check=True)
 for action in ("stop", "start"):
     exec_.run_command(action, "test $(id -u) != 0", params)
-assert _untrusted._is_in_group(65534, 65534) and not _untrusted._is_in_group(65534, 0)
+assert _untrusted_files._is_in_group(65534, 65534) and not _untrusted_files._is_in_group(65534, 0)
 print(exec_.probe(Host(), params).detail)
 """
 

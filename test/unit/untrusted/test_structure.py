@@ -1,4 +1,4 @@
-"""Every reader of what a zone or a user controls goes through system/_untrusted.py."""
+"""Every reader of what a zone or a user controls goes through system/_untrusted.py or _untrusted_files.py."""
 
 import ast
 import re
@@ -41,7 +41,9 @@ resource/parts/tsig_key.py:_read_text                      the operator's secret
 resource/parts/_zone/host_config.py:ensure_file_with_text
 resource/parts/_zone/root_snapshot.py:_select_recorded        Sundog's marker, beside the zone's root
 resource/parts/_zone/zone_file.py:read_text
+resource/zpool.py:_is_in_boot_cache
 scripts/shell_line.py:_update_copy
+solaris/zone/_core_packages.py:read_record                    Sundog's record, beside the zone's root
 solaris/zone/zones.py:read_config_xml
 support/bundle.py:for_download
 support/bundle.py:read_file

@@ -10,7 +10,7 @@ import re
 from typing import Iterable, NamedTuple, Optional
 
 from sundog.directories import RUN
-from sundog.system._untrusted import read_start
+from sundog.system._untrusted_files import read_start
 
 #: The coordinator's copy of the cluster key. Its first line is the same on all nodes, except during a key change.
 KEY_PATH = f"{RUN}/key"

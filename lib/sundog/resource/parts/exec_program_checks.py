@@ -17,7 +17,7 @@ from sundog.platforms.problems import CodedProblem
 from sundog.resource.parts import local_storage
 from sundog.scripts.shell_line import clusterpro_search_path
 from sundog.solaris.host import Host
-from sundog.system._untrusted import read_start
+from sundog.system._untrusted_files import read_start
 
 SYSTEM_DIRECTORIES = ("/usr/bin/", "/usr/sbin/", "/usr/lib/", "/bin/", "/sbin/", "/lib/")
 ON_HOST = "host"

@@ -17,7 +17,7 @@ from sundog.messages import join, msg, strerror
 from sundog.platforms.processes import is_process_alive
 from sundog.resource.parts import unit_processes
 from sundog.solaris import process_contracts
-from sundog.system import _untrusted
+from sundog.system import _untrusted_files
 from sundog.system.run import CommandFailed, Run
 
 _MAX_BYTES = 64  # bytes that are read
@@ -42,10 +42,10 @@ class PidFileContent(NamedTuple):
 def read_pidfile(path: str) -> PidFileContent:
     """Read the pid on the file's first line. Raises OSError if the file exists but cannot be read."""
     try:
-        data, status = _untrusted.read_start(path, _MAX_BYTES)
+        data, status = _untrusted_files.read_start(path, _MAX_BYTES)
     except (FileNotFoundError, NotADirectoryError):
         return PidFileContent(0, msg("pid file {path} does not exist", path=path))
-    except _untrusted.NotRegularFile:
+    except _untrusted_files.NotRegularFile:
         return PidFileContent(0, msg("pid file {path} is not a regular file", path=path))
     return parse_pidfile(path, data, (status.st_ino, status.st_mtime_ns))
 
@@ -57,9 +57,9 @@ def _read_through_links(path: str) -> PidFileContent:
     """
     try:
         return read_pidfile(path)
-    except _untrusted.LinkRefused as refusal:
+    except _untrusted_files.LinkRefused as refusal:
         with contextlib.suppress(OSError):
-            data, status = _untrusted.read_start(path, _MAX_BYTES, trusts_links=True)
+            data, status = _untrusted_files.read_start(path, _MAX_BYTES, trusts_links=True)
             content = parse_pidfile(path, data, (status.st_ino, status.st_mtime_ns))
             if content.pid and is_process_alive(content.pid):
                 return content
@@ -119,7 +119,7 @@ def remove_if_reused(run: Run, fmri: str, path: str) -> None:
         and content.pid not in unit_processes.list_members(run, fmri)
         and _read_through_links(path) == content
     ):
-        _untrusted.remove_file(path)
+        _untrusted_files.remove_file(path)
 
 
 def remove_if_stale(path: str) -> PidFileContent:
@@ -130,7 +130,7 @@ def remove_if_stale(path: str) -> PidFileContent:
     content = _read_through_links(path)
     if content.pid and not content.has_more and not is_process_alive(content.pid):
         with contextlib.suppress(OSError):
-            _untrusted.remove_file(path)
+            _untrusted_files.remove_file(path)
     return _read_through_links(path)
 
 

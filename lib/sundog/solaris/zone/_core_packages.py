@@ -13,7 +13,7 @@ from typing import Callable, Mapping, Optional
 from sundog.atomic_files import write_atomically
 from sundog.errors import SundogError
 from sundog.messages import msg
-from sundog.system import _untrusted
+from sundog.system import _untrusted, _untrusted_files
 from sundog.system.run import CommandFailed, CommandResult, Run
 from sundog.text import clean
 
@@ -55,7 +55,7 @@ def list_in_image(run: Run, image: str) -> dict[str, str]:
 def _list_if_modified(root: str, ask: Callable[[], CommandResult]) -> dict[str, str]:
     """pkg(1) documents that every change of an image sets the time of var/pkg/modified."""
     modified_at = None
-    with contextlib.suppress(OSError), _untrusted.open_below(root, "var/pkg/modified") as fd:
+    with contextlib.suppress(OSError), _untrusted_files.open_below(root, "var/pkg/modified") as fd:
         modified_at = os.fstat(fd).st_mtime_ns
     if root not in _answers or _answers[root][0] != modified_at:
         _answers[root] = (modified_at, _parse(root, ask()))

@@ -8,7 +8,7 @@ import errno
 import os
 from typing import Iterator
 
-from sundog.system._untrusted import open_below, read_open_file
+from sundog.system._untrusted_files import open_below, read_open_file
 
 MAX_COPY_BYTES = 1 << 30
 MAX_COPY_DEPTH = 9

@@ -10,7 +10,7 @@ import time
 from typing import Optional, Sequence
 
 from sundog.solaris.zone import zones
-from sundog.system import _untrusted
+from sundog.system import _untrusted, _untrusted_files
 from sundog.system.run import CommandResult, Run
 from sundog.text import clean, shorten
 
@@ -37,7 +37,7 @@ def read_reason(zone: str, since: float = 0.0) -> Optional[str]:
         newest = max(zones.list_attach_logs(zone), key=os.path.getmtime, default="")
         if not newest or os.path.getmtime(newest) < since - _CLOCK_TOLERANCE_S:
             return None
-        end = _untrusted.read_end(newest, _untrusted.Reply.MAX_BYTES)  # the log quotes the files of the zone
+        end = _untrusted_files.read_end(newest, _untrusted.Reply.MAX_BYTES)  # the log quotes the files of the zone
     except OSError:
         return None
     return find_reason([clean(line).strip() for line in end.splitlines() if line.strip()]) or None

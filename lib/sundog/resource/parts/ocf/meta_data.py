@@ -9,7 +9,7 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import msg
 from sundog.resource.parts.ocf.agent import SHELL_MISSING_STATUS, OcfAgent
 from sundog.resource.parts.ocf.exit_codes import OcfCode
-from sundog.system._untrusted import read_start
+from sundog.system._untrusted_files import read_start
 
 if TYPE_CHECKING:
     from xml.etree.ElementTree import Element
