@@ -5,25 +5,27 @@ Times are seconds on the leader's clock.
 
 from typing import Iterable
 
+from sundog.core.recovery.retries import DAY_S, NEVER, Pauses
+
 _FIRST_S = 600.0
-_DAY_S = 86400.0
-_NEVER = float("-inf")
 
 
 class DoublingPause:
     """The pause doubles, up to a day, while one attempt follows another."""
 
     def __init__(self) -> None:
-        self._ends_at = _NEVER
-        self._length_s = 0.0
+        self._ends_at = NEVER
+        self._pauses = Pauses(0.0, DAY_S)
 
     def record_attempt(self, now: float, first_s: float) -> None:
-        if not self.is_waiting(now):  # the leader may record one attempt more than once
-            self._length_s = min(2 * self._length_s, _DAY_S) if self.has_just_ended(now) else first_s
-        self._ends_at = now + self._length_s
+        if self.has_just_ended(now):
+            self._pauses.record_retry(now)
+        elif not self.is_waiting(now):  # the leader may record one attempt more than once
+            self._pauses = Pauses(first_s, DAY_S)
+        self._ends_at = now + self._pauses.length_s
 
     def forget(self) -> None:
-        self._ends_at = _NEVER
+        self._ends_at = NEVER
 
     def shorten(self, until: float) -> None:
         self._ends_at = min(self._ends_at, until)
@@ -33,7 +35,7 @@ class DoublingPause:
 
     def has_just_ended(self, now: float) -> bool:
         """Return whether the pause has ended so recently that the next attempt counts as consecutive."""
-        return self._ends_at <= now < self._ends_at + self._length_s
+        return self._ends_at <= now < self._ends_at + self._pauses.length_s
 
 
 class GroupBackoff:
