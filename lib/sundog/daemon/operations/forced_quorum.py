@@ -147,7 +147,7 @@ def _refusal_error(objection: ForceRefusal, lost: Sequence[str]) -> NotPermitted
         ),
         msg(
             "bring back enough votes for a majority, or begin a new cluster with a new key: "
-            "docs/reference/quorum.md, 'Begin a new cluster'"
+            "docs/upgrade-older.md, 'Begin a new cluster'"
         ),
     )
 

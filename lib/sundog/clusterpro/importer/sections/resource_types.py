@@ -175,7 +175,7 @@ def _convert_mount(job: ResourceJob) -> None:
         job.draft.read_number(job.parameter(path), 0)
     job.mark_unsupported(timings, msg("Sundog has its own timeouts and retries for mounts"))
     job.mark_unsupported(
-        "umount/action", msg("Sundog kills no process that keeps a file system busy"), msg("end it in stop.sh")
+        "umount/action", msg("a planned stop kills no process that keeps a file system busy"), msg("end it in stop.sh")
     )
 
 

@@ -145,7 +145,7 @@ def _convert_failed_stops(draft: Draft, resources: list[Element]) -> None:
         text = msg("fsck runs when the file system is unclean, and makes only safe repairs")
         draft.add_note(SAFETY, "fsck", draft.root, (), text, msg("set 'repair: all' for the effect of fsck -y"))
     if any(resource.tag in _MOUNTS or resource.tag == "volmgr" for resource in resources):
-        text = msg("Sundog kills no process that keeps a pool or file system busy; such a process can make a stop fail")
+        text = msg("a process that keeps a pool or file system busy aborts a planned stop, unless that stop is forced")
         draft.add_note(
             SAFETY, "busy-storage", draft.root, (), text, msg("let each stop script end all that uses the data")
         )
