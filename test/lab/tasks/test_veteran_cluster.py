@@ -3,6 +3,7 @@
 A fresh cluster hides the faults that need the traces of an earlier trouble, such as a failure record.
 """
 
+import re
 import time
 
 import pytest
@@ -140,7 +141,15 @@ def prefix_length_of_an_address_changes(site):
 
 
 def list_kept_data(site):
-    return [node for node in NODES if "kept-" in site.run(node, "zfs list -H -o name")]
+    """Return each node with each dataset that it has set aside, the newest first."""
+    listings = {node: site.run(node, "zfs list -H -o name") for node in NODES}
+    return [(node, name) for node in NODES for name in re.findall(r"(?m)^\S+/kept-\d+$", listings[node])[::-1]]
+
+
+def discard_kept_data(site):
+    site.type("n1", "sundog replica sync store")
+    for node, name in list_kept_data(site):
+        site.type(node, f"sundog replica discard store {name} --node {node} --yes")
 
 
 @situation()
@@ -150,7 +159,6 @@ def snapshot_tool_runs_on_a_standby(site):
         site.run(standby, f"zfs snapshot -r tank/store@hourly-{number}")
         site.write_file(f"after-snapshot-{number}")
         site.type(standby, "sundog replica sync store")
-    assert list_kept_data(site) == []
     site.bring_to("store", standby)
 
 
@@ -177,6 +185,7 @@ def bad_deployment_is_rolled_back_while_its_group_is_offline(site):
     assert f"--node {owner} --accept-loss" in refusal, refusal
     site.type(owner, f"sundog group online store --node {owner} --accept-loss --yes")
     assert "bad" not in site.run(site.locate("store"), "ls /tank/store").split()
+    discard_kept_data(site)  # the standbys keep the bad deployment
 
 
 @situation()
@@ -186,6 +195,7 @@ def operator_destroys_the_snapshots_of_a_child_dataset(site):
     site.run(owner, "echo entry > /tank/store/logs/today")
     site.bring_to("store", site.pick_standby("store"))
     assert site.run(site.locate("store"), "cat /tank/store/logs/today") == "entry\n"
+    discard_kept_data(site)  # a standby keeps the snapshots that were taken there
 
 
 # ---- zones
@@ -312,7 +322,7 @@ def live_through(site, function, rebooted):
     function(site)
     site.settle()
     assert {node for node, pid in site.lab.init_pids().items() if pid != boots[node]} == set(rebooted)
-    assert site.double_runs == [] and site.list_lost_writes() == []
+    assert site.double_runs == [] and site.list_lost_writes() == [] and list_kept_data(site) == []
 
 
 def test_cluster_ends_healthy_and_has_lost_no_write():

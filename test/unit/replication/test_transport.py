@@ -285,3 +285,20 @@ def test_the_window_is_widened_before_connecting(monkeypatch, platform, recv_buf
         patch.setattr(socket, "socket", lambda *_: connection)
         handshake.connect("127.0.0.1", 1, KEY)
     assert connection.sizes[socket.SO_RCVBUF] == window and "buffer" not in str(broken.value)
+
+
+def test_a_request_that_its_sender_has_given_up_does_not_arrive_later(server, monkeypatch):
+    """A round that arrived after a newer one made the standby set its copy aside. Here a full window delays it."""
+
+    def set_buffers(connection):
+        connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        connection.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1 << 20)
+
+    monkeypatch.setattr(handshake, "_enlarge_buffers", set_buffers)
+    with pytest.raises(TimeoutError):
+        with PeerChannelPool(lambda: KEY, LONG_S).borrow(ReplicaPeer("n2", ("127.0.0.1",), server.port)) as client:
+            served = server.channels.get(timeout=LONG_S)
+            client.send_message({"manifest": "x" * 150_000})
+            raise TimeoutError
+    with pytest.raises(ChannelBroken):
+        served.receive_message()

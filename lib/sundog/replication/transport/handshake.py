@@ -7,6 +7,7 @@ During a key rotation, a proof made with either key is accepted.
 import contextlib
 import socket
 import ssl
+import struct
 import sys
 import time
 from functools import lru_cache
@@ -21,6 +22,7 @@ CONNECT_TIMEOUT_S = 3.0
 HANDSHAKE_TIMEOUT_S = 5.0
 #: The most that illumos allows by default (the TCP property max_buf).
 _BUFFER_BYTES = 1 << 20
+_RESET_AT_CLOSE = struct.pack("ii", 1, 0)
 _REQUEST = b"replication request"
 _SERVER = b"replication server"
 _CLIENT = b"replication client"
@@ -44,6 +46,8 @@ def connect(address: str, port: int, key: bytes) -> ssl.SSLSocket:
         certificate = secured.getpeercert(binary_form=True) or b""
         _require(is_valid_proof(_read_proof(secured), key, _SERVER, challenge, certificate))
         secured.sendall(build_proof(key, _CLIENT, challenge, certificate))
+        # After an ordinary close, TCP would deliver a request when the network returns, possibly after a newer one.
+        secured.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _RESET_AT_CLOSE)
         return secured
     except OSError as error:
         connection.close()
