@@ -170,6 +170,9 @@ def add_address(index: int, address: str, prefix: int, deprecated: bool = False)
     )
     if deprecated:
         body += pack_attribute(IFA_CACHEINFO, pack("IIII", 0, FOREVER, 0, 0))
+    # Linux would answer ARP for the address on all its links, and so with several MAC addresses on one switch.
+    with open("/proc/sys/net/ipv4/conf/all/arp_ignore", "w") as file:
+        file.write("1")
     send_request(NEWADDR, ACK | CREATE | EXCL, body)
 
 

@@ -101,17 +101,14 @@ def stop_script_hangs_during_a_switchover(site):
 
 
 @situation()
-def server_is_moved_by_hand_during_a_suspension(site):
-    site.bring_to("web", "n2")
-    site.type("n1", "sundog group suspend web --for 1h --reason repair")
-    site.run("n2", "/opt/server stop 7003 && /opt/server stop 7002")
-    site.run("n2", "ipadm delete-addr $(ipadm show-addr -p -o addrobj,addr | grep 10.0.0.112/ | cut -d: -f1)")
+def server_is_started_by_hand_while_its_group_is_offline(site):
+    site.type("n1", "sundog group offline web")
     site.run("n1", "/opt/server start 7002")
     site.until("the stray is reported", lambda: any("stray" in code for code in list_codes(site, "n1")))
-    site.sh("n1", "sundog group resume web", check=False)
-    time.sleep(LASTING_S)
-    if site.describe("web").get("owner") != "n1":
-        site.run("n1", "/opt/server stop 7002")
+    site.type("n1", "sundog group online web --node n2", status=1)
+    site.run("n1", "/opt/server stop 7002")
+    site.until("the stray is gone", lambda: not any("stray" in code for code in list_codes(site, "n1")))
+    site.type("n1", "sundog group online web")
 
 
 @situation("n1", "n2")
