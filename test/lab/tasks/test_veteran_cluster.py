@@ -179,7 +179,8 @@ def bad_deployment_is_rolled_back_while_its_group_is_offline(site):
     site.until("the rollback succeeds", lambda: site.sh(owner, "zfs rollback -r tank/store@before && echo .", False))
     site.type(owner, "sundog replica resume store")
     refusal = site.type(owner, "sundog group online store", status=1)
-    assert f"--node {owner} --accept-loss" in refusal, refusal
+    # The leader refuses if it knows of the rollback by now, and otherwise the source's start does.
+    assert "--accept-loss" in refusal and "sundog group online store --node" in refusal, refusal
     site.type(owner, f"sundog group online store --node {owner} --accept-loss --yes")
     assert "bad" not in site.run(site.locate("store"), "ls /tank/store").split()
     discard_kept_data(site)  # the standbys keep the bad deployment
