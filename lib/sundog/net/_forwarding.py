@@ -18,7 +18,7 @@ from dataclasses import dataclass, field
 from math import inf
 from typing import Iterable, NamedTuple, Optional, Sequence
 
-from sundog.core.messages.frames import Body, Write
+from sundog.core.messages.frames import Body, Heartbeat, Write
 from sundog.net.codec import MAX_PAYLOAD_BYTES
 from sundog.net.frame import frame_overhead_bytes
 
@@ -33,6 +33,7 @@ Route = tuple[str, ...]
 # Numbers of heartbeat intervals.
 _SILENT_BEATS = 1.5  # a leader and its member exchange frames in every interval
 _ANSWER_BEATS = 0.5
+_UNGRANTED_BEATS = 2.5  # the links may carry other frames, and still lose each heartbeat or its grant
 _GREETING_BEATS_PER_NODE = 1.25  # other nodes greet each other in turn
 _LOSSY_BEATS = 10.0  # the links count as lossy for this long after a frame has come only indirectly
 _NOTE_BEATS = 0.9
@@ -84,6 +85,8 @@ class _Path:
     heard_at: float  # the same for any way
     answer_due_at: float  # for the frames that were sent since `direct_at`
     is_missed: bool = False
+    granted_at: float = -inf  # when the peer last renewed this node's lease
+    ungranted_at: float = -inf  # when this node last sent a heartbeat although its recent ones had got no grant
     rescued: dict[int, float] = field(default_factory=dict)  # arrival of the frames that no link has brought, by number
     is_asked: bool = False  # the peer's last note has asked for an indirect path
     routes: list[Route] = field(default_factory=list)  # towards the peer
@@ -132,6 +135,11 @@ class IndirectPaths:
             path.answer_due_at = min(path.answer_due_at, due_at)
             path.is_missed |= now > path.answer_due_at
         path.is_missed |= now > path.direct_at + self._greeting_s
+        if isinstance(body, Heartbeat) and _UNGRANTED_BEATS < (now - path.granted_at) / self.beat_s < _LOSSY_BEATS:
+            path.ungranted_at = now
+
+    def record_grant(self, now: float, peer: str) -> None:
+        self._find_path(peer).granted_at = now
 
     def record_direct_frame(self, now: float, peer: str, seq: int) -> None:
         path = self._find_path(peer)
@@ -178,7 +186,7 @@ class IndirectPaths:
 
     def _lacks_frames(self, now: float, path: _Path) -> bool:
         rescued_at = next(reversed(path.rescued.values()), -inf)
-        return path.is_missed or now < rescued_at + _LOSSY_BEATS * self.beat_s
+        return path.is_missed or now < max(rescued_at, path.ungranted_at) + _LOSSY_BEATS * self.beat_s
 
     def is_needed(self, now: float, peer: str) -> bool:
         """Return whether the links between this node and the peer fail in either direction."""

@@ -22,7 +22,7 @@ from sundog.core.ledger._node_readiness import (
     advertised_format,
 )
 from sundog.core.messages.events import FrameReceived
-from sundog.core.messages.frames import Body, Heartbeat, Refused, Told, Write
+from sundog.core.messages.frames import Body, Grant, Heartbeat, Refused, Told, Write
 from sundog.messages import msg, strerror
 from sundog.net._forwarding import (
     ENVELOPE_MARK,
@@ -350,6 +350,8 @@ class HeartbeatLinks:
         if mark == NOTE_MARK and new:
             self.indirect_paths.record_note(frame.sender, frame.packed)
             self._send_path_note(frame.sender)
+        if isinstance(body, Grant):
+            self.indirect_paths.record_grant(now, frame.sender)
         if isinstance(body, Heartbeat):
             self._peer_formats[frame.sender] = advertised_format(body.not_ready or {})
         return FrameReceived(link, frame.sender, frame.boot_id, frame.incarnation, body)

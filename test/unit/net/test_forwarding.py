@@ -8,8 +8,8 @@ import pytest
 from sundog.config.model import Cluster, LanLink, NodeSpec, Timing
 from sundog.config.sections.heartbeat_links import lan_endpoints
 from sundog.core.ledger import formats
-from sundog.core.messages.frames import Ask
-from sundog.net._forwarding import ENVELOPE_MARK, NOTE_MARK, pack_envelope, unpack_envelope
+from sundog.core.messages.frames import Ask, Heartbeat
+from sundog.net._forwarding import ENVELOPE_MARK, NOTE_MARK, IndirectPaths, pack_envelope, unpack_envelope
 from sundog.net.frame import decode_frame
 from sundog.net.heartbeat_links import HeartbeatLinks
 from sundog.net.key_files import ClusterKey
@@ -91,6 +91,17 @@ def test_search_finds_the_only_forwarder_among_thirty_within_five_intervals():
     wire = Wire(32)
     wire.cuts |= {(name, wire.second) for name in wire.names[:-1]}
     assert [event.link for event in wire.send(ASK, 7)] == [f"via:{wire.names[-1]}"]
+
+
+@pytest.mark.parametrize("has_grants", [True, False])
+def test_member_searches_if_the_links_bring_other_frames_but_no_grant(has_grants):
+    paths = IndirectPaths(0.0, "n2", 1.0)
+    for now in range(4):
+        paths.record_sending(now, "n1", Heartbeat(now, now, 1, "host"))
+        paths.record_direct_frame(now, "n1", now)
+        if has_grants or not now:
+            paths.record_grant(now, "n1")
+    assert paths.is_needed(3.5, "n1") is not has_grants
 
 
 def build_chain(size):
