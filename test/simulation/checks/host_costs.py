@@ -35,6 +35,9 @@ class CostChecker:
             self._lost_by_stop_at.clear()  # the group may have been removed, or its record lost
         for name, new in after.groups.items():
             old = before.groups.get(name, NEW_ENTRY)
+            if before.forced != after.forced and new.host_loss is not None:
+                # The survivor's ledger may be from a superseded generation, whose losses this class has not seen.
+                self._losses[name] = max(self._losses[name], new.host_loss.count)
             if old.state != STOPPING == new.state:
                 self._stopping_since[name] = self._world.now
             if _list_unfit_nodes(old) - _list_unfit_nodes(new):

@@ -10,8 +10,8 @@ L is `timing.timeout`. Stable hosts are defined in checks/liveness.py.
   again after 40 s or for a host that has booted since, because no simulated group has an application that a move would
   interrupt.
 * R3: One run of a coordinator and SMF together restart no resource more often within its window than its `restarts`
-  allow. The count starts again after a fault of the host or of a required group. Unless the limit is strict,
-  the coordinator may also retry, at least 5 s after the last restart.
+  allow. The count starts again after a fault of the host or of a required group, and after a copy on another node.
+  Unless the limit is strict, the coordinator may also retry, at least 5 s after the last restart.
 * R4: A group whose graceful stop was aborted is online again, and its host is not reset for it.
 * R5: No host is reset for an unhealthy group that no other host could take, or while it runs a healthy group that no
   other host could take.

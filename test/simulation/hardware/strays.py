@@ -45,6 +45,7 @@ class Strays:
         self.world.note(key, f"{group} is started by hand")
         self._copies[key, group] = SimulatedStray(machine.boot, adoptable, resources)
         self._reporting.add(key)
+        self.world.recovery_checker.allow_new_budget(group)  # the restarts that a copy makes fail do not count
         machine.later(found_after_s, self.report, machine)
 
     def stop(self, key: str, group: str) -> None:
