@@ -16,6 +16,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Le
 from sundog.core.placement import constraints, group_placement, manual_standbys, pool_ties, ranking, state_transitions
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
+from sundog.core.recovery import _host_losses
 from sundog.core.replica import data_placement
 from sundog.messages import msg
 from sundog.records import dataclass
@@ -149,6 +150,9 @@ class _Placer:
             *constraints.groups_to_wait_for(group, self._ledger),
             *pool_ties.start_waits_for(group, node, self._ledger),
             *leaving,
+        )
+        waits_for += tuple(
+            name for name in _host_losses.list_awaited_partners(group, self._ledger) if name not in waits_for
         )
         if waits_for or data_placement.awaits_final(entry, node) or data_placement.awaits_source(entry, node):
             entry = replace(_reserve_node(entry, node), waits_for=waits_for)

@@ -69,14 +69,13 @@ def identify_suspicion(entry: GroupEntry) -> Optional[tuple[str, int]]:
     return (loss.node, loss.count) if loss is not None and loss.by_panic and loss.count >= 2 else None
 
 
-def _has_half_of_suspects(node: str, entry: GroupEntry, ledger: Ledger) -> bool:
+def _has_half_of_suspects(neighbours: list[GroupEntry], entry: GroupEntry, ledger: Ledger) -> bool:
     suspicion = identify_suspicion(entry)
-    suspects = [
-        other
-        for other in ledger.groups.values()
-        if other.host_loss is not None and other.host_loss.restraint and identify_suspicion(other) == suspicion
-    ]
-    return 2 * sum(other.owner == node and other.state in (STARTING, ONLINE) for other in suspects) >= len(suspects)
+
+    def is_suspect(other: GroupEntry) -> bool:
+        return bool(other.host_loss and other.host_loss.restraint) and identify_suspicion(other) == suspicion
+
+    return 2 * sum(map(is_suspect, neighbours)) >= sum(map(is_suspect, ledger.groups.values()))
 
 
 def start_objection(group: Group, node: str, ledger: Ledger) -> Optional[str]:
@@ -88,7 +87,7 @@ def start_objection(group: Group, node: str, ledger: Ledger) -> Optional[str]:
     if loss.by_panic and not entry.force:
         return None  # it has run since the loss, and a move or restart that has stopped it must be able to finish
     neighbours = _list_neighbours(group, node, ledger)
-    if loss.restraint == ALONE and loss.by_panic and _has_half_of_suspects(node, entry, ledger):
+    if loss.restraint == ALONE and loss.by_panic and _has_half_of_suspects(neighbours, entry, ledger):
         return msg("its hosts have panicked, and half of the groups that may be the cause already run here")
     if loss.restraint == ALONE and not loss.by_panic and any(other.state == STARTING for other in neighbours):
         return msg("hosts were lost while it started, so it waits until other groups have started")
@@ -101,12 +100,20 @@ def start_objection(group: Group, node: str, ledger: Ledger) -> Optional[str]:
 
 
 def _list_neighbours(group: Group, node: str, ledger: Ledger) -> list[GroupEntry]:
-    """Return the other groups that start or run on the node, except the one that only holds this group's pool."""
+    """Return the other groups that start or run on the node, except those that would follow this one anywhere."""
+    own = (group.name, group.pool_group, *group.rules.together)
     return [
         entry
         for name, entry in ledger.groups.items()
-        if entry.owner == node and entry.state in (STARTING, ONLINE) and name not in (group.name, group.pool_group)
+        if entry.owner == node and entry.state in (STARTING, ONLINE) and name not in own
     ]
+
+
+def list_awaited_partners(group: Group, ledger: Ledger) -> list[str]:
+    """Return the affinity partners whose starts must end before that of a suspect begins."""
+    loss = ledger.groups.get(group.name, NEW_ENTRY).host_loss
+    is_alone = loss is not None and loss.restraint == ALONE and not loss.by_panic
+    return [name for name in group.rules.together if is_alone and ledger.groups.get(name, NEW_ENTRY).state == STARTING]
 
 
 def describe_restriction(group: str, entry: GroupEntry) -> str:
