@@ -47,9 +47,9 @@ from sundog.resource.parts._zone.zone_file import ZoneFile
 from sundog.resource.parts._zone.zone_summary import summarise_file as summarise_file
 from sundog.solaris.host import Host
 from sundog.solaris.os_release import is_solaris
-from sundog.solaris.zone import _core_packages, halt_detection, root_datasets, zones
+from sundog.solaris.zone import _core_packages, brands, halt_detection, root_datasets, zones
 from sundog.solaris.zone._root_descendants import can_detach
-from sundog.solaris.zone.brands import BRANDS, Brand, get_brand
+from sundog.solaris.zone.brands import Brand, get_brand
 from sundog.solaris.zone.zones import ZoneFailed
 from sundog.system import lock
 from sundog.system._answers import require_end
@@ -193,7 +193,7 @@ def can_update(params: Params, files: Mapping[str, str]) -> bool:
     """OmniOS names its templates after their brands. The brand of any other template is known only on a host."""
     text = files.get(params.config, "")
     template = zone_file.template(text)
-    brand = zone_file.global_properties(text).get("brand") or (template if template in BRANDS else "")
+    brand = zone_file.global_properties(text).get("brand") or (template if template in brands.BRANDS else "")
     return not brand or zone_update.is_updated_by_host(brand)
 
 

@@ -26,6 +26,11 @@ PLUGINS = {
 }
 #: Gaps in code that no daemon of the latest release can run in that mixture.
 NEVER_REACHED = {
+    # These are attributes of the standard library's objects, which the old system/_untrusted.py also names.
+    "old sundog.config.install uses filename, which the new classes lack",
+    "old sundog.kinds uses filename, which the new classes lack",
+    "old sundog.alert.parts.chat uses flags, which the new classes lack",
+    "old sundog.text uses flags, which the new classes lack",
     # Only monitord records a server's paths, and it has loaded the old findings with the old host_paths.
     "new sundog.resource.parts.application.survey.findings uses describe_contents, which the old classes lack",
     "new sundog.resource.parts.application.survey.findings uses "

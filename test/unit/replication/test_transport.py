@@ -295,10 +295,10 @@ def test_a_request_that_its_sender_has_given_up_does_not_arrive_later(server, mo
         connection.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1 << 20)
 
     monkeypatch.setattr(handshake, "_enlarge_buffers", set_buffers)
-    with pytest.raises(TimeoutError):
-        with PeerChannelPool(lambda: KEY, LONG_S).borrow(ReplicaPeer("n2", ("127.0.0.1",), server.port)) as client:
-            served = server.channels.get(timeout=LONG_S)
-            client.send_message({"manifest": "x" * 150_000})
-            raise TimeoutError
+    peer = ReplicaPeer("n2", ("127.0.0.1",), server.port)
+    with pytest.raises(TimeoutError), PeerChannelPool(lambda: KEY, LONG_S).borrow(peer) as client:
+        served = server.channels.get(timeout=LONG_S)
+        client.send_message({"manifest": "x" * 150_000})
+        raise TimeoutError
     with pytest.raises(ChannelBroken):
         served.receive_message()
