@@ -66,6 +66,8 @@ class PowerOnRetries:
         hosts = sightings[-1].running if sightings and supports(ledger_format, Feature.POWER_OFF_HOSTS) else set()
         host = min(hosts) if len(hosts) == 1 else ""
         power_off = PowerOff(boot_id, device_tag(level), int(runtime.current().time()), host)
+        if host:  # otherwise the next leader might never have seen the guest there, and would doubt its "off"
+            self._loop.call_soon_threadsafe(self._trust.record_sighting, node, level, sightings[-1])
         self._loop.call_soon_threadsafe(self._write, node, power_off)
         if level.after == "start":
             wait_until(lambda: self._findings.read_stored(node).power_off == power_off, _RECORD_WAIT_S, _RECORD_POLL_S)
@@ -134,7 +136,9 @@ class PowerOnRetries:
                     if not has_warned:
                         self.log_failure(node, error)
                     has_warned = True
-            await asyncio.sleep(WATCH_INTERVAL_S)
+            # The nodes begin together, so whole intervals would make their logins coincide.
+            left_s = WATCH_INTERVAL_S if due_at is None else due_at - self._loop.time()
+            await asyncio.sleep(min(WATCH_INTERVAL_S, max(left_s, _RECORD_POLL_S)))
         self._followed.remove(node)
 
     def _is_obsolete(self, node: str, power_off: PowerOff, deadline: float) -> bool:
