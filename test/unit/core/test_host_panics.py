@@ -95,3 +95,13 @@ def test_only_a_new_panic_that_nobody_has_asked_for_counts(earlier, since_boot, 
 def test_failed_query_is_an_error():
     with pytest.raises(CommandFailed):
         SolarisHostControl().has_panicked(lambda argv, timeout_s: CommandResult(tuple(argv), 1, "", "", False, 0.0))
+
+
+def test_suspects_that_cannot_be_divided_are_paused_together():
+    """Affinity partners start on one node, although that is more than half of the suspects."""
+    draft = build_draft(2)
+    for node in ("n1", "n2", "n3", "n1"):
+        entries = {name: replace(entry, state=ONLINE, owner=node) for name, entry in draft.ledger.groups.items()}
+        draft.ledger = replace(draft.ledger, groups=entries)
+        lose(draft, node)
+    assert [entry.host_loss.restraint for entry in draft.ledger.groups.values()] == [PAUSED, PAUSED]

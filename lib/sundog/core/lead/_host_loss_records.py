@@ -31,6 +31,8 @@ def release_groups(draft: PlanDraft, owned: Mapping[str, GroupEntry], cause: Cau
     ledger = draft.ledger
     losses = _blame_groups(owned) if supports(ledger.format, Feature.HOST_LOSSES) else {}
     is_explained = any(loss.by_stop or loss.by_panic for loss in losses.values())
+    if _were_undivided(ledger.groups, losses):
+        losses = {name: replace(loss, restraint=PAUSED) for name, loss in losses.items()}
     for name, entry in owned.items():
         released = state_transitions.release_from_owner(entry, cause)
         if name in losses:
@@ -43,6 +45,20 @@ def release_groups(draft: PlanDraft, owned: Mapping[str, GroupEntry], cause: Cau
     for name, entry in draft.ledger.groups.items() if narrowed else ():
         if _host_losses.identify_suspicion(entry) in narrowed:
             draft.put(name, replace(entry, host_loss=None))
+
+
+def _were_undivided(entries: Mapping[str, GroupEntry], losses: Mapping[str, HostLoss]) -> bool:
+    """Return whether all restrained suspects of the same panics were on the lost host, as affinity partners are.
+
+    The second panic is reported after their start, so only later starts divide them.
+    """
+    earlier = [entries[name].host_loss for name in losses]
+    suspicions = {_host_losses.identify_suspicion(entries[name]) for name in losses}
+    if None in suspicions or not all(loss and loss.restraint and loss.count > 2 for loss in earlier):
+        return False
+    return {name for name, entry in entries.items() if _host_losses.identify_suspicion(entry) in suspicions} == {
+        *losses
+    }
 
 
 def _blame_groups(owned: Mapping[str, GroupEntry]) -> dict[str, HostLoss]:
