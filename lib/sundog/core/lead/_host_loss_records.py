@@ -56,9 +56,8 @@ def _were_undivided(entries: Mapping[str, GroupEntry], losses: Mapping[str, Host
     suspicions = {_host_losses.identify_suspicion(entries[name]) for name in losses}
     if None in suspicions or not all(loss and loss.restraint and loss.count > 2 for loss in earlier):
         return False
-    return {name for name, entry in entries.items() if _host_losses.identify_suspicion(entry) in suspicions} == {
-        *losses
-    }
+    suspects = {name for name, entry in entries.items() if _host_losses.identify_suspicion(entry) in suspicions}
+    return suspects == set(losses)
 
 
 def _blame_groups(owned: Mapping[str, GroupEntry]) -> dict[str, HostLoss]:
