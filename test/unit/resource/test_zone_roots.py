@@ -1,5 +1,7 @@
 """The choice, from `zfs list` output, of the file system that is mounted as a zone's root after a crash."""
 
+import contextlib
+
 import pytest
 
 from sundog.errors import SundogError
@@ -128,3 +130,15 @@ def test_after_a_failed_attach_the_mount_points_that_a_zone_has_set_stay_in_the_
     run.answers[query] = (0, "shop/web1/ROOT/zbe/own\n", "")
     confine_descendants(run, "/shop/web1")
     assert changing_commands(run) == [query, "zfs set zoned=on shop/web1/ROOT/zbe/own"]
+
+
+def test_a_dataset_of_the_brand_stays_in_the_zone_if_the_zone_has_created_others_below_it() -> None:
+    """Such a child can make `zfs inherit mountpoint` fail. An import would then mount its siblings on the host."""
+    svc = "shop/web1/ROOT/zbe/svc"
+    run = script(ABOVE, f"shop/web1\nshop/web1/ROOT/zbe\n{svc}\n{svc}/zoned\n{svc}/cron.d\n")
+    run.answers["zfs get -H -s local,received -o name,property"] = (0, f"{svc}\tmountpoint\n", "")
+    run.answers["zfs get -H -s local,received -o name mountpoint"] = (0, f"{svc}\n", "")
+    run.answers["zfs inherit mountpoint"] = (1, "", "child dataset with inherited mountpoint is used in a zone")
+    with contextlib.suppress(CommandFailed):
+        confine_descendants(run, "/shop/web1", "sparse", "shop/web1")
+    assert [line for line in run.asked if line.startswith("zfs set zoned")] == [f"zfs set zoned=on {svc}"]

@@ -12,8 +12,11 @@ from sundog.system.run import CommandFailed, Run
 
 
 def select(brand: str, zonepath_dataset: str, names: list[str]) -> list[str]:
+    """Leave out one with children. They would inherit the zone's mount point, and can make `reset` fail halfway."""
     pattern = f"{re.escape(zonepath_dataset)}/ROOT/[^/]+/(svc|fm)"
-    return [name for name in names if brand in ("sparse", "pkgsrc") and re.fullmatch(pattern, name)]
+    parents = {name.rpartition("/")[0] for name in names}
+    of_brand = [name for name in names if brand in ("sparse", "pkgsrc") and re.fullmatch(pattern, name)]
+    return [name for name in of_brand if name not in parents]
 
 
 def reset(run: Run, names: list[str]) -> bool:
