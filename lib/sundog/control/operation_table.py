@@ -267,7 +267,7 @@ OPERATIONS: dict[str, Operation] = {
             "is_recorded": RequestField("flag", False),
         },
         "Stops a resource with its dependents and keeps them stopped, or starts them again, and waits up to `wait_s`. "
-        "`is_recorded`: only waits",
+        "`is_recorded`: only waits, and requires root",
         by_group=True,
     ),
     "preview-switch": Operation(
@@ -1088,6 +1088,8 @@ def required_right(name: str, fields: Mapping[str, Any]) -> str:
     """Return the right that operation `name` requires with these request fields."""
     if name == "site-switchover" and fields.get("move_votes"):
         return CONFIGURE
+    if name == "resource-switch" and fields.get("is_recorded"):
+        return ROOT  # it skips the journal entry and the search for copies, which the sending node has done
     if name != "request":
         return OPERATIONS[name].right
     if fields["request"] == EXPLAIN_REQUEST:

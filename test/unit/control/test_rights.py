@@ -369,6 +369,13 @@ def test_zone_administrator_sees_the_state_of_the_group_but_cannot_operate_it(sh
     assert not is_allowed("guest", {**THAW, "name": "www"})
 
 
+def test_only_a_node_may_skip_the_journal_entry_and_the_checks_of_a_start(shop, hosting, is_allowed):
+    start = {**START, "resource": "www"}
+    for user in ("guest", "ann", "operator"):
+        assert is_allowed(user, start) and not is_allowed(user, {**start, "is_recorded": True})
+    assert is_allowed("root", {**start, "is_recorded": True})
+
+
 def test_every_change_that_a_group_administrator_may_request_has_been_judged():
     """A new operation that starts, stops or suspends anything needs an effect in daemon/_clients/authorisation.py."""
     with_effect = "request maintain freeze resource-restart resource-switch"
