@@ -16,6 +16,9 @@ _ABSENT = "absent"
 #: svcs shows "multiple" for a service that has several instances.
 _UNDECIDED = (smf.OFFLINE, _UNINITIALIZED, "multiple")
 _ENTITY = re.compile(r"(\S+) \(([a-z_]+)\*?\)")
+#: A zone chooses its graph, and could extend it without end. What lies beyond these limits counts as absent.
+_MAX_LEVELS = 32
+_MAX_INSTANCES = 2000
 
 
 class Blocker(NamedTuple):
@@ -44,8 +47,10 @@ class DependencyGraph:
         self.instances: dict[str, ListedInstance] = {}
         self._blockers: dict[str, Optional[Blocker]] = {}
         asked: set[str] = set()
-        while fmris:
+        for _ in range(_MAX_LEVELS):
             asked.update(fmris)
+            if not fmris or len(asked.union(self.instances)) > _MAX_INSTANCES:
+                break
             listed = _list_instances(run, sorted(fmris))
             self.instances.update(listed)
             fmris = {

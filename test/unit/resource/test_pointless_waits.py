@@ -4,7 +4,9 @@ import pytest
 
 from sundog.kinds import Permit
 from sundog.resource import service
+from sundog.solaris.smf_dependencies import DependencyGraph
 from sundog.solaris.zone import service_control
+from sundog.system.run import CommandResult
 from unit.resource.test_types import NOTHING, SERVICE, svcs
 from unit.scripted import host
 
@@ -32,3 +34,18 @@ def test_the_boot_of_a_zone_is_not_awaited_behind_a_service_in_maintenance(monke
     script.answers.update({"svcs -z web1 -l": (0, listing, ""), "svcs": states})
     service_control.wait_for_boot(here, "web1")
     assert (len(states) == 1) == waits
+
+
+@pytest.mark.parametrize("width", [1, 1000])
+def test_a_zone_cannot_prolong_the_reading_of_its_dependencies(width):
+    calls = []
+
+    def list_further_services(argv, timeout_s):
+        calls.append(argv)
+        assert len(calls) * width <= 3000
+        entities = " ".join(f"svc:/s{len(calls)}-{number}:default (offline)" for number in range(width))
+        listing = f"fmri {argv[2]}\nstate offline\ndependency require_all/none {entities}\n"
+        return CommandResult(tuple(argv), 0, listing, "", False, 0.0)
+
+    assert DependencyGraph(list_further_services, [MILESTONE]).list_blockers(MILESTONE)
+    assert len(calls) < 50
