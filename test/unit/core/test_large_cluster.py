@@ -16,10 +16,11 @@ from sundog.config.model import (
 )
 from sundog.core.cause.codes import RESOURCE_FAILED, Cause
 from sundog.core.lead import failure_clearing, ledger_size, silent_sites
-from sundog.core.ledger import failure_causes, formats
+from sundog.core.ledger import _suspensions, failure_causes, formats
 from sundog.core.ledger._host_loss import PAUSED, HostLoss
 from sundog.core.ledger.fence_records import MAX_STALE_HOSTS, FenceRecord, PowerOff
 from sundog.core.ledger.ledger import GroupEntry, Ledger
+from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.ledger.voter_locations import build_locations
 from sundog.core.messages.frames import Block, LedgerIs, Write
@@ -285,3 +286,27 @@ def test_messages_of_open_failures_are_dropped_before_a_host_loss():
     fitted = ledger_size.fit_ledger(Ledger(format=formats.NEWEST, groups=groups), measure_ledger)
     assert measure_ledger(fitted) <= ledger_size.MAX_BYTES
     assert all(entry.host_loss == loss and entry.open_failures for entry in fitted.groups.values())
+
+
+def test_suspensions_of_one_group_cannot_fill_the_ledger():
+    random = Random(1)
+
+    def make_text(length):
+        return "".join(chr(random.randrange(0x20000, 0x2A6D0)) for _ in range(length))
+
+    kept = {
+        "group payroll": MaintenanceRecord("backup", "root", 1, 60, caller="n1 job 7 7 9"),
+        "node n2": MaintenanceRecord(make_text(100), "root", 1),
+    }
+    records = dict(kept)
+    for key in [f"part web.r{number}" for number in range(10)] * _suspensions.MAX_SUSPENSIONS:
+        added = MaintenanceRecord(make_text(100), "ann", 1, 60, caller=f"n1 job {make_text(46)}")
+        records[key] = _suspensions.add_suspension(records.get(key), added)
+    groups = {"payroll": GroupEntry().with_causes(Cause(RESOURCE_FAILED, resource="db", detail="no space"))}
+    full = Ledger(format=formats.NEWEST, groups=groups, maintenance=records)
+    assert measure_ledger(full) > ledger_size.MAX_BYTES
+    fitted = ledger_size.fit_ledger(full, measure_ledger)
+    assert measure_ledger(fitted) <= ledger_size.MAX_BYTES
+    assert fitted.groups == groups and kept.items() <= fitted.maintenance.items()
+    suspensions = _suspensions.list_active(fitted.maintenance["part web.r0"])
+    assert [(one.by, one.until) for one in suspensions] == [("ann", 60)] * _suspensions.MAX_SUSPENSIONS

@@ -3,10 +3,11 @@
 Its size depends on how well it compresses, so the coordinator supplies a function that measures it. The configuration
 determines most of the size, and `apply` limits that part. Faults add messages and failure records, which the leader
 drops when there is no room: they explain a state or guide placement, but no safety rule needs them. The same holds
-for the descriptions of programs, with which standbys compare their own.
+for the descriptions of programs, with which standbys compare their own, and for the texts of suspensions.
 """
 
 import hashlib
+from collections import Counter
 from dataclasses import replace
 from typing import Callable
 
@@ -16,6 +17,7 @@ from sundog.core.group.exclusive_resources import start_records
 from sundog.core.lead import silent_sites
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, GroupEntry, Ledger
+from sundog.core.ledger.maintenance import parse_key
 from sundog.core.ledger.voter_locations import build_locations
 from sundog.core.recovery import failure_records
 from sundog.errors import ConfigProblem
@@ -24,6 +26,8 @@ from sundog.messages import msg
 MAX_BYTES = 31_500
 #: The limit without messages and failure records. The remainder is for those, and for the records of pools and nodes.
 MAX_CONFIGURED_BYTES = 28_000
+#: In a full ledger, the suspensions of a group and its parts keep their reasons and callers only up to this length.
+_MAX_SUSPENSION_TEXT = 400
 
 Measure = Callable[[Ledger], int]
 
@@ -36,7 +40,9 @@ def fit_ledger(ledger: Ledger, measure: Measure) -> Ledger:
     if not supports(ledger.format, Feature.LEDGER_TRIMMING) or measure(ledger) <= MAX_BYTES:
         return ledger
     names = sorted(ledger.groups, key=lambda name: (ledger.groups[name].state != ONLINE, name))
-    smaller = ledger
+    smaller = _without_long_suspensions(ledger)
+    if smaller != ledger and measure(smaller) <= MAX_BYTES:
+        return smaller
     for shrink in (_without_messages, _without_programs, _without_failures, _without_host_loss):
         entries = [(name, shrink(smaller.groups[name])) for name in names]
         entries = [(name, entry) for name, entry in entries if entry != smaller.groups[name]]
@@ -79,6 +85,20 @@ def project_ledger(ledger: Ledger, cluster: Cluster) -> Ledger:
 
 def _make_up_guid(pool: str) -> str:
     return str(int.from_bytes(hashlib.sha256(pool.encode()).digest()[:8], "big"))
+
+
+def _without_long_suspensions(ledger: Ledger) -> Ledger:
+    """A group's administrator chooses these texts, so they give way before anything of another group does."""
+    lengths: Counter[str] = Counter()
+    for key, record in ledger.maintenance.items():
+        lengths[parse_key(key)["group"]] += sum(len(one.reason + one.caller) for one in (record, *record.others))
+    records = dict(ledger.maintenance)
+    for key, record in ledger.maintenance.items():
+        group = parse_key(key)["group"]
+        if group and lengths[group] > _MAX_SUSPENSION_TEXT:
+            others = tuple(replace(one, reason="…", caller="") for one in record.others)
+            records[key] = replace(record, reason="…", caller="", others=others)
+    return replace(ledger, maintenance=records)
 
 
 def _without_messages(entry: GroupEntry) -> GroupEntry:
