@@ -107,7 +107,10 @@ def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[Connec
     key = order.group, order.resource
     if outcome.result.state == GOOD:
         _examined_since.pop(key, None)
-    pid = _find_examined(answers, order) if order.kind == SECONDARY and outcome.result.state == BAD else 0
+    pid = 0
+    if order.kind == SECONDARY and outcome.result.state == BAD and order.spec.can_be_inspected:
+        with contextlib.suppress(SundogError, OSError):
+            pid = _find_examined(answers, order)
     if not pid or order.at >= _examined_since.setdefault(key, order.at) + LONGEST_EXAMINATION_S:
         return outcome
     text = msg("a debugger or a similar tool holds process {pid}", pid=pid)
@@ -115,18 +118,17 @@ def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[Connec
 
 
 def _find_examined(answers: CommandCache, order: CheckOrder) -> int:
-    """Return a process of the checked server that a tool holds, or 0."""
+    """Return a process of the checked server that a tool holds, or 0. Raises SundogError, OSError."""
     spec = order.spec
     activity = platforms.current().host_activity
-    with contextlib.suppress(SundogError, OSError):
-        examined = set(activity.list_examined(run)) if spec.can_be_inspected else set()
-        if examined and spec.is_monitor:
-            return min(examined & {*activity.list_pids(run, spec.resource_instance, spec.resource_zone)}, default=0)
-        if examined:
-            kind = module(spec.type)
-            stopped = kind.find_stopped(CheckHost(answers, order), _build_params(kind, spec))
-            return min(examined.intersection(stopped.pids if stopped else ()), default=0)
-    return 0
+    examined = set(activity.list_examined(run))
+    if not examined:
+        return 0
+    if spec.is_monitor:
+        return min(examined & {*activity.list_pids(run, spec.resource_instance, spec.resource_zone)}, default=0)
+    kind = module(spec.type)
+    stopped = kind.find_stopped(CheckHost(answers, order), _build_params(kind, spec))
+    return min(examined.intersection(stopped.pids if stopped else ()), default=0)
 
 
 def _run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[ConnectionPool]) -> ProbeOutcome:
@@ -242,7 +244,13 @@ def _inspect(answers: CommandCache, order: CheckOrder) -> ProbeResult:
     """Look for clear evidence that the resource, or the monitor's server, hangs."""
     spec = order.spec
     activity = platforms.current().host_activity
-    is_examined = partial(activity.is_any_process_examined, run)
+
+    def is_examined() -> bool:
+        return bool(_find_examined(answers, order))
+
+    def is_host_idle() -> bool:
+        # A sleeping server may be waiting for another process that a tool holds, such as its database.
+        return not activity.is_any_process_examined(run) and activity.is_idle(run)
 
     def check(within_s: float) -> ProbeResult:
         return _run_monitor(order._replace(kind=PROBE, spec=spec._replace(within_s=within_s)), None)
@@ -253,7 +261,7 @@ def _inspect(answers: CommandCache, order: CheckOrder) -> ProbeResult:
 
     try:
         if spec.is_monitor:
-            server = hang_inspection.MonitoredServer(check, read_processes, partial(activity.is_idle, run), is_examined)
+            server = hang_inspection.MonitoredServer(check, read_processes, is_host_idle, is_examined)
             return hang_inspection.inspect_server(server, spec.within_s)
         duration_s = hang_inspection.stopped_duration_s(spec.every_s)
         return hang_inspection.inspect_resource(partial(_sample_stopped, answers, order), duration_s, is_examined)

@@ -89,17 +89,26 @@ def test_a_server_that_a_tool_will_continue_gets_the_secondary_check(inspect, mo
     (tmp_path / "5/status").write_bytes(struct.pack("@2i", flags, 1))
     listed = CommandResult((), 0, "    5     4 T ?\n    6     4 T ?\n", "", False, 0.0)
     is_examined = process_activity.is_any_process_examined(lambda argv, timeout_s: listed, str(tmp_path))
-    monkeypatch.setattr(process_activity, "is_any_process_examined", lambda run: is_examined)
+    monkeypatch.setattr(
+        process_activity, "_list_examined", lambda run: process_activity.list_pids() if is_examined else []
+    )
     assert inspect("accepting", is_stopped=True).state == state
+
+
+@pytest.mark.full
+def test_a_tool_that_holds_another_process_excuses_only_a_server_that_sleeps(inspect, monkeypatch):
+    monkeypatch.setattr(process_activity, "_list_examined", lambda run, proc="": [1])
+    assert inspect("accepting", is_stopped=True).state == BAD
+    assert inspect("blocked").state == UNKNOWN
 
 
 def test_a_server_that_a_tool_continues_at_the_last_moment_is_not_hung(inspect, monkeypatch):
     def finish_core_dump(run):
         (pid,) = process_activity.list_pids()
         os.kill(pid, signal.SIGCONT)
-        return False
+        return []
 
-    monkeypatch.setattr(process_activity, "is_any_process_examined", finish_core_dump)
+    monkeypatch.setattr(process_activity, "_list_examined", finish_core_dump)
     assert inspect("accepting", is_stopped=True, is_host_idle=False).state == UNKNOWN
 
 

@@ -40,7 +40,7 @@ def server(monkeypatch):
     """A real process, which stands for all members of a resource's contract."""
     server = EchoServer()
     monkeypatch.setattr(hang_inspection, "MIN_STOPPED_S", 0.1)
-    monkeypatch.setattr(process_activity, "is_any_process_examined", lambda run: False)
+    monkeypatch.setattr(process_activity, "_list_examined", lambda run: [])
     for module in (process_contracts, exec_):
         monkeypatch.setattr(module, "list_members", lambda run, fmri: [server.process.pid])
     monkeypatch.setattr(exec_, "stopped_pids", process_contracts.stopped_pids)
@@ -95,7 +95,7 @@ def test_a_throttled_server_that_is_stopped_in_every_sample_is_not_hung(server, 
 
 def test_a_server_that_a_tool_continues_at_the_last_moment_is_not_hung(server, monkeypatch):
     server.pause()
-    monkeypatch.setattr(process_activity, "is_any_process_examined", lambda run: bool(server.resume_and_ask()))
+    monkeypatch.setattr(process_activity, "_list_examined", lambda run: server.resume_and_ask() or [])
     assert check(INSPECT).state == UNKNOWN
 
 
@@ -113,11 +113,10 @@ def test_a_tool_that_holds_a_server_defers_its_recovery_for_a_limited_time(serve
 
 
 @pytest.mark.full
-def test_a_tool_that_holds_another_process_leaves_the_server_to_the_secondary_check(server, monkeypatch):
+def test_a_tool_that_holds_another_process_does_not_delay_the_recovery(server, monkeypatch):
     server.pause()
     monkeypatch.setattr(process_activity, "_list_examined", lambda run: [1])
-    monkeypatch.setattr(process_activity, "is_any_process_examined", lambda run: True)
-    assert (check(INSPECT).state, check(SECONDARY).state) == (UNKNOWN, BAD)
+    assert (check(INSPECT).state, check(SECONDARY).state) == (BAD, BAD)
 
 
 @pytest.mark.parametrize("resumes_at", [0, hang_inspection.STOPPED_SAMPLES - 1, None])
