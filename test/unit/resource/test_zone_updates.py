@@ -138,6 +138,14 @@ def test_the_owner_asks_the_zones_own_pkg_and_only_after_a_change(path: Path) ->
     assert _core_packages.read_record(str(path)) == f"SUNWcs@{NEW}"
 
 
+def test_a_zone_that_is_newer_than_its_host_does_not_make_an_equal_standby_unready(path: Path) -> None:
+    install(path / "root", "0.5.11-151054.0:20990101T000000Z")
+    assert check_owner(path, Commands()) == ["zone-outdated"]
+    standby, _ = host(uname=(0, "omnios-r151054-1a\n", ""), pkg=list_packages(path.parent / "host"))
+    known = {"zone web1": f"omnios-r151054-1a {_core_packages.read_record(str(path))}"}
+    assert not list(zone_requirements.requirement_problems(standby, "web1", known, "create -b\n"))
+
+
 @pytest.mark.parametrize("broken", ["host", "web1/root"])
 def test_unknown_versions_are_reported_until_pkg_answers(path: Path, broken: str) -> None:
     (path.parent / broken / DATABASE).rename(path / "saved")

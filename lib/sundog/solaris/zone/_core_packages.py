@@ -39,12 +39,10 @@ def list_on_host(run: Run) -> dict[str, str]:
 
 
 def list_in_zone(run: Run, name: str, zonepath: str) -> dict[str, str]:
-    """Ask a running zone, and record its answer. Raises SundogError."""
+    """Ask a running zone. Raises SundogError."""
     from sundog.solaris.zone import services
 
-    versions = _list_if_modified(f"{zonepath}/root", lambda: services.run_inside(run, name, PKG, _LIST))
-    write_record(zonepath, versions)
-    return versions
+    return _list_if_modified(f"{zonepath}/root", lambda: services.run_inside(run, name, PKG, _LIST))
 
 
 def list_in_image(run: Run, image: str) -> dict[str, str]:
@@ -73,6 +71,11 @@ def _parse(root: str, result: CommandResult) -> dict[str, str]:
     return versions
 
 
+def rank_version(version: str) -> list[int]:
+    """Return the numbers of a package's branch and timestamp. A later version compares greater."""
+    return [int(number) for number in re.findall(r"\d+", version.partition("-")[2])]
+
+
 def record_path(zonepath: str) -> str:
     return f"{zonepath}/sundog-core-package"
 
@@ -84,9 +87,10 @@ def read_record(zonepath: str) -> str:
     return ""
 
 
-def write_record(zonepath: str, versions: Mapping[str, str]) -> None:
-    """If the pool is full, the next call tries again."""
-    record = f"{BASE_PACKAGE}@{versions[BASE_PACKAGE]}"
+def write_record(zonepath: str, *listings: Mapping[str, str]) -> None:
+    """Record the oldest base package of the listings. If the pool is full, the next call tries again."""
+    oldest = min((versions[BASE_PACKAGE] for versions in listings), key=rank_version)
+    record = f"{BASE_PACKAGE}@{oldest}"
     with contextlib.suppress(OSError):
         if read_record(zonepath) != record:
             write_atomically(record_path(zonepath), record.encode())

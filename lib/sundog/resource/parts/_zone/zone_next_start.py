@@ -68,6 +68,8 @@ def _compare_packages(run: Run, zone: str, zonepath: str) -> Iterator[Problem]:
     except SundogError as error:  # the zone's other problems still count
         yield CodedProblem("not-checked", error.what, error.remedy, is_doubtful=True)
         return
+    # A zone can claim any version. It must not rule out a standby that is as new as this host, and so prevent a drain.
+    _core_packages.write_record(zonepath, in_zone, on_host)
     for name in [name for name in in_zone if on_host.get(name, in_zone[name]) != in_zone[name]][:1]:
         yield CodedProblem(
             "zone-outdated",

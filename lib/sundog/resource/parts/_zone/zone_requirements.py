@@ -1,7 +1,6 @@
 """Records on the owner which OS release, host paths and datalinks a zone needs, and checks them on standbys."""
 
 import os
-import re
 from typing import Iterator, Mapping, Optional, Sequence
 
 from sundog._cautions import after_drain
@@ -118,7 +117,7 @@ def _compare_versions(host: Host, name: str, release: str, records: str) -> Iter
     except SundogError as error:  # the host's other problems still count
         yield CodedProblem("not-checked", error.what, error.remedy, is_doubtful=True)
     is_later_release = os_release.is_later(release, local_release)
-    if is_later_release or on_host and _rank(in_zone) > _rank(on_host):
+    if is_later_release or on_host and _core_packages.rank_version(in_zone) > _core_packages.rank_version(on_host):
         yield CodedProblem(
             "installation-differs",
             msg(
@@ -142,11 +141,6 @@ def _compare_versions(host: Host, name: str, release: str, records: str) -> Iter
             msg("update the other nodes too"),
             is_latent=True,
         )
-
-
-def _rank(version: str) -> list[int]:
-    """Return the numbers of a package's branch and timestamp. A later version compares greater."""
-    return [int(number) for number in re.findall(r"\d+", version.partition("-")[2])]
 
 
 def _list_addresses(text: str, link_name: str) -> list[str]:
