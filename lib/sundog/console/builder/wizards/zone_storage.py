@@ -66,7 +66,9 @@ def _list_guest_volumes(brand: str, config: str) -> Iterator[str]:
         if uri := _VOLUME_URI.fullmatch(properties.get("storage", "")):
             yield uri[1].replace("%{id}", properties.get("id", ""))
         is_disk = (
-            brand in ("bhyve", "kvm", "emu") and kind == "attr" and _DISK_ATTR.fullmatch(properties.get("name", ""))
+            brand in zone_file.VIRTUAL_MACHINE_BRANDS
+            and kind == "attr"
+            and _DISK_ATTR.fullmatch(properties.get("name", ""))
         )
         if is_disk and (volume := _DISK_VALUE.match(properties.get("value", ""))):
             yield volume[1]

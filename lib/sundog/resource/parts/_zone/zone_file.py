@@ -17,9 +17,11 @@ from sundog.solaris.zone.brands import BRANDS, get_brand
 from sundog.solaris.zone.zones import Zone
 from sundog.text import shorten
 
+#: The brands of OmniOS that run a virtual machine. A running daemon of 0.5.0 would not find this name in brands.py.
+VIRTUAL_MACHINE_BRANDS = ("bhyve", "kvm", "emu")
 #: The templates that imply a brand: NAME or OMNINAME on OmniOS, and those of Solaris. All have ip-type=exclusive.
 BRAND_TEMPLATES = {
-    **{form.format(name): name for name in (*BRANDS, "emu") for form in ("{}", "OMNI{}", "SYS{}", "SYS{}-minimal")},
+    **{form.format(name): name for name in BRANDS for form in ("{}", "OMNI{}", "SYS{}", "SYS{}-minimal")},
     "SUNWipkg": "ipkg",
     "lx26": "lx",
     "OMNIlx26": "lx",
@@ -72,7 +74,7 @@ class ZoneFile(ZoneDescription):
                     msg("write the file where the zone is installed: zonecfg -z NAME export"),
                 )
             )
-        if name in ("bhyve", "kvm", "emu") and any(
+        if name in VIRTUAL_MACHINE_BRANDS and any(
             "global-nic" in properties and "mac-addr" not in properties for _, properties in zone_resources(text)
         ):
             # OmniOS creates the VNIC with a random address, and records it only on that host (vnic.ksh, config_vnics).

@@ -28,7 +28,7 @@ def _find_memory(text: str, brand: str) -> Optional[int]:
     """Return the RAM of a virtual machine, or else the cap on physical memory. None if the file sets neither."""
     sizes = _MEMORY_CONTROL.findall(text)
     for kind, properties in zone_file.zone_resources(text):
-        if kind == "attr" and properties.get("name") == "ram" and brand in ("bhyve", "kvm", "emu"):
+        if kind == "attr" and properties.get("name") == "ram" and brand in zone_file.VIRTUAL_MACHINE_BRANDS:
             size = properties.get("value", "")
             return _parse_size(f"{size}M" if size.isdecimal() else size)
         if kind == "capped-memory" and "physical" in properties:
