@@ -132,6 +132,26 @@ def test_vote_whose_ledger_is_damaged_fails_the_read(partition):
         disk(partition, "n2").exchange(None)
 
 
+def test_read_that_overlaps_the_writes_to_both_slots_does_not_miss_the_vote(partition, monkeypatch):
+    """A leader writes its slots in a row, so a read can meet the first write at its start and the second at its end."""
+    one = disk(partition)
+    two = disk(partition, "n2")
+    one.exchange(replace(crowded_block(1), leads=True))
+    two.exchange(None)
+    start = one._slot_offset("n1", 0)
+    before = partition.read_bytes()[start : start + 2 * SLOT_BYTES]
+    one.exchange(replace(crowded_block(2), leads=True))  # the vote goes to slot B, and then the note to slot A
+    after = partition.read_bytes()[start : start + 2 * SLOT_BYTES]
+    torn_a = after[:IO_UNIT_BYTES] + before[IO_UNIT_BYTES:SLOT_BYTES]
+    torn_b = after[SLOT_BYTES : SLOT_BYTES + IO_UNIT_BYTES] + before[SLOT_BYTES + IO_UNIT_BYTES :]
+    reads = iter([before[:SLOT_BYTES] + torn_b, torn_a + torn_b])
+    pread = two._pread
+    monkeypatch.setattr(two, "_pread", lambda size, at: next(reads, after) if at == start else pread(size, at))
+    with pytest.raises(DiskFailed):
+        two.exchange(None)
+    assert [seen.counter for seen in two.exchange(None)] == [2]
+
+
 def test_older_copy_is_recognised_beside_a_full_ledger(partition):
     one = disk(partition)
     one.exchange(crowded_block(1))
@@ -141,6 +161,18 @@ def test_older_copy_is_recognised_beside_a_full_ledger(partition):
     partition.write_bytes(copy)
     with pytest.raises(DiskFailed, match="older copy"):
         one.exchange(crowded_block(12))
+
+
+@pytest.mark.parametrize("writes", [2, 3])
+def test_leader_recognises_an_older_copy_although_it_writes_both_slots(partition, writes):
+    one = disk(partition)
+    one.exchange(replace(crowded_block(0), leads=True))
+    copy = partition.read_bytes()
+    for counter in range(1, writes + 1):
+        one.exchange(replace(crowded_block(counter), leads=True))
+    partition.write_bytes(copy)
+    with pytest.raises(DiskFailed, match="older copy"):
+        one.exchange(replace(crowded_block(writes + 1), leads=True))
 
 
 def test_older_slot_is_used_when_the_newer_is_torn(partition):

@@ -250,7 +250,7 @@ class QuorumDiskClient(QuorumDeviceClient):
     def _resume(self) -> None:
         """Continue from the sequence number that this node last wrote."""
         self._sequence, self._own_block = self._read_newest(self.name) or (0, None)
-        slots, _ = self._read_both_slots(self.name)
+        slots, _ = self._parse_slots(self.name, self._read_both_slots(self.name))
         self._whole_sequence = max((sequence for sequence, block in slots if not _omits_ledger(block)), default=0)
         self._first_sequence = self._sequence + 1
         self._written = [0, 0]
@@ -270,6 +270,7 @@ class QuorumDiskClient(QuorumDeviceClient):
             # The other slot may be given up only when this one is sure to have the vote.
             if is_flush_due or flushed != self._whole_sequence:
                 self._write_whole(pack(replace(block, note=None)), True)
+                self._require_same_store()  # the next write would erase the only sign of a restored copy
             if (fitted := _fit_note(bare)) is not None:
                 self._write_slot(fitted)
         self._own_block = block
@@ -328,21 +329,26 @@ class QuorumDiskClient(QuorumDeviceClient):
 
     def _read_newest(self, name: str) -> Optional[tuple[int, Block]]:
         """Return (sequence, block) of the newer intact slot of node `name`."""
-        slots, torn = self._read_both_slots(name)
+        first = last = self._read_both_slots(name)
+        slots, torn = self._parse_slots(name, first)
         if torn or (slots and _join_slots(slots) is None):
             # A slot is being written now, and the other slot may have been read before the previous write.
-            slots, _ = self._read_both_slots(name)
+            last = self._read_both_slots(name)
+            slots, _ = self._parse_slots(name, last)
         newest = _join_slots(slots) if slots else None
-        if slots and newest is None:
+        # Two writes in a row can tear both slots for one read. Only slots that stay unreadable hold no vote.
+        if newest is None and (slots or last != first):
             raise DiskFailed(
                 msg("{device}: the slots of {node} lack their ledger", device=self.device, node=name),
                 costing_a_vote(msg("if this persists: {command}", command=self._init_command("sundog"))),
             )
         return newest
 
-    def _read_both_slots(self, name: str) -> tuple[list[tuple[int, Block]], bool]:
-        """Read both slots in one request. Return the intact ones, and whether a slot is torn."""
-        pair = self._pread(2 * SLOT_BYTES, self._slot_offset(name, 0))
+    def _read_both_slots(self, name: str) -> bytes:
+        return self._pread(2 * SLOT_BYTES, self._slot_offset(name, 0))
+
+    def _parse_slots(self, name: str, pair: bytes) -> tuple[list[tuple[int, Block]], bool]:
+        """Return the intact slots, and whether a slot is torn."""
         halves = pair[:SLOT_BYTES], pair[SLOT_BYTES:]
         parsed = [self._read_slot(name, side, half) for side, half in enumerate(halves)]
         return [slot for slot in parsed if slot], any(
