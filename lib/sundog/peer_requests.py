@@ -14,6 +14,8 @@ import contextlib
 import hashlib
 import json
 import os
+import socket
+import struct
 from typing import Any, Callable, Iterable, Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster
@@ -340,7 +342,7 @@ async def exchange(
             await write_with_ids(stream, request)
             reply = await read(stream)
         except BaseException:
-            writer.close()
+            _abort(writer)
             raise
         if idle:
             idle.keep(connection)
@@ -352,6 +354,13 @@ async def exchange(
         return await wait_for(send_and_receive(), min(within_s, MAX_TIMEOUT_S))
     except CONNECTION_ERRORS as error:
         raise _no_answer(peer_name, _describe_error(error)) from error
+
+
+def _abort(writer: asyncio.StreamWriter) -> None:
+    """After an ordinary close, TCP would deliver the request when the network returns, possibly after a newer one."""
+    with contextlib.suppress(OSError):  # the connection has ended already
+        writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    writer.transport.abort()
 
 
 def _no_answer(node: str, reason: str) -> Unreachable:

@@ -137,6 +137,11 @@ class StreamSocket(VirtualSocket):
         super().__init__(process, family, kind)
         self._peer = None
         self._unsent = deque()
+        self._resets_at_close = False
+
+    def setsockopt(self, level, option, value):
+        if (level, option) == (socket.SOL_SOCKET, socket.SO_LINGER):
+            self._resets_at_close = struct.unpack("ii", value) == (1, 0)
 
     def listen(self, backlog):
         pass
@@ -199,6 +204,9 @@ class StreamSocket(VirtualSocket):
         if self._peer is None:
             for unaccepted in self.inbox:
                 unaccepted.close()
+        elif self.host.is_on and self._resets_at_close:
+            self._unsent.clear()
+            self._transmit(_RESET)
         elif self.host.is_on or self.family == socket.AF_UNIX:
             self._transmit(_END)
         else:
