@@ -15,7 +15,7 @@ from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import failure_causes
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._host_loss import ALONE, IDLE_HOST, PAUSED, UNRESTRAINED, HostLoss
-from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, Failure, GroupEntry
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, Failure, GroupEntry, Ledger
 from sundog.core.member import join
 from sundog.core.placement import constraints, state_transitions
 from sundog.core.recovery import _host_losses
@@ -29,10 +29,8 @@ _TRIAL_S = 600.0
 def release_groups(draft: PlanDraft, owned: Mapping[str, GroupEntry], cause: Cause) -> None:
     """Take these groups from a boot that has ended, and record the loss for those that may have caused it."""
     ledger = draft.ledger
-    losses = _blame_groups(owned) if supports(ledger.format, Feature.HOST_LOSSES) else {}
+    losses = _blame_groups(owned, ledger) if supports(ledger.format, Feature.HOST_LOSSES) else {}
     is_explained = any(loss.by_stop or loss.by_panic for loss in losses.values())
-    if _were_undivided(ledger.groups, losses):
-        losses = {name: replace(loss, restraint=PAUSED) for name, loss in losses.items()}
     for name, entry in owned.items():
         released = state_transitions.release_from_owner(entry, cause)
         if name in losses:
@@ -47,20 +45,7 @@ def release_groups(draft: PlanDraft, owned: Mapping[str, GroupEntry], cause: Cau
             draft.put(name, replace(entry, host_loss=None))
 
 
-def _were_undivided(entries: Mapping[str, GroupEntry], losses: Mapping[str, HostLoss]) -> bool:
-    """Return whether all restrained suspects of the same panics were on the lost host, as affinity partners are.
-
-    The second panic is reported after their start, so only later starts divide them.
-    """
-    earlier = [entries[name].host_loss for name in losses]
-    suspicions = {_host_losses.identify_suspicion(entries[name]) for name in losses}
-    if None in suspicions or not all(loss and loss.restraint and loss.count > 2 for loss in earlier):
-        return False
-    suspects = {name for name, entry in entries.items() if _host_losses.identify_suspicion(entry) in suspicions}
-    return suspects == set(losses)
-
-
-def _blame_groups(owned: Mapping[str, GroupEntry]) -> dict[str, HostLoss]:
+def _blame_groups(owned: Mapping[str, GroupEntry], ledger: Ledger) -> dict[str, HostLoss]:
     """Return the new records. A group that ran undisturbed, as in a power cut, gets none."""
     certain = {name: entry for name, entry in owned.items() if entry.state == STOP_FAILED or entry.stops_by_reset}
     if certain:
@@ -68,20 +53,25 @@ def _blame_groups(owned: Mapping[str, GroupEntry]) -> dict[str, HostLoss]:
         return {
             name: _add_loss(entry, PAUSED if _find_failure(entry) else UNRESTRAINED) for name, entry in certain.items()
         }
-    return _blame_likeliest({name: entry for name, entry in owned.items() if _is_suspect(entry)})
+    return _blame_likeliest({name: entry for name, entry in owned.items() if _is_suspect(entry)}, ledger)
 
 
-def _blame_likeliest(suspects: Mapping[str, GroupEntry]) -> dict[str, HostLoss]:
+def _blame_likeliest(suspects: Mapping[str, GroupEntry], ledger: Ledger) -> dict[str, HostLoss]:
     """Return the new records of those suspects that have cost the most hosts, if possible of restrained ones."""
     ranks = {
         name: (_count_losses(entry), bool(entry.host_loss and entry.host_loss.restraint))
         for name, entry in suspects.items()
     }
-    highest = max(ranks.values(), default=(0, False))
-    likeliest = {name: entry for name, entry in suspects.items() if ranks[name] == highest}
+    count, is_restrained = max(ranks.values(), default=(0, False))
+    likeliest = {name: entry for name, entry in suspects.items() if ranks[name] == (count, is_restrained)}
     # Two power cuts may hit two starts in a row, so a start is the culprit only if it has had another chance.
     is_stop = all(entry.state == STOPPING for entry in likeliest.values())
-    is_clear = len(likeliest) == 1 and (highest[0] >= 2 or is_stop)
+    is_clear = len(likeliest) == 1 and (count >= 2 or is_stop)
+    if is_restrained and count > 2:  # the second panic is reported too late to divide the start that follows it
+        # Suspects of panics that have all shared another host cannot be divided, as with affinity partners.
+        suspicions = {_host_losses.identify_suspicion(entry) for entry in likeliest.values()} - {None}
+        sharers = {name for name, one in ledger.groups.items() if _host_losses.identify_suspicion(one) in suspicions}
+        is_clear = is_clear or sharers == likeliest.keys()
     return {name: _add_loss(entry, PAUSED if is_clear else ALONE) for name, entry in likeliest.items()}
 
 
@@ -93,7 +83,8 @@ def _count_panic(draft: PlanDraft, node: str) -> None:
             name: replace(entry, state=ONLINE, owner=node)  # as it was then
             for name, entry in present.items()
             if entry.host_loss is None or not (entry.host_loss.by_stop or entry.host_loss.node == node)
-        }
+        },
+        draft.ledger,
     )
     for name, entry in present.items():
         others = tuple(other for other in entry.lost_hosts if other != node)
