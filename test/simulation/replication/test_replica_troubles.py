@@ -90,6 +90,17 @@ def test_a_usual_round_takes_two_stages_and_one_property():
     assert [step.dataset for step in shop.steps_of(shop.second, ReceiveSnapshot)] == [ROOT, DB]
 
 
+def test_an_offer_that_arrives_after_a_newer_round_changes_nothing(shop):
+    """A source of 0.5.0 or a TCP proxy can deliver an offer that its sender has given up."""
+    late = shop.manifest
+    shop.first.pool.write(DB)
+    shop.sync()
+    before = shop.second.view
+    job = shop.run_plans(shop.second, lambda view, _: standby.plan_round(view, late), late)
+    assert refusal_of(finish, job) is RefusalCode.BAD_MANIFEST
+    assert shop.second.view == before
+
+
 def test_a_standby_can_be_mounted_and_read_while_rounds_go_on(shop):
     shop.second.pool.mount_all(ROOT)
     with pytest.raises(ZfsError):

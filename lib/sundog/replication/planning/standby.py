@@ -57,6 +57,7 @@ def plan_round(view: PoolView, manifest: Manifest, modified: Collection[str] = (
     if record.is_source and record.round is not None:
         demotion = demote_source(inventory, record.round, listed_snapshots(manifest), manifest.inherited_holds)
         return Plan((*release_reserve(view), *demotion))
+    _refuse_late_offer(view, record, manifest.round)
     transfer = RoundTransfer(inventory, record, manifest)
     local = transfer.list_local()
     steps: list[PlanStep] = []
@@ -110,6 +111,14 @@ def _check_platform(view: PoolView, manifest: Manifest) -> None:
             RefusalCode.ENCRYPTION,
             msg("{root} is encrypted, and the standby's ZFS cannot receive it as stored", root=view.live.root),
             msg("update the standby (Solaris needs SRU 57)"),
+        )
+
+
+def _refuse_late_offer(view: PoolView, record: CompletionRecord, offered: Round) -> None:
+    """The network can deliver an offer after a newer one. A source that has gone back begins a new timeline instead."""
+    if record.round is not None and record.round.timeline == offered.timeline and record.round.txg > offered.txg:
+        raise PlanRefused(
+            RefusalCode.BAD_MANIFEST, msg("{root} already has a newer round on the standby", root=view.live.root)
         )
 
 
