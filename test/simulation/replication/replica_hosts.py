@@ -111,6 +111,8 @@ class ReplicaHosts:
         self.excused = set()
         #: The families in which a full copy has cut the tie between a clone and its origin.
         self.unrelated = set()
+        #: The GUIDs of users' snapshots that the other copies pass over, as they do most rounds.
+        self.taken_on_standbys = set()
         self.steps = []
         self.hosts[0].pool.create(ROOT, has_key=is_encrypted)
         finish(self.take_over(self.hosts[0], may_adopt=True))
@@ -318,14 +320,14 @@ class ReplicaHosts:
                     check(self._has_same_origin(host, dataset), "converges", f"the origin of {dataset.name}")
 
     def _has_same_origin(self, host, dataset):
-        """A dataset that has gone on without a round's snapshot can only branch off earlier, from the same dataset."""
+        """A dataset that has gone on without a snapshot can only branch off earlier, from the same dataset."""
         wanted = self.source.pool.dataset(dataset.name).origin
         if wanted is None or wanted.guid == dataset.origin.guid:
             return wanted is not None
         owner = host.pool.dataset(self.source.pool.owner_of(wanted).name)
         guids = [each.guid for each in owner.snapshots]
         is_earlier = wanted.guid in guids and dataset.origin in owner.snapshots[: guids.index(wanted.guid)]
-        return is_earlier and bool(ROUND_SNAPSHOT.fullmatch(wanted.name))
+        return is_earlier and (wanted.guid in self.taken_on_standbys or bool(ROUND_SNAPSHOT.fullmatch(wanted.name)))
 
 
 def is_behind_snapshot(pool, step, error):

@@ -160,7 +160,9 @@ class ReplicaStorm(ReplicaHosts):
         name = self.random.choice(datasets).name
         with suppress(ZfsError):
             if host.job or host.copy.is_source or self.random.random() < 0.7:
-                host.user_snapshots.add(host.pool.snapshot(f"{name}@backup-{len(self.steps)}").guid)
+                guid = host.pool.snapshot(f"{name}@backup-{len(self.steps)}").guid
+                host.user_snapshots.add(guid)
+                self.taken_on_standbys.add(guid)
             else:
                 host.unsent.add(host.pool.create(f"{name}/mine").content)
 
@@ -174,6 +176,7 @@ class ReplicaStorm(ReplicaHosts):
             host.pool.snapshot(f"{ROOT}@{self.random.choice([*SNAPSHOT_NAMES, len(self.steps)])}", recursive=True)
             self.disturbed.add(host)
         host.user_snapshots |= host.guids() - before
+        self.taken_on_standbys |= host.guids() - before
 
     def _pick_dataset(self):
         return self.random.choice(self.source.pool.subtree(ROOT))
@@ -282,7 +285,10 @@ class ReplicaStorm(ReplicaHosts):
 
     def _destroy_origin(self, dataset):
         promotes = self.random.random() < 0.5
+        before = self.source.guids(ROOT)
         gone = self.source.pool.destroy_despite_clones(dataset.name, promotes)
+        for host in self.standbys:  # if the promoted clone is kept data, its snapshots have left the replica too
+            host.user_snapshots -= before - self.source.guids(ROOT)
         if not promotes:
             self.unrelated.add(dataset.content.family)  # a standby keeps the ties between the surviving clones
         self._note_destroyed(dataset, gone)

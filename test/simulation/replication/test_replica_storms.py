@@ -15,6 +15,10 @@ def test_no_invariant_is_broken(seed):
     ReplicaStorm(seed).run()
 
 
+def test_the_standbys_follow_a_destruction_that_promotes_kept_data():
+    ReplicaStorm(771181).run()
+
+
 def serve_whatever_has_arrived(patch):
     def arrange_only_properties(inventory, record, is_takeover):
         plan = arrangement.plan_arrangement(inventory, record, is_takeover=is_takeover)

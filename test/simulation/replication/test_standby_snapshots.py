@@ -177,3 +177,8 @@ def test_a_rebuild_destroys_no_snapshot_that_only_the_standby_has(platform, roun
 
 def test_a_snapshot_stays_that_a_promotion_brings_back_from_kept_data():
     ReplicaStorm(473).run()
+
+
+@pytest.mark.parametrize("seed", [771058, 771092])
+def test_the_other_copies_follow_the_promoted_clone_of_a_snapshot_that_they_lack(seed):
+    ReplicaStorm(seed).run()
