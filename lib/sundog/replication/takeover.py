@@ -4,6 +4,7 @@ All functions raise ZfsError. Mounting and unmounting the replica are left to th
 """
 
 import time
+from dataclasses import replace
 from typing import Optional, Sequence
 
 from sundog.errors import SundogError
@@ -47,6 +48,7 @@ def take_over(
     directory: str = receive_guard.DIRECTORY,
     may_import: bool = True,
     restore: Sequence[int] = (),
+    may_downgrade: bool = False,
 ) -> None:
     """Make the local copy the source: import its pool, end all receives, and roll back to the last complete round.
 
@@ -64,9 +66,8 @@ def take_over(
     guard = ReceiveGuard(dataset, directory)
 
     def plan_stage(view: PoolView) -> Plan:
-        if restore:
-            return plan_restore(confirm_standby_writes(zfs, view), token, *restore)
-        return plan_takeover(confirm_standby_writes(zfs, view), token, may_adopt=may_adopt)
+        view = replace(confirm_standby_writes(zfs, view), may_downgrade=may_downgrade)
+        return plan_restore(view, token, *restore) if restore else plan_takeover(view, token, may_adopt=may_adopt)
 
     try:
         with guard.claiming(epoch):

@@ -92,6 +92,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         position=terms.get("position", ()),
         may_import=dataset not in permit.shared_replicas,
         restore=terms.get("restore", ()),
+        may_downgrade=terms.get("may_downgrade", True),
     )
     replica_pool.keep_from_boot(host, dataset)
     if zpool.has_encryption(host.run, dataset.pool):

@@ -5,7 +5,7 @@ invariants compare the pools with what users have done; they take nothing from a
 """
 
 import random
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import NamedTuple, Optional
 
 from simulation.replication.memory_pool import LOCAL_DEFAULTS, PLATFORMS, MemoryPool, split_step
@@ -63,10 +63,11 @@ class Host:
     unsent: set = field(default_factory=set)
     user_snapshots: set = field(default_factory=set)
     cuts_stream: bool = False
+    may_downgrade: bool = False
 
     @property
     def view(self):
-        return self.pool.view(ROOT)
+        return replace(self.pool.view(ROOT), may_downgrade=self.may_downgrade)
 
     @property
     def copy(self):

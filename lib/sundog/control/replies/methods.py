@@ -17,6 +17,7 @@ class ReplicaTerms(TypedDict):
     received: Annotated[list[list[int]], "Pairs of a timeline and the highest txg that a standby has received on it."]
     restore: NotRequired[Annotated[list[int], "The GUID of the kept dataset to serve, and its new timeline; or empty."]]
     position: Annotated[list[int], "A timeline and a txg that this copy has had; empty if none is known."]
+    may_downgrade: NotRequired[Annotated[bool, "True if a node of 0.5.0 or earlier may yet get this copy."]]
 
 
 class PermitReply(Reply):

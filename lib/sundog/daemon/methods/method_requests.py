@@ -3,6 +3,7 @@
 import dataclasses
 from typing import Protocol
 
+from sundog.core.ledger._features import Feature, supports
 from sundog.daemon._resource_stops import ResourceStops
 from sundog.daemon.coordinator_interface import ControlSocket, Coordinator
 from sundog.daemon.groups.durations import MethodDurations
@@ -62,13 +63,14 @@ async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) 
     snapshot = daemon.execution.snapshots.latest.get(group)
     starting = snapshot.group.find_resource(resource) if snapshot else None
     may_finish_later = starting is not None and starting.watch.on and trait(starting.type, "MAY_FINISH_LATER")
+    upgrade_terms = {"may_downgrade": not supports(daemon.node.ledger.format, Feature.LOCAL_SNAPSHOTS)}
     return {
         "ok": True,
         "epoch": permit.epoch,
         "force": permit.force,
         "why": permit.reason,
         "known": dict(permit.identities),
-        **({} if permit.replica is None else {"replica": dataclasses.asdict(permit.replica)}),
+        **({} if permit.replica is None else {"replica": dataclasses.asdict(permit.replica) | upgrade_terms}),
         **({"may_finish_later": True} if may_finish_later else {}),
         **({"identify": True} if starting is not None and not starting.watch.on else {}),
         **({"shared_replicas": shared} if shared else {}),

@@ -12,6 +12,7 @@ from typing import Callable, Iterator, Optional
 
 from sundog import runtime
 from sundog.control.operation_table import BadRequest
+from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.messages import effects, events
 from sundog.core.messages.replicas import NO_ROLE, ReplicaOrder
@@ -88,9 +89,9 @@ class ReplicationBridge:
         duties = (translation.build_duty(daemon.cluster, daemon.name, order) for order in orders)
         is_waiting = self._awaits_orders and not orders
         shared = tuple(sorted(self._shared.names | self._list_shared()))
-        return DutyList(
-            daemon.cluster.name, daemon.name, tuple(filter(None, duties)), tuple(self._tasks), is_waiting, shared
-        )
+        may_downgrade = not supports(daemon.node.ledger.format, Feature.LOCAL_SNAPSHOTS)
+        listed = tuple(filter(None, duties))
+        return DutyList(daemon.cluster.name, daemon.name, listed, tuple(self._tasks), is_waiting, shared, may_downgrade)
 
     @contextlib.contextmanager
     def subscribe(self, changed: asyncio.Event) -> Iterator[None]:
@@ -123,7 +124,7 @@ class ReplicationBridge:
         results = {result.id: result for result in self.report.results}
         for task in [task for task in self._tasks if task.id in results]:
             self._tasks.pop(task).set_result(results[task.id])
-            self._notify_service()
+        self._notify_service()  # also of a new format of the ledger
 
     def _log_recopies(self) -> None:
         earlier = self._recopies
