@@ -301,3 +301,17 @@ def test_status_of_a_suspended_group_says_that_it_can_follow_a_moved_resource(tm
         not advises_resume,
         advises_resume,
     )
+
+
+@scenario
+def test_adopted_service_is_stopped_although_a_move_has_kept_it_from_its_permit(tmp_path):
+    site = Shop(tmp_path, SHOP + "      web: {type: service, fmri: 'svc:/network/web:default'}\n")
+    site.sh("n1", "sundog group offline shop")
+    site["n2"].resource("shop", "web").is_active = True
+    site.await_report()
+    run_method = site["n2"].smf._run_method
+    site["n2"].smf._run_method = lambda *call: threads.sleep(2) or run_method(*call)
+    site.sh("n1", "sundog group online shop --no-wait")
+    site.until("the service is adopted", lambda: site.said("STRAY-ADOPTED", "n2"))
+    site.sh("n1", "sundog group move shop --node n3")
+    assert site.said("PERMIT-REFUSED", "n2") and not site["n2"].resource("shop", "web").is_active

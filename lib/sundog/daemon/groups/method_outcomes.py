@@ -3,6 +3,7 @@
 from typing import Iterable, Mapping
 
 from sundog.daemon.groups.leftover_resources import DESCRIPTIONS, METHOD_FAILED, START_FAILED
+from sundog.resource import trait
 from sundog.units import Unit
 
 
@@ -31,7 +32,9 @@ class MethodOutcomes:
         self.refusals.pop(unit, None)
 
     def record_start(self, unit: Unit, ok: bool, error: str, refused: bool) -> None:
-        if refused and unit not in self.permitted:
+        # A group adopts what an operator has started, which is then active without a permit. It adopts no command.
+        may_be_adopted = bool(unit.resource) and not trait(unit.type, "RUNS_COMMANDS")
+        if refused and unit not in self.permitted and not may_be_adopted:
             self.refusals[unit] = error
             self._forget_leftover(unit)
         elif ok:

@@ -1,4 +1,4 @@
-"""A start without a permit has done nothing, so it gets no direct stop, whose failure could reset the host."""
+"""A command without a permit has done nothing, so it gets no direct stop, whose failure could reset the host."""
 
 from dataclasses import replace
 from typing import Any, NamedTuple
@@ -140,7 +140,8 @@ def test_pool_whose_start_is_refused_after_the_stop_request_is_stopped_again() -
     failed = states("maintenance", "disabled", "disabled")
     assert track.handle_poll(1, failed) == []
     assert track.handle_poll(3, failed) == [Disable((DATA,), "")]
-    assert track.handle_poll(4, DOWN) == [Deactivated("web", 3, True)]
+    assert track.handle_poll(4, DOWN) == [DirectStop("web", 3, ("data",))], "an operator may have imported it"
+    assert track.finish_direct_stop(True, "") == [Deactivated("web", 3, True)]
 
 
 def test_adopted_failed_resource_is_stopped_after_its_new_start_is_refused() -> None:
