@@ -323,8 +323,18 @@ def _may_leave_effects(host: Host, params: Params) -> bool:
     try:
         check_start(host, params, {})
     except ConfigProblem:
-        return not _is_one_call(params.start)
+        return not _is_one_call(params.start) or _may_run_as_user(params.start)
     return True
+
+
+def _may_run_as_user(command: str) -> bool:
+    """Return whether a user may be able to run a program that root cannot. On NFS, root may count as nobody."""
+    from sundog.resource.parts.exec_program_checks import find_programs
+
+    try:
+        return any(os.stat(path).st_mode & 0o111 and os.path.isfile(path) for path in find_programs([command]))
+    except OSError as error:
+        return isinstance(error, PermissionError)
 
 
 def _start_instance(host: Host, params: Params, fmri: str, permit: Permit) -> None:
@@ -460,10 +470,13 @@ def _has_left_processes(host: Host, fmri: str, process_group: int) -> bool:
 
 def stop(host: Host, params: Params) -> None:
     """Run the stop command, then terminate the remaining processes. Raises CommandStatus, ProcessStuck."""
-    fmri = own_unit()
-    if _is_exec_unit(fmri) and outlives_processes(params):
-        StartMarker(fmri).adopt()
-    _stop(host, params, fmri)
+    _adopt_marker(params)
+    _stop(host, params, own_unit())
+
+
+def _adopt_marker(params: Params) -> None:
+    if _is_exec_unit(own_unit()) and outlives_processes(params):
+        StartMarker(own_unit()).adopt()
 
 
 def _stop(host: Host, params: Params, fmri: str) -> None:
@@ -494,7 +507,8 @@ def end(host: Host, params: Params, fmri: str) -> None:
 
 
 def has_ended(host: Host, params: Params) -> bool:
-    """Return whether all processes of the instance have exited. Raises CommandFailed."""
+    """Return whether all processes of the instance have exited. Raises SundogError."""
+    _adopt_marker(params)  # the stop method may skip `stop`, whose proof then stays due
     return can_die(params) and not signal_members(host.run, own_unit())
 
 

@@ -39,6 +39,25 @@ def test_start_that_cannot_run_leaves_no_marker(keys):
     assert not is_marked_after(exec_.Params(stop="/bin/false", oneshot="true", **keys), "start", "end")
 
 
+def test_program_that_only_its_user_can_see_gets_a_marker(monkeypatch):
+    """On an NFS mount, root may count as nobody."""
+    stat = os.stat
+
+    def stat_as_nobody(path, **options):
+        if path == "/bin/true":
+            raise PermissionError
+        return stat(path, **options)
+
+    monkeypatch.setattr(os, "stat", stat_as_nobody)
+    assert is_marked_after(exec_.Params("/bin/true", stop="/bin/false", oneshot="true"), "start", "end")
+
+
+def test_server_of_an_earlier_release_that_exits_during_a_suspension_gets_a_marker():
+    params = exec_.Params("/bin/true", stop="/bin/false")
+    assert exec_.has_ended(host_with({}), params), "so the stop method skips the stop"
+    assert is_marked_after(params, "end")
+
+
 def test_resource_that_an_earlier_release_has_started_gets_its_marker_once():
     params = exec_.Params("/bin/true", stop="/bin/false")
     assert is_marked_after(params, "stop")
