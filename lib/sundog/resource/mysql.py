@@ -24,7 +24,7 @@ from sundog.messages import msg
 from sundog.resource.parts.application._configuration import MAX_FACTS, read_for_start
 from sundog.resource.parts.application.facts import ServerFacts
 from sundog.resource.parts.application.hooks import ApplicationHooks
-from sundog.resource.parts.application.processes import ServerProcess
+from sundog.resource.parts.application.processes import ServerProcess, with_descendants
 from sundog.resource.parts.application.server import (
     START_QUERY_S,
     Application,
@@ -219,6 +219,12 @@ class MySQLServer(Application):
         own = super().select_processes(everything)
         parents = {process.parent for process in own}
         return own + [process for process in everything if process.pid in parents and _is_wrapper(process)]
+
+    def may_be_restarting(self, everything: Sequence[ServerProcess]) -> bool:
+        """Look for a mysqld_safe without a server. One that has hardly run may not be in its data directory yet."""
+        wrappers = {process.pid: process for process in everything if _is_wrapper(process)}
+        trees = (with_descendants([top], everything) for top in wrappers.values() if top.parent not in wrappers)
+        return not all(any(process.name in self.PROGRAMS and process.cpu_s for process in tree) for tree in trees)
 
     def find_main(self, running: Sequence[ServerProcess], setup: Optional[ServerSetup]) -> list[ServerProcess]:
         """Use no pid file, because the server writes it only after its crash recovery."""

@@ -117,7 +117,6 @@ class PostgreSQLServer(Application):
     TYPE = "postgresql"
     PRODUCT = "PostgreSQL"
     PROGRAMS = ("postgres", "postmaster")
-    RESTART_TOOL = "pg_ctl"
     DIRECTORIES = (
         "/opt/ooce/pgsql-*/bin",  # OmniOS
         "/usr/postgres/*/bin",  # OpenIndiana
@@ -202,6 +201,9 @@ class PostgreSQLServer(Application):
 
     def find_client(self, installation: Installation) -> str:
         return self.require_program(installation.sibling("psql"))
+
+    def may_be_restarting(self, everything: Sequence[ServerProcess]) -> bool:
+        return any(process.name == "pg_ctl" for process in everything)
 
     def find_main(self, running: Sequence[ServerProcess], setup: Optional[ServerSetup]) -> list[ServerProcess]:
         return _select_postmaster(running, self.shell.read(self._pid_file))

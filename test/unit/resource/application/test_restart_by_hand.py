@@ -108,6 +108,22 @@ def test_mysqld_safe_does_not_undo_the_kill_of_a_server(create):
     assert server.pids() == []
 
 
+def test_a_stop_between_two_servers_of_mysqld_safe_ends_it(create, monkeypatch):
+    monkeypatch.setattr(stop, "RESTART_WAIT_S", 60)
+    server = create("mysql")
+    server.start()
+    with restart(server) as wrapper:
+        until(lambda: server.probe().condition is Condition.ONLINE)
+        wrapper.send_signal(signal.SIGSTOP)
+        send(signal.SIGKILL, *(set(server.pids()) - {wrapper.pid}))
+        until(lambda: not server.pids())
+        threading.Timer(1, wrapper.send_signal, [signal.SIGCONT]).start()
+        server.stop()
+        has_ended = wrapper.poll() is not None
+        wrapper.kill()
+    assert has_ended and server.pids() == []
+
+
 def test_workers_of_a_restarted_nginx_are_stopped_after_their_master_has_crashed(create):
     server = create("nginx")
     server.start()

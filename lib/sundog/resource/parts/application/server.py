@@ -88,8 +88,6 @@ class Application(ABC):
     PROGRAMS: ClassVar[tuple[str, ...]]
     DIRECTORIES: ClassVar[tuple[str, ...]] = ()
     VERSION_OPTION: ClassVar[str] = "--version"
-    #: The program with which an operator restarts the server, if it outlives the old server to start the new one.
-    RESTART_TOOL: ClassVar[str] = ""
     #: Patterns for the names of the host's own services that may run the same server.
     SERVICES: ClassVar[tuple[str, ...]] = ()
     #: The `subject` that each systemd unit of a Linux package runs without naming it, unless it has `SUBJECT_OPTION`.
@@ -197,6 +195,10 @@ class Application(ABC):
         names = {name[: processes.NAME_LENGTH] for name in self.PROGRAMS}
         candidates = [process for process in everything if process.name in names]
         return processes.select_in_directory(self.shell, candidates, "cwd", self.working_directory)
+
+    def may_be_restarting(self, everything: Sequence[ServerProcess]) -> bool:
+        """Return whether a program runs that may be about to start the server again."""
+        return False
 
     @abstractmethod
     def find_main(self, running: Sequence[ServerProcess], setup: Optional[ServerSetup]) -> list[ServerProcess]:

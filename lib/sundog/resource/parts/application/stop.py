@@ -18,7 +18,7 @@ KILL_TIMEOUT_S = 30.0
 ORPHANS_TIMEOUT_S = 3.0
 #: Once the data is closed, a server only does what its next start can do too, such as archiving its last logs.
 CLOSED_DATA_TIMEOUT_S = 3.0
-#: `pg_ctl restart` needs less than this between two servers. Any user can run a program of that name.
+#: `pg_ctl restart` and mysqld_safe need less than this between two servers. Any user can run a program of such a name.
 RESTART_WAIT_S = 2.0
 FIRST_PAUSE_S = 0.05
 LONGEST_PAUSE_S = 1.0
@@ -41,18 +41,19 @@ def stop_server(server: Application) -> None:
     except SundogError as error:
         log(f"sundog: {error}")
     stop_processes(server, discovery.load_setup(server), began_at)
-    if getattr(server, "RESTART_TOOL", "") and _is_running_or_restarting(server):
+    if _is_running_or_restarting(server):
         stop_processes(server, discovery.load_setup(server), began_at)
 
 
 def _is_running_or_restarting(server: Application) -> bool:
     """Return whether the server runs. While its tool runs, first wait briefly for a server that the tool may start."""
-    tool = getattr(server, "RESTART_TOOL", "")  # a running daemon of an earlier release has servers without it
+    # A running daemon of an earlier release has servers without this method.
+    may_be_restarting = getattr(server, "may_be_restarting", lambda everything: False)
     for _ in polling.attempts(RESTART_WAIT_S * server.shell.host.stretch, FIRST_PAUSE_S):
         everything = list_processes(server.shell)
         if server.select_processes(everything):
             return True
-        if not tool or all(process.name != tool for process in everything):
+        if not may_be_restarting(everything):
             break
     return False
 
