@@ -174,7 +174,11 @@ class SmfServiceManager(ServiceManager):
         return path, smf_log.find_latest_output(smf_log.read_tail(path))
 
     def stop_host_service(self, name: str) -> None:
-        smf.disable(self._run, [name])
+        """Leave a transient service to its resource's stop if it may fail. A disable would erase that failure."""
+        instance = smf.read_states(self._run, name).get(name)
+        may_fail = instance is not None and (instance.moving or instance.state == smf.MAINTENANCE)
+        if not may_fail or smf.read_property(self._run, name, "startd/duration") != "transient":
+            smf.disable(self._run, [name])
 
     def release_host_service(self, name: str) -> None:
         smf.run_svcadm(self._run, "refresh", [], [name])  # svc.startd re-evaluates a file dependency only when prompted

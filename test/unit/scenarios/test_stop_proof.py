@@ -6,6 +6,9 @@ import pytest
 
 from sundog import resource
 from sundog.monitord.health_state import BAD, ProbeResult
+from sundog.platforms.service_manager import StartRecord
+from sundog.service_managers.smf import SmfServiceManager
+from sundog.units import RUNNING, WAITING, UnitStatus
 from unit.scenarios.test_stop_ladder import ZoneWithoutFile, count_stops
 from virtual.cluster import run_cluster
 from virtual.resources import FAILS, HANGS, SETUP, StepFault
@@ -158,6 +161,26 @@ def test_failed_start_of_a_transient_service_is_undone_without_a_reset(play):
         assert count_stops(cluster["n2"], "setup") and not cluster["n2"].resets
 
     play(scene)
+
+
+def test_refused_restart_of_a_transient_service_does_not_hide_its_failed_start(play):
+    async def scene(cluster, owner):
+        setup = owner.resource("web", "setup")
+        service = owner.smf.find_service(setup)
+        record = StartRecord(UnitStatus(RUNNING), run_id="1")
+        read_starts = owner.smf.read_starts
+        owner.smf.read_starts = lambda names: {**read_starts(set(names) - {SERVICE}), SERVICE: record}
+        owner.smf.stop_host_service = SmfServiceManager(lambda argv, **_: service.answer(argv)).stop_host_service
+        await asyncio.sleep(3)
+        setup.is_active = False  # SMF restarts it for one of its dependencies
+        setup.start_s = 3
+        setup.start_error = "status 1"
+        service.set_enabled(True)
+        record = StartRecord(UnitStatus(WAITING, in_transition=True), run_id="2")
+        await cluster.until(lambda: cluster.is_online("web", "n2"), 60)
+        assert not setup.is_active and not owner.resets
+
+    play(scene, SOURCE.replace(f"'{SERVICE}',", f"'{SERVICE}', recovery: {{restarts: 0}},"))
 
 
 async def fail_over_during_recovery(cluster, owner):
