@@ -55,7 +55,7 @@ MUTANTS = (
     ),
     Mutant(
         "daemon/config_changes/plan",
-        "or _find_renamed_stop(ledger, old, new)",
+        "or _renames.refuse_if_held(ledger, renames)",
         "",
         _TESTS + "test_resource_stays_off_through_a_failover_and_changes",
     ),

@@ -15,7 +15,7 @@ from typing import Any, Collection, Mapping, Optional, Sequence
 
 from sundog._old_keywords import accepts_old_keywords
 from sundog.config.diff import ConfigDiff, resources_to_stop
-from sundog.config.model import Cluster, Resource
+from sundog.config.model import Cluster
 from sundog.core.lead import _releases, ledger_size, operator_requests
 from sundog.core.ledger import maintenance
 from sundog.core.ledger._features import Feature, supports
@@ -25,7 +25,7 @@ from sundog.core.placement import pending_restart_marks
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.recovery._applications import list_optional_resources
 from sundog.daemon.config.rollout import ConfigRollout
-from sundog.daemon.config_changes import impact
+from sundog.daemon.config_changes import _renames, impact
 from sundog.daemon.config_changes._kept_resources import KeptResources, correct_impact, names_in_group, select_kept
 from sundog.daemon.config_changes.node_removal import check_fenced
 from sundog.errors import ConfigProblem, SundogError
@@ -173,7 +173,11 @@ def _evaluate(
     keep: Sequence[str],
 ) -> ChangePlan:
     ledger = rollout.ledger()
-    live_groups = rollout.live_groups(diff, new)
+    renames = _renames.list_renames(old, new, diff)
+    unordered = _renames.list_unordered(old, new, renames)
+    # Such a group stops before the change, because its owner would stop the resource while the next one starts it.
+    giving = {rename.group for rename in unordered}
+    live_groups = {name: holds for name, holds in rollout.live_groups(diff, new).items() if name not in giving}
     groups = impact.groups_to_stop(diff, ledger, live_groups)
     groups += impact.running_dependents(old, ledger, groups)
     resources = {
@@ -200,22 +204,27 @@ def _evaluate(
         resources_to_stop=resources,
         conflict=_releases.refuse_if_pending(ledger) or _find_conflict(rollout, ledger, own_groups),
         invalid=_validate(rollout, new, base, diff)
-        or _find_renamed_stop(ledger, old, new)
+        or _renames.refuse_if_held(ledger, renames)
         or _find_stopped_storage(ledger, new),
         blocked=_find_blocker(ledger, diff, stopping_groups, {name: each for name, each in stopping.items() if each}),
         keep=keep,
         resources=outcome,
     )
-    return replace(plan, invalid=plan.invalid or _validate_release(plan))
+    return replace(plan, invalid=plan.invalid or _validate_release(plan, unordered))
 
 
-def _validate_release(plan: ChangePlan) -> Optional[SundogError]:
+def _validate_release(plan: ChangePlan, unordered: Sequence[_renames.Rename]) -> Optional[SundogError]:
     """Return an error if the resources cannot keep running, or the ledger cannot record them."""
     groups = plan.list_releases()
     if not groups:
         return None
     if not supports(plan.ledger.format, Feature.RESOURCE_RELEASES):
         return _releases.refuse_mixed_versions()
+    for rename in (one for one in unordered if one.group in groups):  # such a group stops only after the change
+        return ConfigProblem(
+            msg("{resource} would start as {other} before it has stopped").format(**rename.labels),
+            msg("first apply a change that only removes it"),
+        )
     for name, released in groups.items():
         for resource in plan.ledger.groups[name].stop_records.keys() & set(released.resources):
             # The host would start it at its next boot.
@@ -268,33 +277,6 @@ def _validate(rollout: ConfigRollout, new: Cluster, base: Optional[int], diff: C
         rollout.validate_change(diff, new)
     except SundogError as error:
         return error
-    return None
-
-
-def _find_renamed_stop(ledger: Ledger, old: Cluster, new: Cluster) -> Optional[SundogError]:
-    """Return an error if a resource that is stopped on request would start under another name."""
-
-    def identify(resource: Resource) -> set[str]:
-        return {*resource.holds, getattr(resource.params, "start", None) or ""} - {""}
-
-    stopped = {
-        f"{name}.{resource.name}": identify(resource)
-        for name, group in old.groups.items()
-        for resource in group.resources
-        if resource.name in ledger.groups.get(name, NEW_ENTRY).stop_records
-    }
-    for label in sorted(stopped.keys() - new.parts):
-        for name, group in new.groups.items():
-            for resource in group.resources:
-                if f"{name}.{resource.name}" not in old.parts and identify(resource) & stopped[label]:
-                    return ConfigProblem(
-                        msg(
-                            "{resource} is stopped on request, and would start as {other}",
-                            resource=label,
-                            other=f"{name}.{resource.name}",
-                        ),
-                        msg("keep its name until it is started again"),
-                    )
     return None
 
 

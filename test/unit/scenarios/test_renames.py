@@ -1,0 +1,65 @@
+"""A resource that gets another name or another group does not run twice."""
+
+import pytest
+
+from unit.scenarios.test_moves_by_hand import NODES, Shop
+from unit.scenarios.test_release import FILES, Operator, pools_are_found  # noqa: F401
+from virtual.site import VirtualSite, scenario
+
+pytestmark = pytest.mark.slow
+
+GIVER = "  giver:\n    nodes: [n1]\n    resources:\n      other: {type: exec, start: /opt/other}\n"
+TAKER = "  taker:\n    nodes: [n3]\n    resources:\n      third: {type: exec, start: /opt/third}\n"
+APP = "      app: {type: exec, start: /opt/app}\n"
+
+
+def apply(site, text):
+    (site.folder / "new.yaml").write_text(text)
+    return site.run("n3", f"sundog apply --yes --no-check {site.folder}/new.yaml --json").json()
+
+
+@pytest.mark.parametrize(
+    ("before", "name", "command"), [(TAKER, "app", "/opt/app -v"), ("", "web", "/opt/app")], ids=["running", "new"]
+)
+@scenario
+def test_server_starts_in_its_next_group_only_after_its_stop(tmp_path, before, name, command):
+    site = VirtualSite(tmp_path, NODES, more=GIVER + APP + before, timeout_s=6).boot()
+    site.led_by_others()
+    old = site["n1"].resource("giver", "app")
+    new = site["n3"].resource("taker", name)
+    site.until("the server runs", lambda: old.has_started)
+    old.stop_s = 8
+    overlaps = []
+    site.cluster.invariants.check_resource_start = lambda *_: overlaps.append(old.is_active)
+    rest = site.configuration("n3").partition(GIVER)[0]
+    assert apply(site, f"{rest}{GIVER}{TAKER}      {name}: {{type: exec, start: {command}}}\n")["ok"]
+    site.until("the server runs in its next group", lambda: new.has_started)
+    assert not any(overlaps)
+
+
+@scenario
+def test_rollback_with_a_release_gives_no_running_server_to_another_group(tmp_path):
+    ann = Operator(tmp_path)
+    assert apply(ann.site, ann.text + GIVER + APP)["ok"]
+    assert apply(ann.site, ann.text + GIVER + FILES + APP)["ok"]
+    ann.sees_online("n2")
+    assert "files.app would start as giver.app" in ann.types("rollback --yes")["error"]
+    assert ann.stopped() == []
+
+
+@pytest.mark.parametrize("hold", ["stray", "suspension"])
+@scenario
+def test_resource_that_is_kept_off_keeps_its_name(tmp_path, hold):
+    site = Shop(tmp_path)
+    if hold == "stray":
+        site.move("n2", "app")
+        site.await_report()
+    else:
+        site.sh("n3", "sundog group offline shop")
+        site.sh("n3", "sundog group suspend shop --for 1h --reason work")
+    text = site.configuration("n3")
+    assert "as store.app" in apply(site, text.replace("  shop:\n", "  store:\n")).get("error", "")
+    if hold == "suspension":
+        site.sh("n3", "sundog resource suspend shop.app --for 1h --reason work")
+    assert "as shop.web" in apply(site, text.replace("      app:", "      web:")).get("error", "")
+    assert site.count_starts("app") == [1, 0, 0]
