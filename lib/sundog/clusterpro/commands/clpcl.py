@@ -14,6 +14,7 @@ from sundog.clusterpro.commands.command_line import (
     Arguments,
     BadOption,
     ClpCommand,
+    describe_caller,
     write_lines,
 )
 from sundog.clusterpro.commands.names import NameTable
@@ -43,7 +44,8 @@ def operate(arguments: Arguments, control: Control) -> None:
     if action in ("--suspend", "--resume"):
         if arguments.has("-h"):
             raise BadOption(msg("{action} applies to the whole cluster, and takes no -h", action=action))
-        control.maintain(action[2:], **({"reason": "clpcl --suspend"} if action == "--suspend" else {}))
+        reason = {"reason": "clpcl --suspend"} if action == "--suspend" else {}
+        control.maintain(action[2:], caller=describe_caller(), **reason)
         write_lines([SUCCEEDED])
         return
     if action == "-r" and calling_group():

@@ -3,7 +3,15 @@
 import sys
 from typing import Iterator
 
-from sundog.clusterpro.commands.command_line import FLAG, SUCCEEDED, VALUE, Arguments, ClpCommand, write_lines
+from sundog.clusterpro.commands.command_line import (
+    FLAG,
+    SUCCEEDED,
+    VALUE,
+    Arguments,
+    ClpCommand,
+    describe_caller,
+    write_lines,
+)
 from sundog.clusterpro.commands.names import Named, NameTable, find
 from sundog.clusterpro.commands.states import ClusterStates
 from sundog.clusterpro.commands.status_layouts import RULE
@@ -52,7 +60,9 @@ def operate(arguments: Arguments, control: Control) -> None:
         for check in checks:
             group, _, name = check.rpartition(".")
             fields = suspension if action == "-s" else {"request": "resume"}
-            control.ask(op="freeze", group=group, name=name, by=current_user_label(), **fields)
+            control.ask(
+                op="freeze", group=group, name=name, by=current_user_label(), caller=describe_caller(), **fields
+            )
     write_lines([SUCCEEDED])
 
 

@@ -117,6 +117,12 @@ def is_number(text: str) -> bool:
     return text.isascii() and text.isdigit() and len(text) < 10
 
 
+def describe_caller() -> str:
+    """Return the `caller` of a suspension. Operators share one, and jobs another, apart from those of `sundog`."""
+    kind = "terminal" if os.isatty(0) or os.isatty(2) else "job"
+    return f"clusterpro-{kind} {kind}"
+
+
 def write_error(text: str) -> None:
     """Write a line for people, in their language. Standard output is for scripts, and stays as CLUSTERPRO's."""
     sys.stderr.write(f"{translate(text)}\n")
