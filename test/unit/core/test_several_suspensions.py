@@ -117,3 +117,8 @@ def test_earlier_format_keeps_one_suspension():
     leader = Leader(replace(OPERATOR, caller=""), job, ledger_format=formats.SIXTH)
     assert leader.ledger.maintenance == {"group web": job}
     assert leader.resume("") == []
+
+
+def test_user_who_suspends_too_often_loses_an_own_suspension():
+    tenant = [replace(JOB, reason=str(n), by="ann", caller=f"n1 job {n} {n} {n}") for n in range(MAX_SUSPENSIONS)]
+    assert "upgrade" in Leader(*tenant[1:], OPERATOR).ask(BeginMaintenance(tenant[0], "web"))

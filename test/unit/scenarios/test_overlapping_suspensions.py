@@ -10,6 +10,11 @@ import pytest
 
 from sundog import runtime
 from sundog.cli import main as cli
+from sundog.clusterpro.commands import clpcl
+from sundog.control.rights import AUTHORISATIONS
+from sundog.daemon._clients import caller_rights
+from virtual import threads
+from virtual.shell import run_shell
 from virtual.site import VirtualSite, scenario
 
 pytestmark = pytest.mark.slow
@@ -93,3 +98,39 @@ def test_commands_of_one_script_have_the_same_session_and_parent():
     [shell], first, last = (line.split() for line in output.splitlines())
     assert first[:3] == ["job", shell, shell]
     assert last == ["job", shell, str(os.getpid()), shell]
+
+
+@scenario
+def test_resume_of_a_groups_administrator_ends_no_suspension_that_has_overtaken_it(tmp_path, monkeypatch):
+    rights = [f"{AUTHORISATIONS['manage']}/tcp"]
+    monkeypatch.setattr(caller_rights, "look_up_account", lambda user: (user, rights))
+    site = VirtualSite(tmp_path, ("n1", "n2", "n3")).boot()
+    site["n3"].smf.check_activity = lambda queries: threads.sleep(4) or {}
+    for subject, fields in (
+        ("group {} tcp", {"op": "maintain"}),
+        ("resource {} tcp.ip", {"op": "freeze", "name": "ip"}),
+    ):
+        request = site["n2"].ask(request="resume", group="tcp", which="all", as_user="ann", **fields)
+        reply = site["n2"].coordinator.loop.create_task(request)
+        threads.sleep(1)
+        site.sh("n1", f"sundog {subject.format('suspend')} --for 1h --reason upgrade")
+        site.until("the user has a reply", reply.done)
+        assert reply.result()["ok"] and list_reasons(site) == ["upgrade"]
+        site.sh("n1", f"sundog {subject.format('resume')}")
+
+
+@scenario
+def test_clusterpro_job_leaves_the_suspension_of_a_clusterpro_operator(tmp_path, monkeypatch):
+    site = VirtualSite(tmp_path, ("n1", "n2", "n3")).boot()
+
+    def run(line, has_terminal):
+        monkeypatch.setattr(os, "isatty", lambda descriptor: has_terminal)
+        assert (
+            runtime.current().run_loop(run_shell(site["n1"], f"{line} && sleep 2", {"clpcl": clpcl.main})).status == 0
+        )
+
+    run("clpcl --suspend", has_terminal=True)
+    run("clpcl --suspend && clpcl --resume && clpcl --resume", has_terminal=False)
+    assert len(list_reasons(site)) == 1
+    run("clpcl --resume", has_terminal=True)
+    assert not list_reasons(site)

@@ -121,7 +121,7 @@ def _find_rest(request: EndMaintenance, old: MaintenanceRecord, ledger: Ledger) 
     if request.expired_at is not None:
         return _suspensions.expire_suspensions(old, request.expired_at)
     which = request.which if _keeps_several(request.node, ledger) else _suspensions.ALL
-    return _suspensions.end_suspensions(old, which, request.record)
+    return _suspensions.end_suspensions(old, which, request.record, request.may_overrule)
 
 
 def _resume(request: EndMaintenance, name: str, ledger: Ledger) -> RequestOutcome:

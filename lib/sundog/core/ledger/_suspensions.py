@@ -9,6 +9,7 @@ from typing import NamedTuple, Optional, Sequence
 
 from sundog.core.ledger.maintenance import MaintenanceRecord, Suspension
 from sundog.messages import join
+from sundog.text import read_user
 
 #: Which suspensions a `resume` ends: that of its caller, all, or those with the reason that it gives.
 OWN = "own"
@@ -42,18 +43,23 @@ def add_suspension(old: Optional[MaintenanceRecord], new: MaintenanceRecord) -> 
     """Return the record with the new suspension, which replaces an earlier one of the same caller."""
     added = _as_suspension(new)
     others = [one for one in _list_all(old) if not _is_renewal(one, added)]
-    return _combine([added, *sorted(others, key=_rank_strictness, reverse=True)[: MAX_SUSPENSIONS - 1]])
+    # If there is no room, users lose one of their own, so that nobody can push out the suspension of another.
+    others.sort(key=lambda one: (not one.has_ended, not _is_by_author(one, new), _rank_strictness(one)), reverse=True)
+    return _combine([added, *others[: MAX_SUSPENSIONS - 1]])
 
 
 def end_suspensions(
-    record: MaintenanceRecord, which: str, request: Optional[MaintenanceRecord]
+    record: MaintenanceRecord, which: str, request: Optional[MaintenanceRecord], may_overrule: bool = True
 ) -> Optional[MaintenanceRecord]:
     """End the suspensions that a `resume` asks for. Return the record of the rest, or None if there is none."""
-    if request is None or which == ALL:
+    if request is None:
         return None
+    allowed = [one for one in _list_all(record) if may_overrule or _is_by_author(one, request)]
+    if which == ALL or not allowed:
+        return _end(record, allowed)
     if which == REASON:
-        return _end(record, [one for one in _list_all(record) if one.reason == request.reason])
-    return _end(record, [max(_list_all(record), key=lambda one: _rank_likeness(one, _as_suspension(request)))])
+        return _end(record, [one for one in allowed if one.reason == request.reason])
+    return _end(record, [max(allowed, key=lambda one: _rank_likeness(one, _as_suspension(request)))])
 
 
 def expire_suspensions(record: MaintenanceRecord, until: int) -> Optional[MaintenanceRecord]:
@@ -100,6 +106,10 @@ def _rank_likeness(one: Suspension, request: Suspension) -> tuple[int, ...]:
         bool(one.until),
         -one.until,
     )
+
+
+def _is_by_author(one: Suspension, request: MaintenanceRecord) -> bool:
+    return read_user(one.by) == read_user(request.by)
 
 
 def _is_renewal(old: Suspension, new: Suspension) -> bool:

@@ -327,7 +327,7 @@ _ENCODERS: Mapping[type, Callable[[Any], Ask]] = {
         request.node,
         _encode_expiry(request.expired_at),
         encode_maintenance(request.record),
-        extends=_encode_suspender(request.record, request.which),
+        extends=_encode_suspender(request.record, request.which) | ({} if request.may_overrule else {"only-own": ()}),
     ),
     requests.StretchTimeouts: lambda request: Ask("", "stretch", request.group, voters=encode_stretch(request.stretch)),
     requests.ResetTimeouts: lambda request: Ask(
@@ -405,6 +405,7 @@ _DECODERS: Mapping[str, Callable[[Ask], LeaderRequest]] = {
         _decode_expiry(ask.digest),
         _decode_maintenance(ask),
         "".join(ask.extends.get("which", [OWN])),
+        "only-own" not in ask.extends,
     ),
     "stretch": lambda ask: requests.StretchTimeouts(_decode_stretch(ask.voters), ask.group),
     "unstretch": lambda ask: requests.ResetTimeouts(ask.group, _decode_expiry(ask.digest)),

@@ -330,6 +330,7 @@ class EndMaintenance:
     expired_at: Optional[int] = None  # end it only if this is its `until`; None: end it in any case
     record: Optional[MaintenanceRecord] = None  # who ends it, and when
     which: str = "own"  # the suspensions to end, as in ledger/_suspensions.py
+    may_overrule: bool = True  # the author may end the suspensions of other users
 
 
 @dataclass(frozen=True)

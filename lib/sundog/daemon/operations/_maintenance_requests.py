@@ -29,7 +29,7 @@ async def request_end(daemon: Daemon, request: EndMaintenance) -> Answer:
     await daemon.host_services.catch_up()
     ledger = daemon.node.ledger
     if not supports(ledger.format, Feature.SEVERAL_SUSPENSIONS):
-        return await daemon.request(replace(request, which=OWN))
+        return await daemon.request(replace(request, which=OWN, may_overrule=True))
     old = ledger.maintenance.get(record_key(request.group, request.node))
     reply = await daemon.request(request)
     if old is not None and not request.node and end_suspensions(old, request.which, request.record) == old:

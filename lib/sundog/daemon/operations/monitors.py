@@ -322,7 +322,8 @@ async def change_suspension(
     if group:
         await call.daemon.check_strays_before(request, group)
     if request == "resume":
-        return await request_end(call.daemon, EndMaintenance(f"{group}.{name}", record=entry, which=which))
+        ending = EndMaintenance(f"{group}.{name}", "", None, entry, which, call.caller.rights.manage)
+        return await request_end(call.daemon, ending)
     reply = await call.daemon.request(BeginMaintenance(entry, f"{group}.{name}"))
     if group:
         await await_owners(call.daemon, f"{group}.{name}")

@@ -72,7 +72,8 @@ async def change_maintenance(
     entry = build_record(call.daemon, reason, by, for_s, fail_over, caller)
     note = await call.daemon.check_strays_before(verb, group)
     if request == "resume":
-        return _with_note(await request_end(call.daemon, EndMaintenance(group, node, None, entry, which)), note)
+        ending = EndMaintenance(group, node, None, entry, which, call.caller.rights.manage)
+        return _with_note(await request_end(call.daemon, ending), note)
     if node:
         await target_checks.check_before_drain(call.daemon, node)
     reply = await call.daemon.request(BeginMaintenance(entry, group, node))
