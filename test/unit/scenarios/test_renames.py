@@ -1,9 +1,10 @@
-"""A resource that gets another name or another group does not run twice."""
+"""A resource that gets another name, group or start command does not run twice."""
 
 import pytest
 
-from unit.scenarios.test_moves_by_hand import NODES, Shop
+from unit.scenarios.test_moves_by_hand import NODES, SHOP, Shop
 from unit.scenarios.test_release import FILES, Operator, pools_are_found  # noqa: F401
+from virtual import threads
 from virtual.site import VirtualSite, scenario
 
 pytestmark = pytest.mark.slow
@@ -63,3 +64,23 @@ def test_resource_that_is_kept_off_keeps_its_name(tmp_path, hold):
         site.sh("n3", "sundog resource suspend shop.app --for 1h --reason work")
     assert "as shop.web" in apply(site, text.replace("      app:", "      web:")).get("error", "")
     assert site.count_starts("app") == [1, 0, 0]
+
+
+@pytest.mark.parametrize("node", ["n1", "n2"], ids=["owner", "standby"])
+@scenario
+def test_stray_stays_reported_when_its_start_command_changes(tmp_path, node):
+    site = Shop(tmp_path, SHOP.replace("recovery: {final: stop-group}", "critical: false"))
+    site.sh("n1", "sundog group suspend shop --for 1h --reason work")
+    site.move(node, "app")
+    threads.sleep(1)
+    site.sh("n1", "sundog group resume shop")
+    site.await_report()
+    if node != "n1":
+        site.sh("n1", "sundog group offline shop")
+    source = site.configuration("n3").replace("start: /opt/app", "start: /opt/app -v")
+    site["n3"].coordinator.loop.create_task(site["n3"].ask(op="apply", source=source, stop=True))
+    threads.sleep(12)
+    assert site["n1"].run.daemon.rollout.version == 2
+    assert site.count_starts("app") == [1, 0, 0] and site.entry().strays
+    site.by_hand.clear()
+    site.until("the report has ended", lambda: not site.entry().strays)

@@ -276,9 +276,10 @@ class StrayScanner:
         if probe_command(one):
             is_positive = await self.probes.run_limited(one)
             if is_positive is not None and self._accepts(batch[0], starts[0], began_at):
-                if (group, one.name) in self.register.sightings:  # possibly recorded by an earlier coordinator
+                is_known = (group, one.name) in self.register.sightings
+                if is_known:  # possibly recorded by an earlier coordinator, or before a change that ended the trust
                     self.probes.trust.believe(probe_key(group, one))
-                runs = self.probes.evaluate(group, one, is_positive)
+                runs = (is_known and is_positive) or self.probes.evaluate(group, one, is_positive)
                 if runs is not None:
                     self.record_probe(group, one, runs)
             return () if is_positive is None else (0,)

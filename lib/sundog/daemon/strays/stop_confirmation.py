@@ -73,8 +73,8 @@ class StopConfirmer:
         configured = self._daemon.rollout.cluster.groups.get(group)
         one = configured.find_resource(name) if configured else None
         runs = False
-        if one is not None and self._is_online_here(group) and self._probes.is_trusted(group, one):
-            result = await self._probe(group, one, _BEFORE_START_S)
+        if one is not None and self._is_online_here(group):
+            result = await self._probe(group, one, _BEFORE_START_S) if self._probes.is_trusted(group, one) else None
             runs = (group, name) in self._scanner.refused if result is None else result
         if runs:
             self._scanner.refused.add((group, name))
