@@ -73,7 +73,8 @@ MUTANTS = (
         "daemon/groups/config_change_stops",
         "in taken",
         "in ()",
-        "scenarios/test_change_proof.py::test_added_resource_that_failed_halfway_does_not_move_to_another_group",
+        "scenarios/test_change_proof.py::test_added_resource_that_failed_halfway_does_not_move_to_another_group"
+        "[with a pool]",
     ),
     Mutant(
         "daemon/groups/_operations",

@@ -67,11 +67,14 @@ def test_resource_without_proof_does_not_make_way_for_another(play, resources):
     play(scene)
 
 
-def test_added_resource_that_failed_halfway_does_not_move_to_another_group(play):
+@pytest.mark.parametrize(
+    "moved", [NEXT, NEXT + "      logs: {type: zpool, pool: logs}\n"], ids=["alone", "with a pool"]
+)
+def test_added_resource_that_failed_halfway_does_not_move_to_another_group(play, moved):
     async def scene(cluster, apply):
         break_stop(cluster, "next").start_error = "status 1"
-        await apply(APP + NEXT)
-        assert await apply(APP + OTHER + NEXT) == 1
+        await apply(APP + moved)
+        assert await apply(APP + OTHER + moved) == 1
         assert not cluster["n2"].active_groups()
 
     play(scene)
