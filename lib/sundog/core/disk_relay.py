@@ -258,6 +258,8 @@ class DiskRelay:
             other.is_linked = leader not in (None, name, state.name) or (
                 now < min(other.linked_at + _LINKED_BEATS * beat_s, other.unanswered_at + _UNANSWERED_BEATS * beat_s)
             )
+            if other.is_linked and not self._is_recent(now, other):
+                other.asked_since = inf  # a device that has failed or was removed brings no note that ends the request
             oldest_at = now - _REPEAT_BEATS * beat_s
             other.outbox = {key: (at, body) for key, (at, body) in other.outbox.items() if at > oldest_at}
         self._update_link_graph(now)

@@ -127,6 +127,15 @@ def test_vote_of_an_unplugged_node_returns_with_a_link_or_in_place_of_a_dead_nod
     assert_unharmed(world, other)
 
 
+def test_failover_is_fast_again_when_the_links_return_after_the_disk_has_failed():
+    world = cluster(3)
+    unplugged = list_members(world)[1]
+    world.cut(unplugged).run(20).disk_fails("disk1").run(2).wire.heal()
+    world.run(20).power_off(unplugged)
+    world.run(until=lambda: world.online(f"g{unplugged[1:]}") not in (None, unplugged), within_s=12)
+    assert_unharmed(world, unplugged)
+
+
 @pytest.mark.parametrize("fault", ("switches", "leader"))
 def test_leader_without_any_link_takes_no_vote_from_the_others(fault):
     world = cluster(3)

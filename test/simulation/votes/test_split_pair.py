@@ -54,6 +54,16 @@ def test_split_in_one_direction_and_then_a_pause_of_the_device(device, nodes):
     assert_unharmed(world.disk_fails(*world.cluster.holders).run(20).heal().run(15), ("n1", "n2"))
 
 
+@pytest.mark.parametrize("device", ("disk", "witness"))
+def test_split_ends_with_the_return_of_the_links_although_the_device_has_failed(device):
+    world = pair(device).cut("n1", "n2").run(20)
+    world.disk_fails(*world.cluster.holders).run(2)
+    world.wire.heal()
+    assert_unharmed(world.run(20), ("n1", "n2"))
+    assert not world.machines[world.leader()].node.list_relayed_nodes(now=0.0)
+    assert not world.invariants.latest.long_leases
+
+
 @pytest.mark.parametrize("down_s, up_s", ((1.3, 0.1), (2.4, 0.3), (3.1, 1.1), (6.0, 0.6), (12.0, 3.0)))
 def test_flapping_links_cost_no_lease(down_s, up_s):
     world = pair()
