@@ -19,7 +19,7 @@ import pytest
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition
 from sundog.monitor.parts import zone_shell
-from sundog.resource.parts.application import discovery, log_rotation, shell, start
+from sundog.resource.parts.application import discovery, log_rotation, shell, start, stop
 from sundog.resource.parts.application.server_log import ServerStartFailed, explain_from_output
 from sundog.system.run import CommandFailed
 from unit.ports import free_port
@@ -176,9 +176,11 @@ def test_server_that_ignores_its_stop_is_killed_with_its_children(create):
 
 
 @pytest.mark.timeout(120)
-def test_stop_does_not_wait_for_the_archiver_once_the_data_is_closed(create):
+@pytest.mark.parametrize(("command", "limit_s"), [("sleep 1000", 1), ("sleep 1; false", 1000)], ids=["hangs", "fails"])
+def test_stop_does_not_wait_for_the_archiver_once_the_data_is_closed(create, monkeypatch, command, limit_s):
+    monkeypatch.setattr(stop, "LAST_COMMAND_TIMEOUT_S", limit_s)
     server = create("postgresql")
-    server.configure("archive_mode=on\narchive_command='sleep 1000'")
+    server.configure(f"archive_mode=on\narchive_command='{command}'")
     server.keys["stop_timeout"] = "1h"
     server.start()
     server.sql("create table t (); select pg_switch_wal()")
@@ -188,17 +190,37 @@ def test_stop_does_not_wait_for_the_archiver_once_the_data_is_closed(create):
 
 
 @pytest.mark.timeout(120)
-def test_stop_leaves_no_partial_copy_in_the_archive_of_an_archiver_that_is_only_behind(create):
+@pytest.mark.parametrize("copy_s", [0.5, 12])
+def test_stop_leaves_no_partial_copy_in_the_archive_of_an_archiver_that_is_only_behind(create, copy_s):
     server = create("postgresql")
     archive = server.top / "archive"
     run_as("postgres", "mkdir", archive)
-    server.configure(f"archive_mode=on\narchive_command='touch {archive}/%f && sleep 0.5 && cp %p {archive}/%f'")
+    server.configure(f"archive_mode=on\narchive_command='touch {archive}/%f && sleep {copy_s} && cp %p {archive}/%f'")
     server.keys["stop_timeout"] = "1h"
     server.start()
     server.sql("create table t as select repeat('x', 1000) from generate_series(1, 50000)")
     server.stop()
     assert list((server.data / "pg_wal/archive_status").glob("*.ready"))
     assert {segment.stat().st_size for segment in archive.iterdir()} == {1 << 20}
+
+
+@pytest.mark.timeout(120)
+def test_stop_does_not_wait_for_a_streaming_standby_that_is_silent(create, monkeypatch):
+    monkeypatch.setattr(stop, "LAST_COMMAND_TIMEOUT_S", 1000)
+    server = create("postgresql")
+    server.configure("wal_sender_timeout=0\narchive_mode=on\narchive_command='sleep 5'")
+    server.keys["stop_timeout"] = "1h"
+    server.start()
+    command = [f"{POSTGRES}/pg_receivewal", "-n", "-h", server.top, "-p", str(server.port), "-D", server.top]
+    with subprocess.Popen(command, user="postgres", cwd="/") as standby:
+        try:
+            until(lambda: "streaming" in server.sql("select state from pg_stat_replication"))
+            standby.send_signal(signal.SIGSTOP)
+            server.sql("create table t ()")
+            server.stop()
+        finally:
+            standby.kill()
+    assert "received immediate shutdown request" in server.log()
 
 
 def test_data_of_a_running_postgresql_is_not_closed(create):

@@ -18,6 +18,8 @@ KILL_TIMEOUT_S = 30.0
 ORPHANS_TIMEOUT_S = 3.0
 #: Once the data is closed, a server only does what its next start can do too, such as archiving its last logs.
 CLOSED_DATA_TIMEOUT_S = 3.0
+#: An interrupted `archive_command` can leave a partial file. This is enough for a segment of 16 MB at 2.5 Mbit/s.
+LAST_COMMAND_TIMEOUT_S = 60.0
 #: `pg_ctl restart` and mysqld_safe need less than this between two servers. Any user can run a program of such a name.
 RESTART_WAIT_S = 2.0
 FIRST_PAUSE_S = 0.05
@@ -110,6 +112,7 @@ def _wait_for_exit(
     stretch = server.shell.host.stretch
     # The server is an object of an earlier release if a running daemon loads this module after an upgrade.
     is_data_closed = getattr(server, "is_data_closed", lambda: False)
+    limit = deadline
     pause_s = FIRST_PAUSE_S
     while True:
         time.sleep(pause_s)
@@ -121,8 +124,10 @@ def _wait_for_exit(
         if main and {process.pid for process in main}.isdisjoint(process.pid for process in running):
             deadline = min(deadline, time.monotonic() + ORPHANS_TIMEOUT_S * stretch)
         elif main and has_next_stage and pause_s >= LONGEST_PAUSE_S and is_data_closed():
-            deadline = min(deadline, time.monotonic() + CLOSED_DATA_TIMEOUT_S * stretch)
             # The next stage would interrupt a worker's command. On this signal, the archiver ends after its copy.
             parents = {process.parent for process in running} - {process.pid for process in main}
-            send_signal(server.shell, "TERM", [one for one in server.select_processes(running) if one.pid in parents])
+            busy = [process for process in server.select_processes(running) if process.pid in parents]
+            send_signal(server.shell, "TERM", busy)
+            limit = min(limit, time.monotonic() + LAST_COMMAND_TIMEOUT_S * stretch)
+            deadline = limit if busy else min(deadline, time.monotonic() + CLOSED_DATA_TIMEOUT_S * stretch)
         pause_s = min(pause_s * 1.5, LONGEST_PAUSE_S)
