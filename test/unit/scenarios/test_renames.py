@@ -2,6 +2,9 @@
 
 import pytest
 
+from sundog.config.diff import diff
+from sundog.daemon.config_changes._renames import list_renames
+from unit.config.test_replicas import config, read
 from unit.scenarios.test_moves_by_hand import NODES, SHOP, Shop
 from unit.scenarios.test_release import FILES, Operator, pools_are_found  # noqa: F401
 from virtual import threads
@@ -36,6 +39,36 @@ def test_server_starts_in_its_next_group_only_after_its_stop(tmp_path, before, n
     assert apply(site, f"{rest}{GIVER}{TAKER}      {name}: {{type: exec, start: {command}}}\n")["ok"]
     site.until("the server runs in its next group", lambda: new.has_started)
     assert not any(overlaps)
+
+
+@scenario
+def test_unrelated_server_of_the_same_name_stops_no_group(tmp_path):
+    site = VirtualSite(tmp_path, NODES, more=GIVER + APP + TAKER, timeout_s=6).boot()
+    site.led_by_others()
+    site.until("the server runs", lambda: site["n1"].resource("giver", "app").has_started)
+    stops = []
+    site["n1"].resource("giver", "other").during_stop = lambda: stops.append("other")
+    rest = site.configuration("n3").partition(GIVER)[0]
+    assert apply(site, rest + GIVER + TAKER + APP.replace("/opt/app", "/opt/mail"))["ok"]
+    site.until("the new server runs", lambda: site["n3"].resource("taker", "app").has_started)
+    assert stops == []
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "is_rename"),
+    [
+        ("db: {type: postgresql, data: /a}", "db: {type: postgresql, data: /b}", False),
+        ("db: {type: postgresql, data: /a}", "pg: {type: postgresql, data: /a/, port: 5433}", True),
+        ("web: {type: nginx, config: /a.conf}", "web: {type: nginx, config: /b.conf}", False),
+        ("db: {type: oracle, home: /u01, sid: a}", "db: {type: oracle, home: /u01, sid: b}", False),
+        ("db: {type: oracle, home: /u01, sid: a}", "ora: {type: oracle, home: /u01, sid: a, timeout: 1h}", True),
+    ],
+)
+def test_server_is_recognised_by_its_data(before, after, is_rename):
+    head = config().partition("  shop:")[0]
+    old, _ = read(f"{head}{GIVER}      {before}\n{TAKER.replace('n3', 'n2')}")
+    new, _ = read(f"{head}{GIVER}{TAKER.replace('n3', 'n2')}      {after}\n")
+    assert bool(list_renames(old, new, diff(old, new))) is is_rename
 
 
 @scenario

@@ -52,8 +52,14 @@ def _list_marks(resource: Resource) -> set[str]:
     """Return what identifies a resource, even if the change also edits some of its keys."""
     if resource.holds:
         return set(resource.holds)
+    values = resource.param_values
+    if servers := [value for value in values if getattr(value, "unique_in_zone", "")]:
+        zone = getattr(resource.params, "zone", None)
+        return {f"{zone} {value.unique_in_zone} {value.identity}" for value in servers}
+    # Unrelated resources often share a name such as `app`, so a name counts only together with the program or path.
+    namesake = f"{resource.type} {resource.name} {[str(value).split()[:1] for value in values[:1]]}"
     start = getattr(resource.params, "start", None)
-    return {f"{resource.type} {resource.name}", f"start {start}" if start else f"{resource.type} {resource.params!r}"}
+    return {namesake, f"start {start}" if start else f"{resource.type} {resource.params!r}"}
 
 
 def list_unordered(old: Cluster, new: Cluster, renames: Sequence[Rename]) -> list[Rename]:
