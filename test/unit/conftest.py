@@ -8,7 +8,7 @@ import pytest
 from sundog import platforms
 from sundog.daemon import main
 from sundog.replication.zfs import hidden_properties
-from sundog.resource import nfs_share, zone
+from sundog.resource import nfs_share, zone, zpool
 from sundog.resource.parts import _file_comparison, _start_marker, smb_server_state
 from sundog.solaris import virtual_machine
 from sundog.solaris.net import address_conflicts
@@ -28,6 +28,7 @@ def notes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
         patch.setattr(hidden_properties, "DIRECTORY", str(folder / "private" / "properties"))
         patch.setattr(smb_server_state, "DIRECTORY", str(folder / "smb"))
         patch.setattr(_start_marker, "DIRECTORY", str(folder / f"starts{next(_test_numbers)}"))
+        patch.setattr(zpool, "UNCACHED_DIRECTORY", str(folder / f"uncached{next(_test_numbers)}"))
         patch.setattr(nfs_share, "RESTORED_DIR", str(folder / "nfs"))
         patch.setattr(address_conflicts, "CACHE_DIRECTORY", str(folder / "addresses"))
         patch.setattr(zone, "LOCK_DIR", str(folder.parent))

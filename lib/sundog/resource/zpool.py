@@ -8,11 +8,13 @@ A replicated dataset on the pool may be a stale copy. Only its own resource moun
 """
 
 import contextlib
+import os
 import time
 from typing import TYPE_CHECKING, Annotated, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog._cautions import stopping_groups
 from sundog.config.fields import PoolName
+from sundog.directories import RUN, make_directory
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import RESET, Activity, Condition, Permit, Problem, State, accept
 from sundog.messages import join, msg, msg_in
@@ -59,6 +61,8 @@ WORKING = zpool.WORKING_STATES
 #: Oracle's advice: below 90 %, up to 95 % where data is mostly added (Storage Pool Practices for Performance, 11.4).
 FULL_WARNING_PERCENTS = (98, 95, 90)
 BOOT_CACHE = "/etc/zfs/zpool.cache"
+#: Until the next boot, this has a file for each pool that `came_up` has removed from the cache file.
+UNCACHED_DIRECTORY = f"{RUN}/uncached-pools"
 DD = "/usr/bin/dd"
 READ_TIMEOUT_S = 5.0
 TRUE = "/usr/bin/true"
@@ -237,12 +241,16 @@ def wrong_guid_error(params: Params, guid: str, wanted: str) -> zpool.PoolForeig
 
 def came_up(host: Host, params: Params) -> bool:
     """Return whether the kernel imported the pool at boot, and keep it from doing so at the next boot."""
+    marker = os.path.join(UNCACHED_DIRECTORY, params.pool)
     try:
         if zpool.read_health(host.run, params.pool) is None:
             return False
     except SundogError:
-        if not _is_in_boot_cache(params.pool) and not _has_mounts(host, params.pool):
+        if not (os.path.exists(marker) or _is_in_boot_cache(params.pool) or _has_mounts(host, params.pool)):
             return False
+    with contextlib.suppress(OSError):
+        make_directory(UNCACHED_DIRECTORY, 0o700)
+        os.close(os.open(marker, os.O_WRONLY | os.O_CREAT, 0o600))
     with contextlib.suppress(SundogError):  # an export also removes the pool from the cache file
         zpool.uncache_pool(host.run, params.pool)
     return True
@@ -263,7 +271,7 @@ def _is_in_boot_cache(pool: str) -> bool:
 
 
 def _has_mounts(host: Host, pool: str) -> bool:
-    """An earlier coordinator of this boot may have removed the imported pool from the cache file."""
+    """An operator may have imported the pool without the cache file."""
     try:
         mounts = mnttab.list_mounts(host.run)
     except SundogError:

@@ -89,6 +89,15 @@ def test_pool_in_the_cache_file_counts_as_imported_at_boot_while_zfs_is_silent(f
     assert zpool.came_up(host, zpool.Params("tan"))
 
 
+def test_restarted_coordinator_remembers_a_pool_that_it_has_removed_from_the_cache_file():
+    """An export that hangs has unmounted the pool, and makes `zpool list` hang too."""
+    host, _ = scripted.host(zpool_list=(0, "tank\tONLINE\t7\n", ""), zpool_set=(0, "", ""))
+    assert zpool.came_up(host, zpool.Params("tank"))
+    host, _ = scripted.host(zpool=TIMEOUT, mount=(0, "", ""))
+    assert zpool.came_up(host, zpool.Params("tank"))
+    assert not zpool.came_up(host, zpool.Params("tan"))
+
+
 @pytest.mark.parametrize(
     "pair",
     [b"name\0\0\0\0rpool\0\0\0", b"name\0\0\0\x09\0\0\0\x01\0\0\0\x05rpool\0\0\0"],
