@@ -2,11 +2,16 @@
 
 from copy import deepcopy
 from itertools import count
+from threading import Event
+from unittest.mock import MagicMock, Mock
 
 import pytest
 
 from simulation.replication.replica_hosts import ROOT, finish
 from simulation.replication.test_replica_troubles import DB, KEPT, LOG, Shop, own_snapshots, refusal_of
+from sundog.replicad import source_rounds
+from sundog.replicad.peer_protocol import ServiceReply
+from sundog.replication.duties import TimelineEnd
 from sundog.replication.model import RefusalCode
 from sundog.replication.planning.history import has_reached, is_behind
 from sundog.replication.planning.inventory import PoolInventory
@@ -149,8 +154,20 @@ def test_a_standby_that_is_reverted_to_an_old_image_catches_up(platform):
     assert shop.second.copy.kept == (KEPT,)  # it cannot tell which of the two hosts has gone back
 
 
+def report_position(shop, monkeypatch):
+    """Give the source's service the standby's inventory, which it asks for at its start and after each failure."""
+    pool = shop.first.pool
+    monkeypatch.setattr(source_rounds, "run_step", lambda _, step: pool.apply(step))
+    context = Mock()
+    context.zfs.read_tree = lambda _: shop.first.view.store
+    copy = MagicMock(dataset=ROOT, read=lambda: shop.first.view)
+    rounds = source_rounds.SourceRounds(context, copy, Mock(final=None, peers=()), Event())
+    last = shop.second.copy.round
+    rounds.record_inventory("n2", ServiceReply(round=last.guid, position=TimelineEnd(last.timeline, last.txg)))
+
+
 @pytest.mark.parametrize("later_txgs", [0, 3, 100])
-def test_a_standby_keeps_the_writes_of_a_source_that_is_reverted_to_an_old_image(platform, later_txgs):
+def test_a_standby_keeps_the_writes_of_a_source_that_is_reverted_to_an_old_image(platform, later_txgs, monkeypatch):
     shop = shop_with_snapshot(platform)
     pool = shop.first.pool
     image = deepcopy(pool.datasets), pool.txg + later_txgs
@@ -160,6 +177,9 @@ def test_a_standby_keeps_the_writes_of_a_source_that_is_reverted_to_an_old_image
     pool.datasets, pool.txg = image
     shop.excused.update(each.family for each in shop.first.contents())
     shop.restart_service()
+    if not later_txgs:  # its round looks like a late offer, until the source begins a new timeline
+        assert refusal_of(shop.sync) is RefusalCode.BAD_MANIFEST
+        report_position(shop, monkeypatch)
     shop.sync_and_compare()
     assert content in shop.second.contents(KEPT)
 
