@@ -120,7 +120,7 @@ MUTANTS = (
     ),
     Mutant(
         "resource/exec",
-        "StartMarker(fmri).adopt()",
+        "StartMarker(own_unit()).adopt()",
         "pass",
         "resource/test_start_marker.py::test_resource_that_an_earlier_release_has_started_gets_its_marker_once",
     ),

@@ -196,7 +196,7 @@ PARSERS = ("legacy.py", Path(truncation.__file__).name, "query_replies.py")
 #: These modules render the sentence of a stored cause.
 RENDERERS = ("ledger.py", "frames.py")
 #: The `reason` in these modules is plain text, with no stored cause behind it.
-WITHOUT_CAUSES = ("fence_status.py", "_resource_stops.py")
+WITHOUT_CAUSES = ("fence_status.py", "maintenance.py", "_resource_stops.py")
 
 
 def is_text(node):

@@ -91,13 +91,12 @@ def _without_long_suspensions(ledger: Ledger) -> Ledger:
     """A group's administrator chooses these texts, so they give way before anything of another group does."""
     lengths: Counter[str] = Counter()
     for key, record in ledger.maintenance.items():
-        lengths[parse_key(key)["group"]] += sum(len(one.reason + one.caller) for one in (record, *record.others))
+        lengths[parse_key(key)["group"]] += record.text_length
     records = dict(ledger.maintenance)
     for key, record in ledger.maintenance.items():
         group = parse_key(key)["group"]
         if group and lengths[group] > _MAX_SUSPENSION_TEXT:
-            others = tuple(replace(one, reason="…", caller="") for one in record.others)
-            records[key] = replace(record, reason="…", caller="", others=others)
+            records[key] = record.without_texts()
     return replace(ledger, maintenance=records)
 
 

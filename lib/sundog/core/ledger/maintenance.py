@@ -5,7 +5,7 @@ the wall clock of the leader's host, that host's coordinator requests its remova
 lease, and no proof that an owner is gone, depends on these records.
 """
 
-from dataclasses import field
+from dataclasses import field, replace
 from typing import Container, Mapping, Optional
 
 from sundog.core.ledger import formats
@@ -50,6 +50,14 @@ class MaintenanceRecord:
 
     def __str__(self) -> str:
         return msg("{comment} ({user})", comment=self.reason, user=self.by)
+
+    @property
+    def text_length(self) -> int:
+        return len(self.reason + self.caller) + sum(len(one.reason + one.caller) for one in self.others)
+
+    def without_texts(self) -> "MaintenanceRecord":
+        others = tuple(replace(one, reason="…", caller="") for one in self.others)
+        return replace(self, reason="…", caller="", others=others)
 
 
 MaintenanceRecords = Mapping[str, MaintenanceRecord]
