@@ -93,8 +93,8 @@ CLUSTER: dict[str, JournalCode] = {
         WARNING,
         "the node",
         "the node could not create a certificate with openssl, so it sends the configuration to other "
-        "nodes unencrypted",
-        msg("install openssl, or put the heartbeat links on a private network"),
+        "nodes unencrypted, and accepts none of their requests, such as a forwarded command",
+        msg("install openssl, and restart the node's coordinator"),
     ),
     "CLIENTS-FULL": JournalCode(
         12,
