@@ -21,7 +21,7 @@ BROKEN = "/var/tmp/broken"
 DATABASE = f"""#!/bin/sh
 if [ -f /files/db/data ]; then found=mounted; else found=gone; fi
 echo $1 $found >> {NOTES}
-[ $1 = stop ] && exec kill $(cat /var/tmp/db.pid)
+[ $1 = stop ] && {{ kill $(cat /var/tmp/db.pid); exit 0; }}
 cd /files/db
 while [ -f {SLOW} ]; do sleep 0.1; done
 sleep 100000 &

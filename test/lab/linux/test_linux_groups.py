@@ -59,7 +59,7 @@ def recorded(name, start="true", **more):
 def daemon(name, **more):
     """Return an exec resource whose server leaves the session of its start command."""
     resource = recorded(name, f"setsid sleep 86400 & echo $! > /run/{name}.pid", stop_timeout="10s", **more)
-    return {**resource, "stop": f"{resource['stop']}; kill $(cat /run/{name}.pid)"}
+    return {**resource, "stop": f"{resource['stop']}; kill $(cat /run/{name}.pid) || true"}
 
 
 GROUPS = {
