@@ -1,7 +1,8 @@
-"""Computes a user's credentials as pam_unix_cred(7) does, for pam_setcred of the stand-in libpam.so.1.
+"""Computes a user's credentials as pam_unix_cred(7) does, for the stand-ins of pam_setcred and setproject.
 
-The command prints the soft and hard limits on file descriptors (0 means unchanged) and whether the user has
-net_privaddr (0 or 1). On failure it prints the PAM module's error message instead and exits with status 1.
+The arguments are `user NAME` or `project NAME`. The command prints the project's number, the soft and hard limits on
+file descriptors (0 means unchanged) and whether the user has net_privaddr (0 or 1). On failure it prints the PAM
+module's error message instead and exits with status 1.
 """
 
 from __future__ import annotations
@@ -15,20 +16,27 @@ from sunlab.rbac.rights import Database, list_profiles
 
 
 def main(argv: list[str]) -> int:
-    user = argv[0]
+    kind, name = argv
+    if kind == "project":
+        return _print_credentials(projects.load().get(name), has_low_ports=False)
+    user = name
     database = load()
     try:
         group = grp.getgrgid(pwd.getpwnam(user).pw_gid).gr_name
     except KeyError:
         group = ""
     project = projects.find_default_project(user, group, database.users.get(user, {}).get("project", ""))
+    return _print_credentials(project, has_privilege(default_privileges(database, user), "net_privaddr"))
+
+
+def _print_credentials(project: projects.Project | None, has_low_ports: bool) -> int:
     if project is None:
         print("No default project!", end="")
         return 1
     if "project.pool" in project.attributes:
         print("Could not bind to resource pool", end="")
         return 1
-    print(*projects.descriptor_limits(project), int(has_privilege(default_privileges(database, user), "net_privaddr")))
+    print(project.number, *projects.descriptor_limits(project), int(has_low_ports))
     return 0
 
 

@@ -17,11 +17,12 @@ DESCRIPTORS = "process.max-file-descriptor"
 class Project(NamedTuple):
     name: str
     attributes: records.Attributes
+    number: str = "0"
 
 
 def load() -> dict[str, Project]:
     return {
-        parts[0]: Project(parts[0], records.parse_attributes(parts[5]))
+        parts[0]: Project(parts[0], records.parse_attributes(parts[5]), parts[1])
         for parts in records.split_fields(read_lines(FILE), 6)
     }
 

@@ -6,12 +6,23 @@ from pathlib import Path
 
 HERE = Path(__file__).parent
 LIBRARIES = {
-    "libc.so.1": ("libc.c", "python.c"),
+    "libc.so.1": ("libc.c", "credentials.c", "python.c"),
     "libdlpi.so.1": ("libdlpi.c",),
     "libpam.so.1": ("libpam.c", "pamcred.c"),
+    "libproject.so.1": ("libproject.c",),
 }
 #: Solaris headers that Linux lacks, or has with other numbers. solaris.h is installed in place of each.
-HEADERS = ("sys/uadmin.h", "sys/dlpi.h", "sys/mnttab.h", "sys/contract.h", "libdlpi.h", "zone.h", "security/pam_appl.h")
+HEADERS = (
+    "sys/uadmin.h",
+    "sys/dlpi.h",
+    "sys/mnttab.h",
+    "sys/contract.h",
+    "libdlpi.h",
+    "zone.h",
+    "security/pam_appl.h",
+    "priv.h",
+    "project.h",
+)
 
 
 def install(image: Path) -> None:

@@ -14,7 +14,18 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 NODES = ("n1", "n2")
 WITHIN_S = 180
 DEVICE = "device: /dev/rdsk/c0t5d0s0"
-SERVER = "exec, user: app, start: /usr/bin/sleep 100000 &, stop: /usr/bin/true, probe: /usr/bin/pgrep -u app -x sleep"
+#: The stop command succeeds only with the project and the privilege of its user.
+STOP = """set -e
+test "$(ulimit -n)" = 345
+python3 -c "import socket; socket.socket().bind(('127.0.0.1', 987))"
+"""
+ADD_USER = """set -e
+useradd -d / -K defaultpriv=basic,net_privaddr app
+echo 'user.app:4987::::process.max-file-descriptor=(basic,345,deny)' >> /etc/project
+"""
+SERVER = (
+    "exec, user: app, start: /usr/bin/sleep 100000 &, stop: /bin/sh /opt/stop, probe: /usr/bin/pgrep -u app -x sleep"
+)
 OTHER_GROUP = "  db: {nodes: [n2, n1], resources: {data: {type: zpool, pool: tank}}}"
 FILL_TMP = """set -e
 python3 -c "import ctypes; assert not ctypes.CDLL(None).mount(b'', b'/tmp', None, 32, b'size=4m')"  # MS_REMOUNT
@@ -45,7 +56,8 @@ def test_groups_survive_changes_of_their_hosts(tmp_path: Path) -> None:
         site = SlowPollingSite(lab, NODES)
         for node in NODES:
             lab.wait_booted(node, WITHIN_S)
-            site.sh(node, "useradd -d / app")
+            site.sh(node, ADD_USER)
+            lab.exec(node, ["/bin/sh", "-c", "cat > /opt/stop"], input=STOP)
         site.sh("n2", "zpool create -o cachefile=none tank c0t1d0s0 && zpool export tank")
         site.start()
         site.until("the group is online", lambda: site.owner("n1") == "n1", WITHIN_S)

@@ -57,6 +57,10 @@ def test_the_product_uses_the_numbers_and_layouts_of_the_headers():
         "offsetof(struct extmnttab, mnt_fstype)": MountEntry.kind.offset,
         "offsetof(struct extmnttab, mnt_mntopts)": MountEntry.options.offset,
         "CTD_ALL": _contract_status.CTD_ALL,
+        "PRIV_SET": login._PRIV_SET,
+        "PRIV_AWARE": login._PRIV_AWARE,
+        "PRIV_AWARE_RESET": login._PRIV_AWARE_RESET,
+        "offsetof(struct project, pj_name)": 0,
     }
     assert ours == {fact.expression: fact.value for fact in abi.read_facts()}
 
