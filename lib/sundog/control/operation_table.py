@@ -822,9 +822,9 @@ OPERATIONS: dict[str, Operation] = {
     "check-strays": Operation(
         COMMAND,
         ROOT,
-        {"group": OPTIONAL_TEXT, "resources": RequestField("list", ())},
+        {"group": OPTIONAL_TEXT, "resources": RequestField("list", ()), "version": RequestField("number", 0)},
         "Searches now for resources that are active on this node without a permit. Sent by the node that "
-        "ends maintenance or restarts a resource",
+        "ends maintenance or restarts a resource. The node first waits briefly for configuration `version`",
     ),
     "check-activity": Operation(
         COMMAND,

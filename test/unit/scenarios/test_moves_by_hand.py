@@ -315,3 +315,24 @@ def test_adopted_service_is_stopped_although_a_move_has_kept_it_from_its_permit(
     site.until("the service is adopted", lambda: site.said("STRAY-ADOPTED", "n2"))
     site.sh("n1", "sundog group move shop --node n3")
     assert site.said("PERMIT-REFUSED", "n2") and not site["n2"].resource("shop", "web").is_active
+
+
+@pytest.mark.parametrize("layout_s", [0, 1], ids=["slow ledger", "slow standby"])
+@scenario
+def test_stray_of_an_abandoned_address_does_not_keep_the_former_one_from_starting(tmp_path, layout_s):
+    site = Shop(tmp_path)
+    site["n3"].smf.check_activity = lambda queries: {
+        position: Activity("it is there", "remove it") if "10.1.0.77" in str(resource.params) else None
+        for position, (resource, _) in enumerate(queries)
+    }
+    source = site.configuration("n1")
+    (tmp_path / "good.yaml").write_text(source)
+    (tmp_path / "bad.yaml").write_text(source.replace("10.1.0.101", "10.1.0.77"))
+    site.run("n1", f"sundog apply --yes --no-check {tmp_path}/bad.yaml")
+    site.await_report()
+    site.cluster.network.draw_delay = lambda: 0.05
+    rollout = site["n3"].run.daemon.rollout
+    install = rollout._install
+    rollout._install = lambda *arguments: threads.sleep(layout_s) or install(*arguments)
+    site.sh("n1", f"sundog apply --yes --no-check {tmp_path}/good.yaml")
+    assert site["n1"].resource("shop", "vip").has_started and not site.said("PERMIT-REFUSED", "n1")

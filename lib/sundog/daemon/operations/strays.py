@@ -5,7 +5,8 @@ from typing import Sequence
 from sundog.daemon.operations import Answer, ClientCall
 
 
-async def check_strays(call: ClientCall, group: str, resources: Sequence[str] = ()) -> Answer:
+async def check_strays(call: ClientCall, group: str, resources: Sequence[str] = (), version: int = 0) -> Answer:
+    await call.daemon.survey.wait_for_configuration(version)
     return await call.daemon.survey.check_here(group, resources)
 
 

@@ -23,6 +23,7 @@ _REPLY_TIMEOUT_S = 8.0
 _RECORD_TIMEOUT_S = 3.0
 #: A node that does not answer delays a restart by this long. Its last report then counts.
 _BEFORE_START_S = 3.0
+_CONFIGURATION_TIMEOUT_S = 2.0
 _POLL_S = 0.05
 _MAX_LISTED = 3
 _STOP_AND_START = ("move", "move-anyway", "online", "restart", "drain")
@@ -50,6 +51,11 @@ class StraySurvey:
         self._daemon = daemon
         self._scanner = scanner
         self._peers = peers
+
+    async def wait_for_configuration(self, version: int) -> None:
+        """Wait briefly for the asking node's configuration. An earlier one may name another address or command."""
+        rollout = self._daemon.rollout
+        await polling.wait_until_async(lambda: (rollout.version or 0) >= version, _CONFIGURATION_TIMEOUT_S, _POLL_S)
 
     async def check_here(self, group: str, resources: Sequence[str] = ()) -> dict[str, Any]:
         """Check one group on this host, or all groups for "". `resources` limits the check to these."""
@@ -94,8 +100,9 @@ class StraySurvey:
         ledger_format = self._daemon.node.ledger.format
         if not checked or not supports(ledger_format, Feature.STRAYS):
             return
-        limit = {"resources": checked} if supports(ledger_format, Feature.NAMED_STRAYS) else {}
-        request = {"op": "check-strays", "group": group.name, **limit}
+        request: dict[str, Any] = {"op": "check-strays", "group": group.name}
+        if supports(ledger_format, Feature.NAMED_STRAYS):
+            request.update(resources=checked, version=self._daemon.rollout.version or 0)
         replies = await self._peers.ask_all(request, self._peers.up(), _BEFORE_START_S)
         for (node, reply), name in product(replies.items(), names):
             # An earlier release names only the group.
@@ -108,6 +115,12 @@ class StraySurvey:
                     ),
                     msg("see 'sundog status {group}'", group=group.name),
                 )
+        # The permit depends on the ledger, which may still have a stray that this check has found to be gone.
+        clear = {node for node, reply in replies.items() if "strays" in reply and not reply["strays"]}
+        await polling.wait_until_async(lambda: not self._has_strays(group.name, clear), _RECORD_TIMEOUT_S, _POLL_S)
+
+    def _has_strays(self, group: str, nodes: set[str]) -> bool:
+        return any(stray.node in nodes for stray in self._daemon.node.ledger.groups.get(group, NEW_ENTRY).strays)
 
     async def check_before_request(self, request: str, group: str) -> str:
         """Run `check_all` if the request lets groups start. `group` may be GROUP.RESOURCE.
