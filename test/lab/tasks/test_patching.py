@@ -106,6 +106,7 @@ def site():
             write_file(site, node, "/etc/sundog/cluster.yaml", CLUSTER + groups)
             write_file(site, node, "/etc/sundog/key", "c3VuZG9nLWxhYi1rZXktZm9yLXBhdGNoaW5nLTAxMjM=")
             site.run(node, "chmod 600 /etc/sundog/key && svcadm enable -r sundog")
+        site.until_answering(list(ZONES))
         yield site
 
 

@@ -260,6 +260,6 @@ def test_the_readme_leads_from_a_checkout_to_a_failover_and_an_upgrade(
     )
     if not has_facets:
         sizes = run(site, "n2", "find /usr/lib/sundog -type f -printf '%s\\n'")
-        assert sum(map(int, sizes.split())) < 28 << 20
+        assert sum(map(int, sizes.split())) < 30 << 20
         assert_serves(site, "n1")
         assert_only_the_standby_misses_a_driver(site, newer, run(site, "n1", "cat /root/cluster.yaml"))

@@ -27,15 +27,19 @@ ZONE = Example("replicated-zone")
 DATABASE = Example("replicated-database")
 NODES = ("n1", "n2")
 ZONE_ADDRESS = "10.0.0.100"
-#: What beadm does to a zone's root when it creates and activates a boot environment.
+#: What beadm does to a zone's root and its children when it creates and activates a boot environment.
 UPDATE = """set -e
-zfs snapshot {root}@update
+zfs snapshot -r {root}@update
 zfs clone -o canmount=noauto -o mountpoint=legacy {root}@update {root}-1
 for name in parentbe active; do
     zfs set org.opensolaris.libbe:$name=$(zfs get -H -o value org.opensolaris.libbe:$name {root}) {root}-1
 done
 zfs set org.opensolaris.libbe:active=off {root}
 zfs promote {root}-1
+for child in $(zfs list -H -o name -r {root} | sed -n 's,^{root}/,,p'); do
+    zfs clone -o canmount=noauto {root}/$child@update {root}-1/$child
+    zfs promote {root}-1/$child
+done
 """
 #: On Solaris, only beadm may give the new root its mount point, so this goes past the lab's check.
 SET_MOUNTPOINT = "for step in 'set zoned=off' 'set mountpoint=/' 'inherit zoned'; do {zfs} $step {root}-1; done"

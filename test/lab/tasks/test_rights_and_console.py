@@ -199,8 +199,8 @@ def test_console_outside_the_cluster_authenticates_by_pam_and_shows_a_failover(s
         assert list(next(one for one in groups if one["web"]["state"] == "online" and one["web"]["owner"] != "n1")) == [
             "web"
         ]
-    # This cluster has no replicated group; the unit tests of the metrics and of drills have one.
-    expected = {name for name in METRICS if not name.startswith(("replica_", "drill_"))}
+    # No group here is replicated or has several applications. The unit tests of the metrics and of drills cover those.
+    expected = {name for name in METRICS if not name.startswith(("replica_", "drill_", "application_"))}
     now = site.until(
         "all metrics are present and count the failover",
         lambda: set(one := scrape()) >= expected and one["group_failovers"].get(("1d", "site", "web")) and one,
