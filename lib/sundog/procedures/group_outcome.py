@@ -192,7 +192,16 @@ def has_progressed(before: Optional[GroupStatus], now: Optional[GroupStatus]) ->
     """Return whether the group or its replica has changed. In a busy cluster, every status has new ages."""
     if before is None or now is None:
         return before is not now
-    return significant_fields(before) != significant_fields(now) or before.get("replica") != now.get("replica")
+    return significant_fields(before) != significant_fields(now) or _summarise_replica(before) != _summarise_replica(
+        now
+    )
+
+
+def _summarise_replica(entry: GroupStatus) -> tuple[Any, ...]:
+    replica = entry.get("replica")
+    if not replica:
+        return ()
+    return replica["source"], replica["in_step"], {node: copy["state"] for node, copy in replica["copies"].items()}
 
 
 def advise_after_aborted_stop(command: str) -> str:

@@ -6,7 +6,13 @@ import pytest
 
 from sundog.core.cause import legacy
 from sundog.core.cause.codes import STOP_ABORTED, Cause
-from sundog.procedures.group_outcome import GroupGoal, awaits_replica_reports, find_outcome, placement_failure
+from sundog.procedures.group_outcome import (
+    GroupGoal,
+    awaits_replica_reports,
+    find_outcome,
+    has_progressed,
+    placement_failure,
+)
 from unit.coordinator import GIVEN_UP, group
 
 
@@ -93,3 +99,14 @@ def test_aborted_stop_has_the_legacy_ledger_text() -> None:
 def test_aborted_restart_warns_that_a_forced_stop_may_leave_the_group_down() -> None:
     now = group(why=GIVEN_UP + "it would not start again", cause={"code": STOP_ABORTED})
     assert "even if it cannot start again" in find_outcome(GroupGoal("restart", "web", "", group()), now).remedy
+
+
+def test_the_ages_of_a_replica_are_no_progress() -> None:
+    """Otherwise a command in a busy cluster never checks whether its request can still succeed."""
+
+    def replicated(age_s: float, state: str = "complete") -> Any:
+        copies = {"n2": {"state": state, "lag_s": age_s, "age_s": age_s}}
+        return group(replica={"source": "n1", "in_step": [], "copies": copies, "age_s": age_s})
+
+    assert not has_progressed(replicated(0.1), replicated(0.3))
+    assert has_progressed(replicated(0.1, "unknown"), replicated(0.3))
