@@ -13,6 +13,8 @@ import yaml
 from lab.chaos_watch import LOCAL, listening_ports
 from lab.example_hosts import install_cluster
 from lab.zone_host import WITHIN_S, SiteZone, ZoneHosts
+from sundog.replication.receive_guard import DIRECTORY
+from sundog.replication.shared_pool import replay_marker
 from sunlab.lab import Lab, LabError
 from sunlab.linux import in_network
 from unit.resource.application.servers import POSTGRES
@@ -22,6 +24,8 @@ QUORUM_DISK = "c0t5d0s6"
 DATABASE_DISK = "c0t1d0s0"
 ZONES = (SiteZone("www", "sparse", "zones", 101), SiteZone("mail", "sparse", "zones", 102))
 DATABASE_ADDRESS = "10.0.0.110"
+#: Until this file exists, a former source may mount its own copy for a moment, to replay the intent logs.
+REPLAYED = replay_marker("tank/store", DIRECTORY).removeprefix("/var")  # /var/run is an absolute link
 #: The addresses, mount points and ports that show a group on a host.
 SIGNS = {
     "db": {DATABASE_ADDRESS, "/pgdata", 5432},
@@ -164,6 +168,8 @@ class VeteranSite(ZoneHosts):
             self.until_leases_are_short(node)
         for group in SIGNS:
             self.locate(group)
+        for node in NODES:
+            self.until(f"{node} has replayed its logs", lambda node=node: self._has_replayed(node))
         committed = len(self.commits)
         self.until("the client commits a row", lambda: len(self.commits) > committed)
 
@@ -196,13 +202,19 @@ class VeteranSite(ZoneHosts):
 
     # ---- double runs
 
+    def _has_replayed(self, node):
+        return Path(f"/proc/{self.lab.pid(node)}/root{REPLAYED}").exists()
+
     def _list_holders(self):
         """Return the hosts with a sign of each group, as their kernels show them."""
         holders = {group: set() for group in SIGNS}
         for node in NODES:
             with suppress(OSError, ValueError, LabError):
                 pid = self.lab.pid(node)
+                is_replayed = self._has_replayed(node)
                 signs = {line.split()[1] for line in Path(f"/proc/{pid}/mounts").read_text().splitlines()}
+                if not is_replayed:
+                    signs.discard("/tank/store")
                 signs.update(LOCAL.findall(Path(f"/proc/{pid}/net/fib_trie").read_text()), listening_ports(pid))
                 for group in (group for group in SIGNS if SIGNS[group] & signs):
                     holders[group].add(node)
