@@ -49,7 +49,9 @@ class Wire:
         return lan
 
     def flush(self):
+        limit = len(self.carried) + 100_000
         while self.queue:
+            assert len(self.carried) < limit, "a datagram circles"
             sender, receiver, datagram = self.queue.pop(0)
             if (sender, receiver) not in self.cuts:
                 self.carried.append((sender, receiver, datagram))
