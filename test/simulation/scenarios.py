@@ -112,6 +112,9 @@ def group_fails_on_preferred_node() -> None:
     world.run(5).ask("online", "web")
     world.run(30)
     assert world.online("web") == "n2", "the group was placed again where it had failed"
+    epoch = world.entry("web").epoch
+    world.ask("move", "web", "n1")
+    assert world.run(10).entry("web").epoch == epoch, "the group was moved to where it had failed"
 
 
 def host_boots_with_active_group() -> None:

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 
+from simulation.hardware.health_checks import ResourceFault
 from simulation.hardware.replication import Copy
 from simulation.scenarios import backup
 from simulation.seed_run import run_seed
@@ -14,7 +15,6 @@ from sundog.core.cause import codes
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
 from sundog.core.messages import events
-from sundog.core.messages.check_result import failed_check
 from sundog.core.messages.requests import (
     BeginMaintenance,
     DetachNode,
@@ -344,7 +344,7 @@ def test_a_host_that_shuts_down_without_its_final_round_leaves_the_group_offline
 @pytest.mark.parametrize("is_cut", [False, True])
 def test_a_failover_after_a_failed_health_check_tries_a_final_round(is_cut):
     world = in_step()
-    world.machines["n1"].handle_event(events.ResourceUnhealthy("db", "ip", failed_check("no link", MOVE)))
+    world.resource_faults.begin(ResourceFault(MOVE, "db", "ip", "n1"))
     await_stop(world)
     if is_cut:
         world.replication.cut.add("n1")
