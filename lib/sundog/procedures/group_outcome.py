@@ -192,9 +192,8 @@ def has_progressed(before: Optional[GroupStatus], now: Optional[GroupStatus]) ->
     """Return whether the group or its replica has changed. In a busy cluster, every status has new ages."""
     if before is None or now is None:
         return before is not now
-    return significant_fields(before) != significant_fields(now) or _summarise_replica(before) != _summarise_replica(
-        now
-    )
+    has_changed = significant_fields(before) != significant_fields(now)
+    return has_changed or _summarise_replica(before) != _summarise_replica(now)
 
 
 def _summarise_replica(entry: GroupStatus) -> tuple[Any, ...]:

@@ -317,7 +317,7 @@ def test_adopted_service_is_stopped_although_a_move_has_kept_it_from_its_permit(
     assert site.said("PERMIT-REFUSED", "n2") and not site["n2"].resource("shop", "web").is_active
 
 
-@pytest.mark.parametrize("layout_s", [0, 1], ids=["slow ledger", "slow standby"])
+@pytest.mark.parametrize("layout_s", [0, 0.6], ids=["slow ledger", "slow standby"])
 @scenario
 def test_stray_of_an_abandoned_address_does_not_keep_the_former_one_from_starting(tmp_path, layout_s):
     site = Shop(tmp_path)

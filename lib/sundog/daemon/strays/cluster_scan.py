@@ -23,7 +23,8 @@ _REPLY_TIMEOUT_S = 8.0
 _RECORD_TIMEOUT_S = 3.0
 #: A node that does not answer delays a restart by this long. Its last report then counts.
 _BEFORE_START_S = 3.0
-_CONFIGURATION_TIMEOUT_S = 2.0
+#: The rest of _BEFORE_START_S is left for the check, also on a node that cannot install the configuration.
+_CONFIGURATION_TIMEOUT_S = 1.0
 _POLL_S = 0.05
 _MAX_LISTED = 3
 _STOP_AND_START = ("move", "move-anyway", "online", "restart", "drain")
