@@ -17,7 +17,7 @@ DESCRIPTORS = "process.max-file-descriptor"
 class Project(NamedTuple):
     name: str
     attributes: records.Attributes
-    number: str = "0"
+    number: str
 
 
 def load() -> dict[str, Project]:

@@ -119,9 +119,8 @@ def test_an_address_of_another_machine_is_refused_and_without_the_check_rolled_b
     assert f"another machine uses 10.{NET}.0.77" in ann.types(f"sundog apply {FILE} --yes", 1)
     assert ann.version() == version
     output = ann.types(f"sundog apply {FILE} --yes --no-check --rollback", 1)
-    assert (
-        "was rolled back" in output and "active outside the cluster on n3" in output and "has not helped" not in output
-    )
+    assert "was rolled back" in output and "active outside the cluster on n3" in output
+    assert "has not helped" not in output
     ann.sees_the_group_as_before()
     assert ann.server() == server
 

@@ -196,7 +196,7 @@ PARSERS = ("legacy.py", Path(truncation.__file__).name, "query_replies.py")
 #: These modules render the sentence of a stored cause.
 RENDERERS = ("ledger.py", "frames.py")
 #: The `reason` in these modules is plain text, with no stored cause behind it.
-WITHOUT_CAUSES = ("fence_status.py", "maintenance.py", "_resource_stops.py")
+WITHOUT_CAUSES = ("fence_status.py", "ledger/maintenance.py", "_resource_stops.py")
 
 
 def is_text(node):
@@ -258,7 +258,7 @@ def test_nothing_else_in_the_core_searches_a_reason():
         for path in core.rglob("*.py")
         if path.name not in PARSERS
         for node in ast.walk(ast.parse(path.read_text(encoding="utf-8")))
-        if searches_text(node) or (sets_a_sentence(node) and path.name not in RENDERERS + WITHOUT_CAUSES)
+        if searches_text(node) or (sets_a_sentence(node) and not any(map(path.match, RENDERERS + WITHOUT_CAUSES)))
     ]
     assert not found
 
