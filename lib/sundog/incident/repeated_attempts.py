@@ -56,6 +56,7 @@ _DETAILS = (
     "REPLICA-BEHIND",
     "REPLICA-FINAL-FAILED",
     "REPLICA-IN-STEP",
+    "RESOURCE-UNAVAILABLE",
     "SERVICE-RECORD",
     "STARTED-AGAIN",
     "STOP-FORCED",
@@ -157,7 +158,8 @@ class RepeatedAttempts:
             return False
         is_first = trouble.advance(now, code)
         entry = trouble.count_start(entry)
-        count = trouble.count(now, (code, entry["node"], cause.code, cause.resource, cause.monitor))
+        # It is chance whether a resource's own check or one of its monitors is the first to notice a crash.
+        count = trouble.count(now, (code, entry["node"], cause.code, cause.resource or cause.monitor))
         if code == "METHOD-FAILED" and trouble.record_error(entry["text"]):
             return False
         if trouble.held and is_first and (code in _BEGINNINGS or any(one["code"] == code for one in trouble.held)):

@@ -1,5 +1,7 @@
 """A fault that never passes floods neither the records nor the alerts."""
 
+import pytest
+
 from sundog.alertd.incident_tracker import FLAP_QUIET_S
 from sundog.core.cause import codes
 from sundog.incident.repeated_attempts import RepeatedAttempts
@@ -13,13 +15,13 @@ class Recorder:
         self.reminders = []
         self.attempts = RepeatedAttempts(lambda entry: self.written.append(entry["code"]), self.reminders.append)
 
-    def log(self, code, then_s=0.0, cause=codes.FAILED, group="db", text="", **fields):
+    def log(self, code, then_s=0.0, cause=codes.FAILED, group="db", text="", part=(), **fields):
         entry = {
             "code": code,
             "group": group,
             "node": "n1",
             "text": text,
-            "fields": {"cause": {"code": cause}, **fields},
+            "fields": {"cause": {"code": cause, **dict(part)}, **fields},
         }
         self.attempts.offer(self.now, entry)
         self.now += then_s
@@ -114,6 +116,39 @@ def test_forced_stops_are_left_out_with_their_restarts():
         recorder.log("STOP-FORCED")
         recorder.log("RESTART-FAILED", 40)
     assert recorder.written.count("STOP-FORCED") == recorder.written.count("RESTARTING") < 20
+
+
+def test_blocked_clients_are_left_out_with_the_crashes_that_block_them():
+    recorder = Recorder()
+    for _ in range(100):
+        recorder.crash(1, after_s=10).log("RESOURCE-UNAVAILABLE")
+    assert recorder.written.count("RESOURCE-UNAVAILABLE") < 10
+    recorder.log("RESOURCE-UNAVAILABLE", part={"resource": "other"})
+    assert recorder.written[-1] == "RESOURCE-UNAVAILABLE"
+
+
+def test_blocked_clients_of_a_group_that_keeps_running_are_always_written():
+    recorder = Recorder()
+    for _ in range(100):
+        recorder.log("RESOURCE-UNAVAILABLE", 10)
+    assert len(recorder.written) == 100
+
+
+@pytest.mark.parametrize(
+    "first, later, is_new",
+    [
+        ({"resource": "app"}, {"resource": "app", "monitor": "page"}, False),
+        ({"resource": "app"}, {"resource": "other"}, True),
+        ({"monitor": "page"}, {"monitor": "login"}, True),
+    ],
+)
+def test_failure_is_new_if_another_part_has_failed_and_not_if_another_check_has_noticed_it(first, later, is_new):
+    recorder = Recorder()
+    for part in [first] * 30 + [later]:
+        count = len(recorder.written)
+        recorder.log("RESTARTING")
+        recorder.log("SERVICE-DOWN", 10, part=part)
+    assert recorder.written[count:] == (["RESTARTING", "SERVICE-DOWN"] if is_new else [])
 
 
 def test_the_progress_of_a_long_outage_is_not_left_out_with_its_attempts():
