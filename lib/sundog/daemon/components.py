@@ -141,6 +141,7 @@ class Daemon(LocalNode):
         self._method_server = MethodServerControl(self)
         self.alerting = LatestReport(lambda: self.cluster.alerts, loop.time)
         self.forecast_lock = asyncio.Lock()  # one thread at a time, so that the loop keeps its share of the CPU
+        self.running_forces = 0  # the requests to force quorum that this node is handling, without dry runs
         self.is_shutting_down = False
         self.identity_problem = ""  # a problem with this host's name or key file; the coordinator continues despite it
         self.shutdown_wait_reason = ""  # what the shutdown of a disabled coordinator is waiting for

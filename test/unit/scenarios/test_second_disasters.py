@@ -119,10 +119,18 @@ def test_the_wan_breaks_while_the_groups_and_the_votes_move(tmp_path):
     run_on_sites(tmp_path, scene)
 
 
-def test_two_operators_take_over_at_once(tmp_path):
+@pytest.mark.parametrize("n3_later_s", [0, 0.001, -0.001, 0.3])
+def test_two_operators_take_over_at_once(tmp_path, n3_later_s):
     async def scene(cluster):
+        async def take_over_at(node, after_s):
+            await asyncio.sleep(after_s)
+            return await cluster[node].sundog("site", "takeover", "west", "--yes")
+
         cluster.lose_east()
-        await asyncio.gather(*(cluster[node].sundog("site", "takeover", "west", "--yes") for node in ("n3", "n4")))
+        runs = await asyncio.gather(take_over_at("n3", max(n3_later_s, 0)), take_over_at("n4", max(-n3_later_s, 0)))
+        assert any(ran.status == 0 for ran in runs)
+        assert all(ran.status == 0 or "the cluster has quorum" in ran.out + ran.err for ran in runs)
+        assert [cluster[node].codes().count("QUORUM-FORCED") for node in ("n3", "n4")] == [1, 1]
         await served_by(cluster, "n3", "n4")
         await cluster.site("abandon", "west", "--yes", "--timeout", "30s")
 

@@ -30,6 +30,7 @@ class SurvivorReply(Reply):
     """This node's report to the node that forces quorum."""
 
     survivor: Annotated[str, "The encoded report, in Base64."]
+    forcing: NotRequired[Annotated[bool, "True while this node handles a request to force quorum itself."]]
 
 
 class HistoryRecordsReply(Reply):

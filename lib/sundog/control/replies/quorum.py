@@ -102,7 +102,11 @@ class QuorumForceReply(ChangedReply):
 
     force: NotRequired[Annotated[ForcePlan, "The effects."]]
     wait_s: NotRequired[
-        Annotated[float, "The nodes still listen for the lost ones; repeat the request after these seconds."]
+        Annotated[
+            float,
+            "The nodes still listen for the lost ones, or another node is forcing quorum; repeat the request after "
+            "these seconds.",
+        ]
     ]
 
 

@@ -3,8 +3,14 @@
 The coordinator queries every node that responds, decides with core/lead/forced_quorum.py, and begins a new generation.
 Only the last step changes anything: this node stores the forced ledger. The other survivors receive it with the
 heartbeats.
+
+Two operators may force quorum on different nodes at once, because both commands wait for the end of the same silence.
+That would begin two generations, and such a takeover cannot be abandoned. So a node's report says whether it is forcing
+quorum, from before it queries the others until it has stored the ledger. Of two such nodes, at least one sees the
+other, and the first by name goes on.
 """
 
+import asyncio
 import base64
 import math
 from typing import Optional, Sequence
@@ -30,16 +36,28 @@ from sundog.text import clean
 
 _REPORT_REQUEST = {"op": "quorum-survivor"}
 _MAX_NAME_LENGTH = 50  # characters of the operator's name in the ledger
+_RIVAL_POLL_S = 0.1
+_GIVE_WAY_S = 1.0
 
 
 async def report_survivor(call: ClientCall) -> Answer:
     packed = codec.pack(call.daemon.node.build_survivor_report(call.daemon.loop.time()))
-    return {"ok": True, "survivor": base64.b64encode(packed).decode()}
+    return {"ok": True, "survivor": base64.b64encode(packed).decode(), "forcing": call.daemon.running_forces > 0}
 
 
 async def force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str]], by: str) -> Answer:
+    call.daemon.running_forces += not dry_run
+    try:
+        return await _force_quorum(call, dry_run, lost, by)
+    finally:
+        call.daemon.running_forces -= not dry_run
+
+
+async def _force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str]], by: str) -> Answer:
     daemon = call.daemon
     others = [] if daemon.node.leader is not None else await call.await_while_connected(_query_survivors(daemon))
+    if others is None:
+        return {"ok": True, "wait_s": _GIVE_WAY_S, "changed": False}
     # Nothing is awaited from here on, so this node's report still holds when the ledger is stored.
     survivors = [daemon.node.build_survivor_report(daemon.loop.time()), *others]
     objection = forced_quorum.check_force(daemon.cluster, survivors)
@@ -82,16 +100,21 @@ async def force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str]
     return {"ok": True, "force": plan, "changed": not dry_run}
 
 
-async def _query_survivors(daemon: Daemon) -> list[Survivor]:
-    """Return the reports of the other nodes that respond.
+async def _query_survivors(daemon: Daemon) -> Optional[list[Survivor]]:
+    """Return the reports of the other nodes that respond, or None if one of them is to force quorum instead.
 
     Each is queried twice, because its first report becomes outdated while the queries to the lost nodes time out.
     """
     first = await daemon.peers.ask_all(_REPORT_REQUEST)
     present = [node for node, reply in first.items() if reply.get("older") or not reply.get("unreachable")]
-    return [
-        _unpack_report(node, reply) for node, reply in (await daemon.peers.ask_all(_REPORT_REQUEST, present)).items()
-    ]
+    while True:
+        replies = await daemon.peers.ask_all(_REPORT_REQUEST, present)
+        rivals = [node for node, reply in replies.items() if reply.get("forcing")]
+        if not rivals:
+            return [_unpack_report(node, reply) for node, reply in replies.items()]
+        if min(rivals) < daemon.name:
+            return None
+        await asyncio.sleep(_RIVAL_POLL_S)  # the rival gives way, or had finished its query before this one began
 
 
 def _unpack_report(node: str, reply: Answer) -> Survivor:
