@@ -354,6 +354,17 @@ def test_a_zone_that_has_booted_since_an_interrupted_update_is_not_rolled_back(p
     assert run.having("destroy") and not run.having("rollback")
 
 
+@pytest.mark.parametrize("hosts_time", [1, 9999])
+def test_a_link_in_the_zone_is_not_followed_to_find_its_last_boot(path: Path, hosts_time: int) -> None:
+    run = interrupt_update_of_050(path, 5000)
+    (path.parent / "host/utmpx").touch()
+    os.utime(path.parent / "host/utmpx", (hosts_time, hosts_time))
+    (path / "root/var/adm").symlink_to(path.parent / "host")
+    problem = zone_update.undo_unfinished(run, str(path))
+    assert "may be partly updated" in problem and f"{path}/root/var/adm" in problem
+    assert not run.having("destroy") and not run.having("rollback")
+
+
 @pytest.mark.parametrize(
     "release, on_host, expected",
     [

@@ -13,6 +13,7 @@ from sundog.messages import msg
 from sundog.solaris.storage._listing import read_listing
 from sundog.solaris.storage.zfs import MOUNT_TIMEOUT_S, QUERY_TIMEOUT_S, ZFS
 from sundog.solaris.zone import root_datasets
+from sundog.system import _untrusted_files
 from sundog.system.run import CommandFailed, Run
 
 MARKER = "sundog-update-snapshot"
@@ -68,12 +69,21 @@ def undo(run: Run, zonepath: str) -> None:
         root_dataset = root_datasets.find_datasets(run, zonepath)[1]
         entries = _list_entries(run, root_dataset)
         own = _select_legacy(entries, began_at) if legacy_began_at else _select_recorded(entries, zonepath)
-        if (_read_mtime(f"{zonepath}/root/var/adm/utmpx") or 0) <= began_at:
+        if not _has_booted_since(zonepath, began_at):
             _roll_back(run, own, root_dataset)
         for snapshot in own:
             run([ZFS, "destroy", snapshot.full_name], timeout_s=MOUNT_TIMEOUT_S)  # a hold may keep it
     finally:
         _remove_markers(zonepath)
+
+
+def _has_booted_since(zonepath: str, since: float) -> bool:
+    """Raises OSError at a link, which the zone could point at any file system of the host."""
+    try:
+        with _untrusted_files.open_below(f"{zonepath}/root", "var/adm") as directory:
+            return os.lstat("utmpx", dir_fd=directory).st_mtime > since
+    except FileNotFoundError:
+        return False
 
 
 def _list_entries(run: Run, root_dataset: str) -> list[_Entry]:
