@@ -198,6 +198,19 @@ def test_start_waits_for_previous_owner_to_release_the_address(monkeypatch: pyte
     assert changes(script)[-1] == f"ipadm refresh-addr net0/{LABEL}"
 
 
+def test_start_gives_up_an_address_that_another_machine_keeps(monkeypatch):
+    monkeypatch.setattr(floating_ip, "DUPLICATE_GRACE_S", 0.0)
+    here, script = host()
+    script.answers = {
+        "arp": NOTHING,
+        "ipadm": NOTHING,
+        "ipadm show-addr": [(0, OWN, ""), (0, address_row("duplicate"), "")],
+    }
+    with pytest.raises(floating_ip.AddressInUse, match="10.0.0.100/24 is in use by another machine on net0"):
+        floating_ip.start(here, IP, PERMIT)
+    assert f"ipadm delete-addr net0/{LABEL}" in script.asked
+
+
 def test_host_with_reactive_network_profile_is_not_ready(monkeypatch: pytest.MonkeyPatch) -> None:
     here, script = host()
     script.answers = {
