@@ -75,7 +75,8 @@ SENTENCES = {
     ),
     "halted-zone": msg(
         "Zone {zone} is not running, so the group neither boots nor moves it. To protect it, boot it and add it. "
-        "Otherwise run this on {node}, before its pool moves away:"
+        "Otherwise detach it on {node} before its pool moves away. A detach lets the datasets of a sparse or pkgsrc "
+        "zone mount anywhere on the host, so you must trust the administrator of such a zone:"
     ),
     "omitted-zone": msg("Zone {zone} also runs on pool {pool}. Until you add it, it keeps the group from moving."),
     "other-node": msg("Zone {zone} runs on {node}, but {first} does not. The zones of a group run on one node."),
