@@ -22,7 +22,7 @@ ZONES = Example("five-zones")
 DATABASE = Example("postgresql")
 WEB_TIER = Example("linked-web-tier")
 NODES = ("n1", "n2", "n3")
-ZONE_DISKS = {f"c0t{number}d0s0": "96M" for number in range(1, 6)}
+ZONE_DISKS = {f"c0t{number}d0s0": "96M" for number in (1, 2, 3, 4, 8)}
 DATABASE_DISKS = {"c1t1d0s0": "256M", "c1t5d0s6": "8M"}
 ADDRESSES = {"db": "10.0.0.101", "app": "10.0.0.102", "web1": "10.0.0.103", "web2": "10.0.0.104", "test": "10.0.0.105"}
 
