@@ -336,3 +336,25 @@ def test_stray_of_an_abandoned_address_does_not_keep_the_former_one_from_startin
     rollout._install = lambda *arguments: threads.sleep(layout_s) or install(*arguments)
     site.sh("n1", f"sundog apply --yes --no-check {tmp_path}/good.yaml")
     assert site["n1"].resource("shop", "vip").has_started and not site.said("PERMIT-REFUSED", "n1")
+
+
+@pytest.mark.parametrize("is_lagging", [False, True], ids=["current", "lagging"])
+@scenario
+def test_slow_probe_of_a_lagging_node_prevents_a_second_server(tmp_path, is_lagging):
+    site = Shop(tmp_path)
+    rollout = site["n3"].run.daemon.rollout
+    if is_lagging:
+
+        def fail(*arguments):
+            raise OSError(28, "No space left on device")
+
+        rollout._install = fail
+    (tmp_path / "new.yaml").write_text(site.configuration("n1").replace("final: stop-group", "final: nothing"))
+    site.run("n1", f"sundog apply --yes --no-check {tmp_path}/new.yaml")
+    threads.sleep(10)
+    assert site["n1"].run.daemon.rollout.version == 2 and (rollout.version is None) == is_lagging
+    probe = site["n3"].smf.run_probe
+    site["n3"].smf.run_probe = lambda resource: threads.sleep(2.5) or probe(resource)
+    site.move("n3", "app")
+    threads.sleep(20)
+    assert site.count_starts("app") == [1, 0, 0]

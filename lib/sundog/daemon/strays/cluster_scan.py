@@ -22,9 +22,11 @@ CHECK_S = 6.0
 _REPLY_TIMEOUT_S = 8.0
 _RECORD_TIMEOUT_S = 3.0
 #: A node that does not answer delays a restart by this long. Its last report then counts.
-_BEFORE_START_S = 3.0
+_BEFORE_START_S = 4.0
 #: The rest of _BEFORE_START_S is left for the check, also on a node that cannot install the configuration.
 _CONFIGURATION_TIMEOUT_S = 1.0
+#: For the replies and the ledger together. With the probe that follows, this stays within the 15 s that a method waits.
+_BEFORE_PERMIT_S = 6.0
 _POLL_S = 0.05
 _MAX_LISTED = 3
 _STOP_AND_START = ("move", "move-anyway", "online", "restart", "drain")
@@ -104,6 +106,7 @@ class StraySurvey:
         request: dict[str, Any] = {"op": "check-strays", "group": group.name}
         if supports(ledger_format, Feature.NAMED_STRAYS):
             request.update(resources=checked, version=self._daemon.rollout.version or 0)
+        deadline = self._daemon.loop.time() + _BEFORE_PERMIT_S
         replies = await self._peers.ask_all(request, self._peers.up(), _BEFORE_START_S)
         for (node, reply), name in product(replies.items(), names):
             # An earlier release names only the group.
@@ -118,7 +121,8 @@ class StraySurvey:
                 )
         # The permit depends on the ledger, which may still have a stray that this check has found to be gone.
         clear = {node for node, reply in replies.items() if "strays" in reply and not reply["strays"]}
-        await polling.wait_until_async(lambda: not self._has_strays(group.name, clear), _RECORD_TIMEOUT_S, _POLL_S)
+        left_s = deadline - self._daemon.loop.time()
+        await polling.wait_until_async(lambda: not self._has_strays(group.name, clear), left_s, _POLL_S)
 
     def _has_strays(self, group: str, nodes: set[str]) -> bool:
         return any(stray.node in nodes for stray in self._daemon.node.ledger.groups.get(group, NEW_ENTRY).strays)
