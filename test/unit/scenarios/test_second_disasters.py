@@ -11,6 +11,9 @@ pytestmark = [pytest.mark.slow, pytest.mark.full]
 WITH_PAIR = SOURCE.replace("links:", "  n4: {addresses: [198.51.100.4], site: west, votes: 0}\nlinks:").replace(
     "n2, n3]", "n2, n3, n4]"
 )
+WITH_THREE = WITH_PAIR.replace("links:", "  n5: {addresses: [198.51.100.5], site: west, votes: 0}\nlinks:").replace(
+    "n3, n4]", "n3, n4, n5]"
+)
 WITH_WESTERN_WITNESS = SOURCE.replace(
     "holders: {", "holders: {w2: {type: witness, address: 198.51.100.9, site: west}, "
 )
@@ -119,22 +122,45 @@ def test_the_wan_breaks_while_the_groups_and_the_votes_move(tmp_path):
     run_on_sites(tmp_path, scene)
 
 
-@pytest.mark.parametrize("n3_later_s", [0, 0.001, -0.001, 0.3])
-def test_two_operators_take_over_at_once(tmp_path, n3_later_s):
-    async def scene(cluster):
-        async def take_over_at(node, after_s):
-            await asyncio.sleep(after_s)
-            return await cluster[node].sundog("site", "takeover", "west", "--yes")
+async def take_over_at(cluster, node, after_s):
+    await asyncio.sleep(after_s)
+    ran = await cluster[node].sundog("site", "takeover", "west", "--yes")
+    assert ran.status == 0 or "the cluster has quorum" in ran.err, ran.err
+    return ran.status
 
+
+@pytest.mark.parametrize("n3_s, n4_s", [(0, 0), (0.001, 0), (0, 0.001), (0.3, 0)])
+def test_two_operators_take_over_at_once(tmp_path, n3_s, n4_s):
+    async def scene(cluster):
         cluster.lose_east()
-        runs = await asyncio.gather(take_over_at("n3", max(n3_later_s, 0)), take_over_at("n4", max(-n3_later_s, 0)))
-        assert any(ran.status == 0 for ran in runs)
-        assert all(ran.status == 0 or "the cluster has quorum" in ran.out + ran.err for ran in runs)
+        assert 0 in await asyncio.gather(take_over_at(cluster, "n3", n3_s), take_over_at(cluster, "n4", n4_s))
         assert [cluster[node].codes().count("QUORUM-FORCED") for node in ("n3", "n4")] == [1, 1]
         await served_by(cluster, "n3", "n4")
         await cluster.site("abandon", "west", "--yes", "--timeout", "30s")
 
     run_on_sites(tmp_path, scene, WITH_PAIR)
+
+
+@pytest.mark.parametrize(
+    "starts",
+    [
+        [("n3", 0), ("n4", 0), ("n5", 0)],
+        [("n3", 0), ("n4", 1), ("n5", 3)],
+        [("n3", 0), ("n4", 1), ("n4", 3)],
+        [("n5", 0), ("n4", 2), ("n3", 4)],
+    ],
+    ids=["at once", "in turn", "two on one node", "reversed"],
+)
+def test_three_operators_do_not_keep_each_other_from_taking_over(tmp_path, starts):
+    async def scene(cluster):
+        cluster.lose_east()
+        await asyncio.sleep(30)
+        commands = asyncio.gather(*(take_over_at(cluster, *start) for start in starts))
+        await cluster.until(lambda: "QUORUM-FORCED" in cluster["n3"].codes(), 30)
+        assert 0 in await commands
+        assert [cluster[node].codes().count("QUORUM-FORCED") for node in ("n3", "n4", "n5")] == [1, 1, 1]
+
+    run_on_sites(tmp_path, scene, WITH_THREE)
 
 
 def test_two_operators_abandon_at_once(tmp_path):

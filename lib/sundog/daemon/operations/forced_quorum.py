@@ -6,8 +6,8 @@ heartbeats.
 
 Two operators may force quorum on different nodes at once, because both commands wait for the end of the same silence.
 That would begin two generations, and such a takeover cannot be abandoned. So a node's report says whether it is forcing
-quorum, from before it queries the others until it has stored the ledger. Of two such nodes, at least one sees the
-other, and the first by name goes on.
+quorum, from before its second query of the others until it has stored the ledger. Of two such nodes, at least one sees
+the other, and the first by name goes on.
 """
 
 import asyncio
@@ -46,19 +46,24 @@ async def report_survivor(call: ClientCall) -> Answer:
 
 
 async def force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str]], by: str) -> Answer:
-    call.daemon.running_forces += not dry_run
-    try:
-        return await _force_quorum(call, dry_run, lost, by)
-    finally:
-        call.daemon.running_forces -= not dry_run
-
-
-async def _force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str]], by: str) -> Answer:
     daemon = call.daemon
-    others = [] if daemon.node.leader is not None else await call.await_while_connected(_query_survivors(daemon))
-    if others is None:
-        return {"ok": True, "wait_s": _GIVE_WAY_S, "changed": False}
-    # Nothing is awaited from here on, so this node's report still holds when the ledger is stored.
+    if daemon.node.leader is not None:
+        return _decide(call, [], dry_run, lost, by)
+    # This takes seconds. If it counted as forcing, nodes that give way could keep the first one waiting by turns.
+    present = await call.await_while_connected(_find_present(daemon))
+    daemon.running_forces += not dry_run
+    try:
+        others = await call.await_while_connected(_query_survivors(daemon, present))
+        if others is None:
+            return {"ok": True, "wait_s": _GIVE_WAY_S, "changed": False}
+        return _decide(call, others, dry_run, lost, by)
+    finally:
+        daemon.running_forces -= not dry_run
+
+
+def _decide(call: ClientCall, others: list[Survivor], dry_run: bool, lost: Optional[list[str]], by: str) -> Answer:
+    """Nothing is awaited here, so this node's report still holds when the ledger is stored."""
+    daemon = call.daemon
     survivors = [daemon.node.build_survivor_report(daemon.loop.time()), *others]
     objection = forced_quorum.check_force(daemon.cluster, survivors)
     if objection is not None and objection.cause == forced_quorum.LISTENING:
@@ -100,13 +105,16 @@ async def _force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str
     return {"ok": True, "force": plan, "changed": not dry_run}
 
 
-async def _query_survivors(daemon: Daemon) -> Optional[list[Survivor]]:
-    """Return the reports of the other nodes that respond, or None if one of them is to force quorum instead.
-
-    Each is queried twice, because its first report becomes outdated while the queries to the lost nodes time out.
-    """
+async def _find_present(daemon: Daemon) -> list[str]:
     first = await daemon.peers.ask_all(_REPORT_REQUEST)
-    present = [node for node, reply in first.items() if reply.get("older") or not reply.get("unreachable")]
+    return [node for node, reply in first.items() if reply.get("older") or not reply.get("unreachable")]
+
+
+async def _query_survivors(daemon: Daemon, present: list[str]) -> Optional[list[Survivor]]:
+    """Return the reports of these nodes, or None if one of them is to force quorum instead.
+
+    This is their second query, because the first reports become outdated while the queries to the lost nodes time out.
+    """
     while True:
         replies = await daemon.peers.ask_all(_REPORT_REQUEST, present)
         rivals = [node for node, reply in replies.items() if reply.get("forcing")]
