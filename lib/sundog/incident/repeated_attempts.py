@@ -26,7 +26,7 @@ _RECOVERED_S = 50.0
 _IDLE_S = 300.0
 #: An entry repeats no earlier one that is older than this.
 _FORGET_S = 1800.0
-#: So many different errors of methods are written for one trouble. Some commands never print the same twice.
+#: So many different errors of methods and checks are written for one trouble. Some commands never print the same twice.
 _MAX_ERRORS = 10
 _MARGIN_S = 5.0
 _REMINDER_S = 3600.0
@@ -100,7 +100,7 @@ class _Trouble:
         return entry
 
     def record_error(self, text: str) -> bool:
-        """Return whether a method's error is new, apart from numbers such as times and process IDs."""
+        """Return whether an error is new, apart from numbers such as times and process IDs."""
         error = re.sub(r"\d+", "", text)
         is_new = error not in self._errors and len(self._errors) < _MAX_ERRORS
         if is_new:
@@ -160,7 +160,7 @@ class RepeatedAttempts:
         entry = trouble.count_start(entry)
         # It is chance whether a resource's own check or one of its monitors is the first to notice a crash.
         count = trouble.count(now, (code, entry["node"], cause.code, cause.resource or cause.monitor))
-        if code == "METHOD-FAILED" and trouble.record_error(entry["text"]):
+        if code in ("METHOD-FAILED", "RESOURCE-UNAVAILABLE") and trouble.record_error(entry["text"]):
             return False
         if trouble.held and is_first and (code in _BEGINNINGS or any(one["code"] == code for one in trouble.held)):
             self._discard(now, group, trouble)

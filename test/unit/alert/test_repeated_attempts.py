@@ -123,8 +123,10 @@ def test_blocked_clients_are_left_out_with_the_crashes_that_block_them():
     for _ in range(100):
         recorder.crash(1, after_s=10).log("RESOURCE-UNAVAILABLE")
     assert recorder.written.count("RESOURCE-UNAVAILABLE") < 10
-    recorder.log("RESOURCE-UNAVAILABLE", part={"resource": "other"})
-    assert recorder.written[-1] == "RESOURCE-UNAVAILABLE"
+    for news in {"part": {"resource": "other"}}, {"text": "the disk is full"}:
+        count = len(recorder.written)
+        recorder.log("RESOURCE-UNAVAILABLE", **news)
+        assert recorder.written[count:] == ["RESOURCE-UNAVAILABLE"]
 
 
 def test_blocked_clients_of_a_group_that_keeps_running_are_always_written():
