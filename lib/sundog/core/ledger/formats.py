@@ -24,7 +24,8 @@ FOURTH = 4
 FIFTH = 5
 SIXTH = 6
 SEVENTH = 7
-NEWEST = SEVENTH
+EIGHTH = 8
+NEWEST = EIGHTH
 #: Metadata for dataclasses.field that names the format which added the field. A field without it belongs to format 1.
 IN_SECOND: Mapping[str, int] = {"format": SECOND}
 IN_THIRD: Mapping[str, int] = {"format": THIRD}
@@ -32,6 +33,7 @@ IN_FOURTH: Mapping[str, int] = {"format": FOURTH}
 IN_FIFTH: Mapping[str, int] = {"format": FIFTH}
 IN_SIXTH: Mapping[str, int] = {"format": SIXTH}
 IN_SEVENTH: Mapping[str, int] = {"format": SEVENTH}
+IN_EIGHTH: Mapping[str, int] = {"format": EIGHTH}
 
 #: The entries of `Heartbeat.not_ready` with which this node advertises its format and release.
 SHOWN: Mapping[str, str] = encode_version(NEWEST, VERSION)
