@@ -30,6 +30,7 @@ THIRD = "b542f470eea508587333fdb01588e778faf58f70"
 FOURTH = "217b95d7a60746c37b9712b391cfc786df06b738"
 FIFTH = "6100036e5bf564697ec66766ef6a2f2501656c3f"
 SIXTH = "d2152636d295cb5fd17fa7fb2462b63956cd0a38"
+SEVENTH = "15d44a9e79b8c0b2cbff2b8e3eb49bb0fef3c752"
 BUILDS_OF_010 = (FIRST, SECOND)
 NET = 99
 NODES = ("n1", "n2", "n3")
@@ -180,8 +181,8 @@ def missing_reports(site: Site) -> set:
 
 @pytest.mark.parametrize(
     "commit",
-    [FIRST, SECOND, THIRD, FOURTH, FIFTH, pytest.param(SIXTH, marks=[pytest.mark.smoke, pytest.mark.slow])],
-    ids=["first", "second", "third", "fourth", "fifth", "sixth"],
+    [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, pytest.param(SEVENTH, marks=[pytest.mark.smoke, pytest.mark.slow])],
+    ids=["first", "second", "third", "fourth", "fifth", "sixth", "seventh"],
 )
 def test_rolling_upgrade_loses_no_client_request(old: Site, commit: str, tmp_path: Path) -> None:
     package = tmp_path / "package"

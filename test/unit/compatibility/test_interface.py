@@ -3,6 +3,7 @@
 record.py wrote the lists in test/data/releases/ from the code of each release.
 format-1 is commit 686187b and format-2 is commit f176ad1, both of version 0.1.0. format-3 is b542f470, version 0.2.0.
 format-4 is 217b95d7, version 0.3.0. format-5 is 6100036e, version 0.4.0. format-6 is d2152636, version 0.5.0.
+format-7 is 15d44a9e, version 0.6.0.
 
     commands    programs, commands, options, and the number of arguments
     columns     the headings of the tables that the scenario in answers.py prints

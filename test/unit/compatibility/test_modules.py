@@ -17,7 +17,7 @@ from unit.compatibility.releases import COMMITS
 HERE = Path(__file__).parent
 TOP = HERE.parents[2]
 RELEASES = TOP / "test/data/releases"
-MODULE_COUNTS = {1: 209, 2: 849, 3: 1471, 4: 1672, 5: 1823, 6: 1819}
+MODULE_COUNTS = {1: 209, 2: 849, 3: 1471, 4: 1672, 5: 1823, 6: 1819, 7: 1780}
 
 
 def read_table(name):

@@ -24,33 +24,8 @@ PLUGINS = {
     "sundog.failfast.main": [],
     "sundog.console.app": [],
 }
-#: Gaps in code that no daemon of the latest release can run in that mixture.
-NEVER_REACHED = {
-    # These are attributes of the standard library's objects, which the old system/_untrusted.py also names.
-    "old sundog.config.install uses filename, which the new classes lack",
-    "old sundog.kinds uses filename, which the new classes lack",
-    "old sundog.alert.parts.chat uses flags, which the new classes lack",
-    "old sundog.text uses flags, which the new classes lack",
-    # Only monitord records a server's paths, and it has loaded the old findings with the old host_paths.
-    "new sundog.resource.parts.application.survey.findings uses describe_contents, which the old classes lack",
-    "new sundog.resource.parts.application.survey.findings uses "
-    "sundog.resource.parts.application.survey.host_paths:describe_contents, which the old module lacks",
-    # Only the follower, which is a process of its own, waits for a successor.
-    "new sundog.resource.parts.application._follower uses locate_pid_file, which the old classes lack",
-    # Only alertd builds the message about an incident, and it has loaded the old alertd.messages at its start.
-    "new sundog.alertd.messages uses list_report_paragraphs, which the old classes lack",
-    "new sundog.alertd.messages uses sundog.incident.render:list_report_paragraphs, which the old module lacks",
-    # Only `sundog check` reviews a host.
-    "new sundog.config.host_review uses review_as, which the old classes lack",
-    # Only types call `list_blockers`, and a type that is loaded has loaded the old mount_operations.
-    "new sundog.resource.parts.mount_operations uses describe_holders, which the old classes lack",
-    "new sundog.resource.parts.mount_operations uses sundog.resource.parts.stop_blockers:describe_holders, "
-    "which the old module lacks",
-    # Only the stop of a service needs it, and a daemon with such a resource has loaded the old type.
-    "new sundog.resource.service uses StartContractTracker, which the old classes lack",
-    "new sundog.resource.service uses sundog.solaris.process_contracts:StartContractTracker, "
-    "which the old module lacks",
-}
+#: Gaps in code that no daemon of the latest release can run in that mixture. Give each its reason in a comment.
+NEVER_REACHED: set[str] = set()
 
 
 @pytest.fixture(scope="module")

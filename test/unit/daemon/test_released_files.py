@@ -27,7 +27,7 @@ from sundog.resource import parameters
 ARCHIVES = Path(__file__).parents[2] / "data/released"
 
 
-@pytest.fixture(params=["686187b", "217b95d7", "6100036e", "d2152636"])
+@pytest.fixture(params=["686187b", "217b95d7", "6100036e", "d2152636", "15d44a9e"])
 def commit(request: pytest.FixtureRequest) -> str:
     return request.param
 
@@ -47,6 +47,7 @@ def host(commit: str, tmp_path: Path) -> Path:
         ("217b95d7", formats.FOURTH, STARTING, 5),
         ("6100036e", formats.FIFTH, ONLINE, 4),
         ("d2152636", formats.SIXTH, ONLINE, 4),
+        ("15d44a9e", formats.SEVENTH, ONLINE, 4),
     ],
 )
 def test_vote_file_returns_the_ledger_and_continues_the_incarnations(
@@ -85,7 +86,7 @@ def test_quorum_disk_keeps_its_store_id_and_all_votes(host: Path) -> None:
     disk.close()
 
 
-@pytest.mark.parametrize("commit", ["6100036e", "d2152636"])
+@pytest.mark.parametrize("commit", ["6100036e", "d2152636", "15d44a9e"])
 def test_quorum_device_locations_are_in_the_ledger(host: Path) -> None:
     ledger = VoteStore(str(host / "var/sundog/ledger")).load().ledger
     assert ledger.locations.disks == (DiskHolder("disk1", "/dev/rdsk/c0t5d0s6"),)
@@ -104,6 +105,7 @@ def test_quorum_device_locations_are_read(host: Path) -> None:
         ("217b95d7", ["5", "8", "11", "15"], [1.3, 1.6, 0.7]),
         ("6100036e", ["5", "8", "12"], [1.3, 0.5, 1.4]),
         ("d2152636", ["5", "8", "12"], [1.3, 0.5, 1.0]),
+        ("15d44a9e", ["5", "8", "12"], [0.3, 0.1, 0.3]),
     ],
 )
 def test_incidents_keep_the_ids_and_the_downtime_that_the_release_showed(host: Path, ids, downtimes) -> None:
