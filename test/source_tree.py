@@ -9,6 +9,7 @@ import pytest
 
 TOP = Path(__file__).parents[1]
 list_files = runpy.run_path(str(TOP / "pkg/source_files.py"))["list_files"]
+_GIT = ["git", "-c", f"safe.directory={TOP}", "-C", TOP]
 
 
 def copy_files(directory: Path, *parts: str) -> None:
@@ -19,12 +20,19 @@ def copy_files(directory: Path, *parts: str) -> None:
             shutil.copy2(TOP / name, directory / name)
 
 
+def resolve_commit(name: str) -> str:
+    """Return the full hash of a commit, or "" if this tree lacks it."""
+    if not shutil.which("git"):
+        return ""
+    command = [*_GIT, "rev-parse", "--verify", "--quiet", "--end-of-options", f"{name}^{{commit}}"]
+    return subprocess.run(command, capture_output=True, text=True).stdout.strip()
+
+
 def extract_release(directory: Path, commit: str, *parts: str) -> Path:
     """Extract parts of an earlier commit into `directory`. Skip the test if this tree lacks the commit."""
-    git = ["git", "-c", f"safe.directory={TOP}", "-C", TOP]
-    if not shutil.which("git") or subprocess.run([*git, "cat-file", "-e", commit], capture_output=True).returncode:
+    if not resolve_commit(commit):
         pytest.skip(f"this tree lacks the release {commit[:7]}; use a full git clone, or run 'git fetch --unshallow'")
     directory.mkdir(exist_ok=True)
-    archive = subprocess.check_output([*git, "archive", commit, *parts])
+    archive = subprocess.check_output([*_GIT, "archive", commit, *parts])
     subprocess.run(["tar", "-x", "-C", directory], input=archive, check=True)
     return directory

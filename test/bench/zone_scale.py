@@ -21,7 +21,7 @@ from sundog import resource  # noqa: E402
 from sundog.incident._application_records import APPLICATION_RECORD  # noqa: E402
 from sundog.incident.history_files import read_history  # noqa: E402
 from virtual.cluster import run_cluster  # noqa: E402
-from virtual.containment.estate import ZoneWithoutFile  # noqa: E402
+from virtual.resources import ZoneWithoutFile  # noqa: E402
 from virtual.shapes import DISK, build_nodes  # noqa: E402
 
 GOAL = 12.0

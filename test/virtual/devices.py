@@ -1,9 +1,25 @@
 """Quorum devices and fence devices in memory."""
 
+from random import Random
+
 from sundog import runtime
 from sundog.fence.parts.device import OFF, ON, Device, NoAnswer
 from sundog.quorum.device import QuorumDeviceClient, QuorumDeviceFailed
 from virtual import threads
+
+
+class DevicePath:
+    """The quality of one node's path to a quorum device. `seed` decides which requests fail."""
+
+    def __init__(self, delay_s, error_rate=0.0, seed=0):
+        self.delay_s = delay_s
+        self.error_rate = error_rate
+        self._random = Random(seed)
+
+    def carry_request(self):
+        """Block for the time of one request, and return whether it has succeeded."""
+        threads.sleep(self.delay_s)
+        return self._random.random() >= self.error_rate
 
 
 class QuorumDevice:
@@ -18,6 +34,7 @@ class QuorumDevice:
         self.error = ""  # every exchange fails with it
         self.is_hung = False  # every exchange waits until this is reset
         self.delay_s = 0.002  # before the write, and again before the read
+        self.paths = {}  # by node: a DevicePath, which the write and the read pass too
 
     def wipe(self):
         self.blocks = {}
@@ -44,11 +61,14 @@ class VirtualDeviceClient(QuorumDeviceClient):
 
     def _travel(self, sender, receiver):
         threads.sleep(self._device.delay_s)
+        path = self._device.paths.get(self._machine.name)
+        if path is not None and not path.carry_request():
+            raise QuorumDeviceFailed("the connection was reset")
         while self._device.is_hung:
             threads.sleep(0.1)
         network = self._machine.network
         is_unplugged = network.has_dead_port(self._machine.name, self._address)
-        if self._device.error or is_unplugged or network.is_cut(sender, receiver):
+        if self._device.error or is_unplugged or network.is_cut(sender, receiver, self._address):
             raise QuorumDeviceFailed(self._device.error or "it cannot be reached")
 
     def close(self):

@@ -31,6 +31,7 @@ class VirtualHardware:
     def __init__(self, cluster):
         self.cluster = cluster
         self.disk_faults = {}  # by node and disk
+        self.disk_paths = {}  # by node and disk: a DevicePath, which every read and write passes
         self.disk_changed = threads.Condition()
         self.serial_ends = {}  # by node; a cluster has at most one line
         self.unplugged_lines = set()
@@ -112,7 +113,9 @@ class FileDiskClient(QuorumDiskClient):
     def _reach_disk(self):
         faults = self._hardware.disk_faults
         self._hardware.disk_changed.wait_for(lambda: faults.get(self._path) != "hang")
-        if faults.get(self._path) == "fail":
+        path = self._hardware.disk_paths.get(self._path)
+        is_carried = path is None or path.carry_request()
+        if faults.get(self._path) == "fail" or not is_carried:
             raise OSError(errno.EIO, os.strerror(errno.EIO))
 
 

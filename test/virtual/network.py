@@ -26,6 +26,12 @@ class Network:
         """Drop what one host sends to another, in one subnet or in all."""
         self._cuts.setdefault((sender, receiver), []).append(subnet)
 
+    def mend(self, sender, receiver, subnet=None):
+        """Undo one `cut`."""
+        self._cuts[sender, receiver].remove(subnet)
+        if not self._cuts[sender, receiver]:
+            del self._cuts[sender, receiver]
+
     def heal(self):
         self._cuts.clear()
 

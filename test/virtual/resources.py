@@ -8,6 +8,7 @@ of a stop, the halt of their zone, or the end of the boot. The product sees all 
 from dataclasses import dataclass, field
 from typing import Any, Callable, NamedTuple, Optional
 
+from sundog.config.fields import Name, ZoneName
 from sundog.config.model import Resource
 from sundog.kinds import CommandRefused, CommandStatus
 from sundog.platforms.processes import ProcessStuck
@@ -23,12 +24,18 @@ HANGS = "hangs"
 IS_SLOW = "is slow"
 SLOW_STEP_S = 45.0
 DEFAULT_TIMEOUT_S = 60.0
+_BLOCKED_POLL_S = 0.5
 
 
 class Task(NamedTuple):
     """The parameters of `task`, a resource type without hooks that exists only in tests."""
 
     start: str
+
+
+class ZoneWithoutFile(NamedTuple):
+    zone: ZoneName
+    config: Optional[Name] = None
 
 
 class StepFault(NamedTuple):
@@ -56,6 +63,8 @@ class VirtualResource:
     start_error: str = ""
     stop_error: str = ""
     stop_hangs: bool = False
+    is_stop_blocked: Callable[[], bool] = lambda: False  # a stop waits while this holds, as on a dead NFS mount
+    stop_fails_if_down: bool = False  # a stop that finds no server does its work, but exits with 1
     survives_kill: bool = True  # whether `stop_error` and `stop_hangs` still apply after a kill of its processes
     step_faults: list[StepFault] = field(default_factory=list)
     holders: list = field(default_factory=list)  # descriptions of what fails its stop, until Sundog ends it
@@ -118,7 +127,9 @@ class VirtualResource:
         self.runs.append(("stop", variables))
         self.has_started = False
         self.during_stop()
+        is_down = SERVER not in self.effects
         threads.sleep(self.stop_s)
+        self._wait_until_unblocked(timeout_s)
         if self.survives_kill or not self._killed.is_set():
             if self.stop_hangs:
                 _time_out("stop", timeout_s)
@@ -130,6 +141,15 @@ class VirtualResource:
             self._meet_faults("stop", steps_done, timeout_s)
             self.effects.discard(effect)
         self._meet_faults("stop", len(EFFECTS), timeout_s)
+        if is_down and self.stop_fails_if_down:
+            raise CommandRefused("the stop command failed with status 1")
+
+    def _wait_until_unblocked(self, timeout_s: float) -> None:
+        deadline = self.machine.scheduler.now + timeout_s
+        while self.is_stop_blocked():
+            if self.machine.scheduler.now >= deadline:
+                raise CommandStatus(f"the stop command timed out after {timeout_s:g} s")
+            threads.sleep(_BLOCKED_POLL_S)
 
     def wait_for_kill(self, timeout_s: Optional[float] = None) -> bool:
         return self._killed.wait(timeout_s)

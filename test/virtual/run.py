@@ -6,6 +6,7 @@ test/virtual/run --client --seeds 20
 test/virtual/run --forecast --seeds 20
 test/virtual/run --containment --seeds 20
 test/virtual/run --effects --seeds 20
+test/virtual/run --against 15d44a9e7 --seeds 300 --jobs 2
 test/virtual/run --replay seed-client-17.jsonl --trace
 """
 
@@ -21,6 +22,8 @@ from contextlib import redirect_stderr
 from pathlib import Path
 
 from simulation.checks.exemptions import format_counts
+from virtual.comparison.command import compare_seeds
+from virtual.comparison.libraries import LibraryNotFound
 from virtual.containment.sequence import ContainmentSequence
 from virtual.effects.sequence import EffectSequence
 from virtual.forecast.sequence import ForecastSequence
@@ -79,7 +82,20 @@ def main():
     judge.add_argument("--client", action="store_true", help="compare health and downtime with what a client sees")
     judge.add_argument("--containment", action="store_true", help="count what one faulty application costs the others")
     judge.add_argument("--effects", action="store_true", help="follow what failed starts and stops leave on the hosts")
+    judge.add_argument("--against", metavar="COMMIT", help="compare what users see with the library of a release")
+    parser.add_argument(
+        "--candidate",
+        metavar="COMMIT_OR_DIRECTORY",
+        help="with --against: the library to judge (default: that of this tree)",
+    )
+    parser.add_argument("--jobs", type=int, metavar="COUNT", help="with --against: how many seeds to run at once")
     options = parser.parse_args()
+    if options.against is None and (options.candidate, options.jobs) != (None, None):
+        parser.error("--candidate and --jobs need --against")
+    if options.against is not None and options.replay:
+        parser.error("--against has no fault scripts; repeat a run with --seed")
+    if options.jobs is not None and options.jobs < 1:
+        parser.error("--jobs must be at least 1")
     if options.seeds < 1:
         parser.error("--seeds must be at least 1")
     if options.replay:
@@ -89,6 +105,12 @@ def main():
             parser.error(f"--replay cannot read its script: {error}")
         return replay(storm, options)
     start = random.randrange(10**9) if options.new_seeds else options.seed
+    if options.against is not None:
+        seeds = range(start, start + options.seeds)
+        try:
+            return compare_seeds(seeds, options.against, options.candidate, options.jobs or 1, options.trace)
+        except LibraryNotFound as error:
+            parser.error(str(error))
     kind, command = Storm, "test/virtual/run"
     if options.client:
         kind, command = JudgedSequence, f"{command} --client"

@@ -14,7 +14,7 @@ from sundog.daemon._readiness import standby_readiness
 from sundog.errors import SundogError
 from sundog.monitord.health_state import BAD, ProbeResult
 from virtual.cluster import run_cluster
-from virtual.containment.estate import ZoneWithoutFile
+from virtual.resources import ZoneWithoutFile
 from virtual.shapes import DISK, build_nodes
 from virtual.two_sites import run_on_sites
 

@@ -17,7 +17,7 @@ from unit.daemon.test_patching import finish, reach, settle, start
 from virtual import threads
 from virtual.alerts import ALERTS
 from virtual.cluster import run_cluster
-from virtual.containment.estate import ZoneWithoutFile
+from virtual.resources import ZoneWithoutFile
 from virtual.shapes import DISK, build_nodes
 
 pytestmark = pytest.mark.slow

@@ -16,7 +16,7 @@ from virtual import shapes
 from virtual.alerts import ALERTS
 from virtual.cabling import Cabling
 from virtual.cluster import run_cluster
-from virtual.containment.estate import ZoneWithoutFile
+from virtual.resources import ZoneWithoutFile
 
 pytestmark = pytest.mark.slow
 

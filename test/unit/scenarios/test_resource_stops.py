@@ -10,8 +10,8 @@ from sundog.core.ledger._features import Feature
 from sundog.monitord.health_state import BAD, ProbeResult
 from sundog.units import STOPPED, UnitStatus
 from virtual.cluster import run_cluster
-from virtual.containment.estate import ZoneWithoutFile
 from virtual.effects.rules import EffectInvariants
+from virtual.resources import ZoneWithoutFile
 from virtual.shapes import DISK, build_nodes, without_private_link
 
 pytestmark = pytest.mark.slow

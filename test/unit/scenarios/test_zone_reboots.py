@@ -7,7 +7,7 @@ import pytest
 from sundog import resource
 from virtual import shapes
 from virtual.cluster import run_cluster
-from virtual.containment.estate import ZoneWithoutFile
+from virtual.resources import ZoneWithoutFile
 
 pytestmark = pytest.mark.slow
 

@@ -4,11 +4,9 @@ import asyncio
 from collections import defaultdict
 from contextlib import ExitStack
 from functools import partial
-from typing import NamedTuple, Optional
 from unittest.mock import patch
 
 from sundog import resource
-from sundog.config.fields import Name, ZoneName
 from sundog.core.recovery.retries import transitive_dependencies
 from sundog.errors import SundogError
 from sundog.monitord.health_state import BAD, GOOD, ProbeResult
@@ -16,6 +14,7 @@ from virtual import threads
 from virtual.cluster import run_cluster
 from virtual.containment.clients import POLL_S, Interruption
 from virtual.containment.sequence import CRASHES, NO_ANSWER, NO_START
+from virtual.resources import ZoneWithoutFile
 from virtual.shapes import DISK, build_nodes
 
 HANGS = "its start hangs until its timeout, or a kill"
@@ -30,11 +29,6 @@ _SLOW_INTERVALS = {
     "sundog.monitord.loop.TICK_S": 4.0,
     "sundog.monitord.loop.KEEPALIVE_INTERVAL_S": 4.0,
 }
-
-
-class ZoneWithoutFile(NamedTuple):
-    zone: ZoneName
-    config: Optional[Name] = None
 
 
 class Estate:

@@ -10,13 +10,12 @@ from unittest.mock import patch
 from sundog import resource
 from sundog.monitord.health_state import BAD, ProbeResult
 from virtual.cluster import VirtualCluster, run_cluster
-from virtual.containment.estate import ZoneWithoutFile
 from virtual.effects import layout
 from virtual.effects.episodes import Episodes
 from virtual.effects.operator import Operator, wait_for
 from virtual.effects.rules import EffectInvariants
 from virtual.fault_script import FaultScript
-from virtual.resources import FAILS, StepFault
+from virtual.resources import FAILS, StepFault, ZoneWithoutFile
 
 _EPISODES = ("disturb_stop", "disturb_start", "release", "move_by_hand", "shut_down", "stop_on_request")
 _WEIGHTS = (3, 3, 3, 1.5, 2, 3)

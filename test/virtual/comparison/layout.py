@@ -1,0 +1,47 @@
+"""The cluster.yaml of a scenario. It has only keys that every compared release knows."""
+
+from virtual import shapes
+from virtual.comparison.scenario import (
+    ADDRESSED,
+    DISK,
+    REPLICATED,
+    TIMEOUT_S,
+    UNWATCHED,
+    WITNESS,
+    ZONES,
+    Scenario,
+)
+
+#: The names that `shapes.DISK` and `shapes.WITNESS` give to the devices.
+DISK_FILE = "c0t5d0s6"
+WITNESS_NAME = "w1"
+#: Every group has this resource, which has the group's stop habit.
+APPLICATION = "app"
+STORAGE = "data"
+_QUORUMS = {DISK: shapes.DISK, WITNESS: shapes.WITNESS, "": ""}
+_SCRIPT = "type: exec, start: /opt/{name} start, stop: /opt/{name} stop"
+_POOL = "type: zpool, pool: tank-{name}"
+_ADDRESS = "type: floating-ip, address: 192.0.2.{host}/24"
+RESOURCES = {
+    ADDRESSED: {STORAGE: _POOL, "ip": _ADDRESS, APPLICATION: _SCRIPT + ", needs: [data, ip]"},
+    UNWATCHED: {APPLICATION: _SCRIPT},
+    ZONES: {
+        STORAGE: _POOL,
+        APPLICATION: "type: zone, zone: {name}-shop, critical: false, needs: [data]",
+        "wiki": "type: zone, zone: {name}-wiki, critical: false, needs: [data]",
+    },
+    REPLICATED: {
+        STORAGE: "type: zfs-replica, dataset: tank/db",
+        "ip": _ADDRESS,
+        APPLICATION: _SCRIPT + ", needs: [data, ip]",
+    },
+}
+
+
+def build_source(scenario: Scenario) -> str:
+    lines = [shapes.build_nodes(len(scenario.nodes), _QUORUMS[scenario.device], timeout_s=TIMEOUT_S), "groups:"]
+    for host, group in enumerate(scenario.groups, 101):
+        lines += [f"  {group.name}:", f"    nodes: [{', '.join(group.nodes)}]", "    resources:"]
+        for name, keys in RESOURCES[group.kind].items():
+            lines.append(f"      {name}: {{{keys.format(name=group.name, host=host)}}}")
+    return "\n".join([*lines, ""])
