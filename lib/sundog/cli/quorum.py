@@ -11,6 +11,7 @@ from sundog.cli.parts.command_context import EXITS, Session, TimedOut, json_opti
 from sundog.cli.parts.comment_option import comment_option
 from sundog.cli.parts.forced_quorum import confirm, format_plan
 from sundog.cli.parts.site_options import parse_site
+from sundog.durations import format_latency
 from sundog.messages import join, msg
 from sundog.procedures import forced_quorum
 from sundog.terminal import formatting
@@ -84,6 +85,12 @@ def format_quorum(answer: QuorumStatus) -> str:
             leader=answer["leader"] or msg("none"),
         )
     )
+    for name, voter in answer["holders"].items():
+        if exchange_s := voter.get("exchange_s"):
+            duration = format_latency(exchange_s)
+            lines.append(
+                msg("an exchange with disk {name} takes {duration} on this node", name=name, duration=duration)
+            )
     if answer["changing"]:
         lines.append(msg("the voters are changing: a majority of both the old and the new voters must agree"))
     if answer["waits"]:
@@ -263,6 +270,9 @@ def force_quorum(session: Session, yes: bool, dry_run: bool) -> None:
     Power the lost nodes off first. If they are only cut off and still running, the result is a split brain: groups run
     twice, and their pools can be destroyed. The command is refused while the cluster has quorum, or while a lost node
     still sends heartbeats on a link or a disk.
+
+    The command names the lost nodes that could form a quorum by themselves. Keep them off until they can reach a
+    survivor.
 
     \b
     Examples:

@@ -138,6 +138,8 @@ def takeover(session: Session, site: str, dry_run: bool, yes: bool, timeout: flo
     session.record_change(False)
     plan, force = site_takeover.prepare(session, site)
     site_plans.announce(session, plan, site_takeover.describe_risks(plan, force))
+    if force is not None and "second_quorum" in force:
+        session.facts["second_quorum"] = force["second_quorum"]
     if dry_run:
         site_groups.require_no_blocked_group(plan)
         site_plans.end_dry_run(session)

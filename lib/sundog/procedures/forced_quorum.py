@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Optional
 
 from sundog import polling, runtime
 from sundog.control.audit_user_name import current_user_label
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.procedures.session import ProcedureSession, TimedOut
 
 if TYPE_CHECKING:
@@ -25,6 +25,22 @@ _OUTCOMES = {
     "waits": msg("waits for a group that it requires"),
     "manual": msg("may wait for 'sundog group online'"),
 }
+_SECOND_QUORUMS = {
+    "majority": msg("{voters} can form a quorum without the survivors: they have a majority of the votes."),
+    "set-aside": msg("{voters} can form a quorum without the survivors, because another vote was set aside."),
+    "moved-votes": msg(
+        "{voters} can form a quorum without the survivors, because the votes were moved there, for example at a "
+        "shutdown."
+    ),
+    "possibly-set-aside": msg(
+        "{voters} might form a quorum without the survivors: half of the votes is enough if another vote was set aside."
+    ),
+    "unknown-votes": msg(
+        "{voters} might form a quorum without the survivors: the votes on that side are unknown, because a survivor "
+        "has lost its vote file or quorum was forced before."
+    ),
+}
+_OTHER_SECOND_QUORUM = msg("{voters} might form a quorum without the survivors.")
 
 
 def request_plan(session: ProcedureSession, dry_run: bool, lost: Optional[list[str]] = None) -> ForcePlan:
@@ -75,6 +91,7 @@ def describe_risks(plan: ForcePlan) -> list[str]:
                 lost=lost,
             )
         ]
+    warnings += _describe_second_quorum(plan)
     warnings += [
         msg("{node} was running groups without its coordinator. Its silence does not show that it is off.", node=node)
         for node in plan["detached"]
@@ -117,6 +134,28 @@ def describe_risks(plan: ForcePlan) -> list[str]:
             )
         ]
     return warnings
+
+
+def _describe_second_quorum(plan: ForcePlan) -> list[str]:
+    """Return the warning about lost nodes that could form a quorum, with what the operator must do about them."""
+    second = plan.get("second_quorum")
+    if not second:
+        return []
+    template = _SECOND_QUORUMS.get(second["cause"], _OTHER_SECOND_QUORUM)
+    danger = template.format(voters=", ".join([*second["nodes"], *second["devices"]]))
+    # That quorum may have given a vote to any other lost node.
+    lost = ", ".join(plan["lost_nodes"])
+    if plan.get("lost_sites_wait"):
+        remedy = msg(
+            "Until {lost} can reach a running survivor, start no group there that waits for this site.", lost=lost
+        )
+    else:
+        remedy = msg(
+            "Keep {lost} powered off, or disconnected from the storage and the clients, until the heartbeat links to a "
+            "running survivor work. Prevent an automatic boot when the power returns.",
+            lost=lost,
+        )
+    return [join(" ", [danger, remedy])]
 
 
 def describe_question(plan: ForcePlan) -> str:

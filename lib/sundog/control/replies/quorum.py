@@ -79,6 +79,19 @@ class ForcedGroup(TypedDict):
     ]
 
 
+class SecondQuorum(TypedDict):
+    """The voters that could form a quorum without the survivors of a forced quorum."""
+
+    nodes: Annotated[list[str], "The lost nodes among them."]
+    devices: Annotated[list[str], "The quorum devices that those nodes may reach; `arbiter` is the ping tie-breaker."]
+    cause: Annotated[
+        str,
+        "`majority` if they have most of the configured votes, `set-aside` if a vote is set aside, `moved-votes` if "
+        "the votes were handed over or moved to them, `possibly-set-aside` if they have half of the votes, or "
+        "`unknown-votes` if a survivor has lost its vote file or an earlier forced quorum has left them out.",
+    ]
+
+
 class ForcePlan(TypedDict):
     """The effects of a forced quorum, as in `sundog quorum force --json`."""
 
@@ -95,6 +108,9 @@ class ForcePlan(TypedDict):
     wait_s: Annotated[float, "Seconds before the groups of lost nodes start."]
     groups: Annotated[dict[str, ForcedGroup], "The effect on each group."]
     lost_sites_wait: NotRequired[Annotated[bool, "True if only whole sites are lost, which wait after a reboot."]]
+    second_quorum: NotRequired[
+        Annotated[Optional[SecondQuorum], "The lost voters that could form a quorum by themselves; null if none can."]
+    ]
 
 
 class QuorumForceReply(ChangedReply):

@@ -28,6 +28,7 @@ from sundog.core.vote import voters
 from sundog.daemon._history.takeover_record import record_takeover
 from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.quorum._second_quorum import find_second_quorum
 from sundog.daemon.request_labels import describe_request
 from sundog.errors import NotPermitted
 from sundog.messages import msg
@@ -208,6 +209,7 @@ def _describe_plan(daemon: Daemon, survivors: Sequence[Survivor], ledger: Ledger
         "wait_s": ledger.wait_s(daemon.cluster.timing),
         "groups": _group_outcomes(daemon, ledger, lost),
         "lost_sites_wait": _is_return_guarded(daemon, old, lost),
+        "second_quorum": find_second_quorum(daemon.cluster, old, survivors, lost),
     }
 
 
