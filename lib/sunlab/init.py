@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Callable, Mapping
 
 from sunlab import _boot_environments, linux
+from sunlab.fault import _crash_dumps
 from sunlab.linux import MS_BIND, MS_PRIVATE, MS_REC
 from sunlab.storage import renamed_disks
 
@@ -114,6 +115,7 @@ def main() -> None:
     gc.set_threshold(50_000)  # A boot creates many objects and little garbage.
     while os.path.exists(_boot_environments.NO_BOOT):
         time.sleep(3600)
+    _crash_dumps.record_boot()
     for directory in ("/run/zfs", "/run/lock/zfs", "/var/lib/zfs", "/etc/zfs", "/run/svc/volatile", "/etc/svc"):
         os.makedirs(directory, exist_ok=True)
     for directory in ("v4_state", "v4_oldstate"):  # The NFS package delivers these (system-file-system-nfs.mf).

@@ -8,6 +8,7 @@ import signal
 import time
 
 from sunlab import linux
+from sunlab.fault import _crash_dumps
 from sunlab.smf import client
 from sunlab.storage.unmount_wait import ZfsFuseMounts
 
@@ -90,10 +91,10 @@ def freeze_devices() -> None:
         time.sleep(1)
 
 
-def panic(action: str = "reboot") -> None:
+def panic(action: str = "reboot", message: str = "") -> None:
     """Imitate A_DUMP (panic.c): stop all processes, flush UFS unless AD_NOSYNC came first, and reset or halt.
 
-    ZFS is not flushed.
+    ZFS is not flushed. `message` is that of a panic that nobody has requested.
     """
     mount_points = [] if os.path.exists(NOSYNC) else ufs_mount_points()
     # Leave the parent running: it is waiting anyway, and if it were stopped, a caller outside the node would not see it
@@ -103,6 +104,7 @@ def panic(action: str = "reboot") -> None:
             os.kill(pid, signal.SIGSTOP)
     for mount_point in mount_points:
         linux.syncfs(mount_point)
+    _crash_dumps.write_dump(message)
     reboot_or_power_off(action)
 
 

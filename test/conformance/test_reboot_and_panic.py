@@ -1,5 +1,6 @@
 """Reboot and panic: which processes run, and which data is written, until the CPUs stop (uadmin(2), reboot(8))."""
 
+import re
 import time
 from typing import Iterator
 
@@ -8,8 +9,11 @@ import pytest
 from conformance import features
 from conformance.rows import row
 from conformance.target import WITHIN_S, LabTarget, Target
+from conformance.test_libraries import python
 
 DISK = "c0t1d0s0"
+BOOT_TIME = "unix:0:system_misc:boot_time"
+LIST_DUMPS = "fmdump -I -V -c ireport.os.sunos.panic.dump_pending_on_device"
 
 
 @pytest.fixture
@@ -67,6 +71,40 @@ def test_dump_syncs_ufs_unless_nosync_is_set(lone: Target, command: str, left: s
         found.append(lone.run("cat /u/file").out)
         lone.do("umount /u")
     assert found[-1] == left
+
+
+def read_boot_time(host: Target) -> int:
+    name, value = host.do(f"kstat -p {BOOT_TIME}").split("\t")
+    assert name == BOOT_TIME
+    return int(value)
+
+
+@row("KSTAT-BOOT-01", "common/os/kstat_fr.c, system_misc_kstat_update; common/os/clock.c, clkset")
+def test_boot_time_is_in_whole_seconds_since_the_epoch(host: Target) -> None:
+    now = int(python(host, "import time; print(int(time.time()))"))
+    assert now - 10 * 365 * 86400 < read_boot_time(host) <= now
+
+
+@row("FMDUMP-INFO-01", "cmd/fm/fmdump/common/fmdump.c, gettimeopt")
+@pytest.mark.parametrize("option", ["-t", "-T"])
+def test_fmdump_takes_only_a_positive_age(host: Target, option: str) -> None:
+    features.require(host, features.FAULT_MANAGER)
+    assert "crashtime" not in host.do(f"{LIST_DUMPS} -t 1s")
+    host.do(f"{LIST_DUMPS} {option} 1s")
+    assert "illegal time format" in host.fails(f"{LIST_DUMPS} {option} 0s", 2)
+
+
+@row("FMDUMP-INFO-02", "cmd/savecore/savecore.c, raise_event; common/syscall/uadmin.c, kadmin; fmdump's info.c")
+def test_the_boot_after_a_panic_logs_its_dump_and_the_event_stays(lone: Target) -> None:
+    features.require(lone, features.POWER_CONTROL)
+    assert isinstance(lone, LabTarget)
+    began_at = int(time.time())
+    reboot_with(lone, "uadmin 5 1")
+    events = lone.do(LIST_DUMPS)
+    assert began_at <= int(re.findall(r"crashtime = (\d+)\n", events)[-1]) <= read_boot_time(lone)
+    assert re.findall("panicstr = (.*)", events)[-1] == "forced crash dump initiated at user request"
+    reboot_with(lone, "reboot")
+    assert lone.do(LIST_DUMPS) == events
 
 
 @row("HALT-TERM-01", "cmd/halt/halt.c, main; common/syscall/uadmin.c, kadmin")

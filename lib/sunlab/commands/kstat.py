@@ -10,6 +10,8 @@ import os
 import sys
 from fnmatch import fnmatchcase
 
+from sunlab.fault import _crash_dumps
+
 V_PROC = 30000
 
 
@@ -32,8 +34,10 @@ def read_io_queues() -> dict[str, int]:
 
 def read_statistics() -> dict[str, int]:
     pages = {name: size * 1024 // mmap.PAGESIZE for name, size in meminfo().items()}
+    boot_time = _crash_dumps.read_boot_time()
     return {
         **read_io_queues(),
+        **({} if boot_time is None else {"unix:0:system_misc:boot_time": boot_time}),
         "unix:0:system_misc:nproc": sum(name.isdigit() for name in os.listdir("/proc")),
         "unix:0:system_pages:freemem": pages["MemAvailable"],
         "unix:0:system_pages:lotsfree": pages["MemTotal"] // 64,

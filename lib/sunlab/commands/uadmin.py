@@ -2,6 +2,8 @@
 
 A_DUMP (5) acts at once. A_REBOOT (1) acts when no device is being attached. A_SHUTDOWN (2) first kills the processes
 and flushes the disks. standin/libc.c decides which calls are refused, such as A_DUMP in a zone.
+
+The lab's own `uadmin sunlab-panic MESSAGE` stands in for a fault of the kernel.
 """
 
 import ctypes
@@ -19,6 +21,8 @@ NOT_MODELLED = ("3", "4", "7", "15", "16", "23", "25")
 
 
 def main(argv: "list[str]") -> int:
+    if len(argv) == 2 and argv[0] == "sunlab-panic" and not ctypes.CDLL("libc.so.1").sunlab_uadmin_refusal(5, 1):
+        system_halt.panic(message=argv[1])
     args = [arg for arg in argv if arg not in ("-n", "-u", "-nu")]
     if len(args) not in (2, 3) or not all(arg.isdigit() for arg in args[:2]):
         sys.stderr.write("Usage: uadmin [-nu] cmd fcn [mdep]\n")

@@ -253,6 +253,9 @@ def execute_request(disk: Disk, mount: fuse_protocol.FuseMount, request: fuse_pr
     if request.opcode == fuse_protocol.INIT:
         mount.reply_to_init(request, FLAGS)
         return
+    if request.opcode == fuse_protocol.FSYNC and disk.fault.fails_flush:
+        mount.answer(request, error=errno.EIO)
+        return
     if disk.is_failing and disk.unit is not None and is_intent_log_write(request):
         disk.unit.execute(request, lambda body, error: mount.answer(request, error=errno.EIO))
         return

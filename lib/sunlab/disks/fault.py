@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 
-FORM = "slow MILLISECONDS, hang, fail, volatile, lose or ok"
+FORM = "slow MILLISECONDS, hang, fail, fail-flush, volatile, lose or ok"
 
 
 class Fault:
@@ -14,13 +14,22 @@ class Fault:
     * `fails`: the request then fails with EIO.
     * `volatile`: written data stays in the disk's cache until it is flushed.
     * `loses`: the contents of the cache are lost when the fault is set.
+    * `fails_flush`: a flush of the cache fails with EIO.
     """
 
-    def __init__(self, delay_s: float = 0.0, fails: bool = False, volatile: bool = False, loses: bool = False) -> None:
+    def __init__(
+        self,
+        delay_s: float = 0.0,
+        fails: bool = False,
+        volatile: bool = False,
+        loses: bool = False,
+        fails_flush: bool = False,
+    ) -> None:
         self.delay_s = delay_s
         self.fails = fails
         self.volatile = volatile
         self.loses = loses
+        self.fails_flush = fails_flush
 
     @property
     def hangs(self) -> bool:
@@ -32,6 +41,7 @@ NAMED = {
     "ok": OK,
     "hang": Fault(math.inf),
     "fail": Fault(fails=True),
+    "fail-flush": Fault(volatile=True, fails_flush=True),
     "volatile": Fault(volatile=True),
     "lose": Fault(loses=True),
 }

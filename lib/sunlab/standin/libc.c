@@ -138,6 +138,13 @@ static int has_ufs_mount(void)
     return mount != NULL;
 }
 
+/* Leaves the crash dump of a requested panic (sunlab/fault/_crash_dumps.py), and ends this boot. */
+static int dump_and_reboot(int how)
+{
+    close(open("/var/sunlab-dump", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+    return reboot(how);
+}
+
 /* As in the kernel, the calls that failfast makes need no new process or memory. The lab's command does the rest. */
 int uadmin(int command, int function, uintptr_t mdep)
 {
@@ -148,13 +155,13 @@ int uadmin(int command, int function, uintptr_t mdep)
         return -1;
     }
     if (command == A_DUMP && sunlab_punishes_dump(function))
-        return reboot(RB_AUTOBOOT);
+        return dump_and_reboot(RB_AUTOBOOT);
     if (command == A_DUMP && function == AD_NOSYNC) {
         int file = open(NOSYNC, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
         return file < 0 ? -1 : close(file);
     }
     if (command == A_DUMP && (access(NOSYNC, F_OK) == 0 || (function == AD_BOOT && !has_ufs_mount())))
-        return reboot(function == AD_HALT || function == AD_POWEROFF ? RB_POWER_OFF : RB_AUTOBOOT);
+        return dump_and_reboot(function == AD_HALT || function == AD_POWEROFF ? RB_POWER_OFF : RB_AUTOBOOT);
     if (command == A_REBOOT && function == AD_BOOT) {
         for (int waited = 0; waited < FREEZES_WITHIN_S && access(ATTACHING, F_OK) == 0; waited++)
             sleep(1);

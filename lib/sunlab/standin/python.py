@@ -15,7 +15,9 @@ CLOCK_OFFSET = "/var/tmp/sunlab-clock"
 _makedirs = os.makedirs
 _uname = os.uname
 _ioctl = fcntl.ioctl
+_fsync = os.fsync
 I_STR = 0x5308
+DKIOCFLUSHWRITECACHE = 0x0422
 
 
 def makedirs(name: str, mode: int = 0o777, exist_ok: bool = False) -> None:
@@ -28,8 +30,27 @@ def makedirs(name: str, mode: int = 0o777, exist_ok: bool = False) -> None:
     _makedirs(name, mode, exist_ok)
 
 
+def _is_disk(descriptor: int) -> bool:
+    try:
+        return os.readlink(f"/proc/self/fd/{descriptor}").startswith(("/dev/rdsk/", "/dev/dsk/"))
+    except OSError:
+        return False
+
+
+def _fsync_like_specfs(descriptor: int) -> None:
+    """Flush a file or a disk, but discard the error of a disk (specvnops.c, spec_fsync)."""
+    try:
+        _fsync(descriptor)
+    except OSError:
+        if not _is_disk(descriptor):
+            raise
+
+
 def ioctl(descriptor: int, request: int, *arguments: object) -> object:
-    """Add the STREAMS request that aborts TCP connections."""
+    """Add the flush of a disk's cache, and the STREAMS request that aborts TCP connections."""
+    if request == DKIOCFLUSHWRITECACHE and _is_disk(descriptor):
+        _fsync(descriptor)
+        return 0
     if request != I_STR:
         return _ioctl(descriptor, request, *arguments)  # type: ignore[call-overload]
     from sunlab.net import tcp_connections
@@ -49,6 +70,7 @@ def adapt() -> None:
     for module, name in LINUX_ONLY:
         delattr(module, name)
     vars(os)["makedirs"] = makedirs
+    vars(os).update(fsync=_fsync_like_specfs, fdatasync=_fsync_like_specfs)
     vars(fcntl)["ioctl"] = ioctl
     if here.flock_is_fcntl:
         vars(fcntl)["flock"] = fcntl.lockf

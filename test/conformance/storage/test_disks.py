@@ -4,6 +4,7 @@ import pytest
 
 from conformance.rows import row
 from conformance.target import LabTarget, Target
+from conformance.test_libraries import python
 
 DISK = "c0t3d0s6"
 
@@ -33,6 +34,47 @@ def test_only_fsync_flushes_the_write_cache_of_a_disk(host: Target, fsync: bool,
     host.lab.disk(host.node, DISK, "lose")
     assert read_sector(host, DISK) == left
     host.lab.disk(host.node, DISK, "ok")
+
+
+FLUSH = """import errno, fcntl, os
+file = os.open({path!r}, os.O_RDWR)
+os.write(file, b"after!".ljust(512))
+try:
+    {call}
+    print("ok")
+except OSError as error:
+    print(errno.errorcode[error.errno])
+"""
+FLUSH_IOCTL = "fcntl.ioctl(file, 0x0422, 0)"
+
+
+@row("RDSK-FLUSH-01", "common/fs/specfs/specvnops.c, spec_fsync; sd.c, sd_send_scsi_SYNCHRONIZE_CACHE_biodone")
+@pytest.mark.parametrize(
+    ("fault", "call", "result", "left"),
+    [
+        ("volatile", FLUSH_IOCTL, "ok", "after!"),
+        ("fail-flush", FLUSH_IOCTL, "EIO", "before"),
+        ("fail-flush", "os.fsync(file)", "ok", "before"),
+    ],
+)
+def test_only_the_ioctl_reports_a_failed_flush(host: Target, fault: str, call: str, result: str, left: str) -> None:
+    if not isinstance(host, LabTarget):
+        pytest.skip("the test cannot make the flush of this host's disks fail")
+    write_sector(host, DISK, "before")
+    host.lab.disk(host.node, DISK, fault)
+    found = python(host, FLUSH.format(path=f"/dev/rdsk/{DISK}", call=call))
+    host.lab.disk(host.node, DISK, "lose")
+    host.lab.disk(host.node, DISK, "ok")
+    assert (found, read_sector(host, DISK)) == (result, left)
+
+
+@row("RDSK-FLUSH-02", "common/fs/zfs/zfs_vnops.c, zfs_ioctl; common/fs/tmpfs/tmp_vnops.c, tmp_ioctl")
+@pytest.mark.parametrize("path", ["/var/tmp/conf-flush", "/tmp/conf-flush"])
+def test_regular_file_lacks_the_flush_ioctl(host: Target, path: str) -> None:
+    host.put(path, "")
+    found = python(host, FLUSH.format(path=path, call=FLUSH_IOCTL))
+    host.do(f"rm {path}")
+    assert found == "ENOTTY"
 
 
 @row("RDSK-NAMES-01", "cmd/devfsadm/disk_link.c, diskctrl: each host enumerates its controllers")

@@ -246,7 +246,10 @@ def test_a_frozen_host_can_have_faults(lab: Lab) -> None:
         (("n9", DISK, "ok"), "has no node 'n9'"),
         (("n1", "c9t9d9s9", "ok"), "has no disk 'c9t9d9s9'"),
         (("n1", "c0t2d0s0", "fail"), "does not support faults; set `c0t2d0s0: {size: …, faults: true}`"),
-        (("n1", DISK, "burn"), "'burn' is not a disk fault; use slow MILLISECONDS, hang, fail, volatile, lose or ok"),
+        (
+            ("n1", DISK, "burn"),
+            "'burn' is not a disk fault; use slow MILLISECONDS, hang, fail, fail-flush, volatile, lose or ok",
+        ),
     ],
 )
 def test_invalid_disk_faults_are_refused(lab: Lab, words: "tuple[str, str, str]", said: str) -> None:

@@ -21,7 +21,7 @@ def test_fault_is_parsed(text: str, delay_s: float, fails: bool) -> None:
 
 @pytest.mark.parametrize("text", ["", "slow", "slow 0", "slow -1", "slow 1 2", "hang 3", "burn"])
 def test_invalid_fault_is_rejected(text: str) -> None:
-    with pytest.raises(ValueError, match="use slow MILLISECONDS, hang, fail, volatile, lose or ok"):
+    with pytest.raises(ValueError, match="use slow MILLISECONDS, hang, fail, fail-flush, volatile, lose or ok"):
         parse_fault(text)
 
 
