@@ -14,6 +14,7 @@ LIBRARIES = {
 #: Solaris headers that Linux lacks, or has with other numbers. solaris.h is installed in place of each.
 HEADERS = (
     "sys/uadmin.h",
+    "sys/dkio.h",
     "sys/dlpi.h",
     "sys/mnttab.h",
     "sys/contract.h",

@@ -11,6 +11,9 @@ enum { A_REBOOT = 1, A_SHUTDOWN = 2, A_FREEZE = 3, A_REMOUNT = 4, A_DUMP = 5, A_
 enum { AD_HALT = 0, AD_BOOT = 1, AD_IBOOT = 2, AD_POWEROFF = 6, AD_NOSYNC = 7, AD_FASTREBOOT = 8 };
 int uadmin(int command, int function, uintptr_t mdep);
 
+/* dkio(4I) */
+enum { DKIOCFLUSHWRITECACHE = 0x0422 };
+
 /* priv_set(3C), priv_str_to_set(3C), getppriv(2), getpflags(2) */
 enum { PRIV_SET = 2, PRIV_AWARE = 0x2, PRIV_AWARE_RESET = 0x40 };
 typedef struct privileges priv_set_t;

@@ -5,6 +5,7 @@ import ctypes
 from sundog.console.login import pam
 from sundog.failfast import host_reset, server
 from sundog.net import heartbeat_links
+from sundog.quorum.disk import _cache_flush
 from sundog.solaris import _contract_status
 from sundog.solaris.net.address_conflicts import Dlpi
 from sundog.solaris.storage._mount_entries import MountEntry
@@ -21,6 +22,7 @@ def test_the_product_uses_the_numbers_and_layouts_of_the_headers():
         "AD_NOSYNC": host_reset.NOSYNC[1],
         "GLOBAL_ZONEID": host_reset.GLOBAL_ZONEID,
         "MCL_CURRENT | MCL_FUTURE": server.LOCK_ALL_MEMORY,
+        "DKIOCFLUSHWRITECACHE": _cache_flush.DKIOCFLUSHWRITECACHE,
         "SO_EXCLBIND": heartbeat_links.SO_EXCLBIND,
         "POSIX_SPAWN_SETPGROUP": spawn._SETPGROUP,
         "POSIX_SPAWN_SETSIGDEF": spawn._SETSIGDEF,

@@ -13,8 +13,8 @@ the other is overwritten with the same vote and the note (claim 120 of docs/deve
 A slot written with another key looks torn, so only the label reveals that two keys are in use. A node whose key does
 not match the label is refused; otherwise each side would count the disk's vote as its own.
 
-Writes that the cluster relies on are also flushed from the disk's cache. On a raw device O_DSYNC does not do that, but
-fsync(3C) does (illumos: specvnops.c). Calls block, so the client runs in its own thread.
+Writes that the cluster relies on are also flushed from the disk's cache, which O_DSYNC does not do on a raw device. A
+failed flush fails the exchange. Calls block, so the client runs in its own thread.
 """
 
 import errno
@@ -36,6 +36,7 @@ from sundog.net.frame import cluster_id, mac
 from sundog.net.key_files import accepted_keys
 from sundog.quorum.device import QuorumDeviceClient, QuorumDeviceFailed, QuorumDeviceRefused
 from sundog.quorum.disk import disk_label
+from sundog.quorum.disk._cache_flush import flush_to_medium
 from sundog.quorum.disk.disk_label import QuorumDiskLabel
 from sundog.quorum.disk.signatures import detect_contents, find_whole_disk_pool
 
@@ -224,7 +225,7 @@ class QuorumDiskClient(QuorumDeviceClient):
                 msg("use shorter node names"),
             )
         self._pwrite(raw, 0)
-        os.fsync(self._file())
+        flush_to_medium(self._file())
 
     def _check_size(self) -> None:
         need = IO_UNIT_BYTES + len(self._slots) * 2 * SLOT_BYTES
@@ -279,7 +280,7 @@ class QuorumDiskClient(QuorumDeviceClient):
         self._write_slot(packed)
         self._whole_sequence = self._sequence
         if must_flush:
-            os.fsync(self._file())
+            flush_to_medium(self._file())
             self._flushed = self._written.copy()
 
     def _write_slot(self, packed: bytes) -> None:

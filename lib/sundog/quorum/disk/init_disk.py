@@ -13,6 +13,7 @@ from sundog.core.messages.frames import Block
 from sundog.messages import msg, strerror
 from sundog.net.frame import cluster_id
 from sundog.quorum.disk import disk_label
+from sundog.quorum.disk._cache_flush import flush_to_medium
 from sundog.quorum.disk.client import (
     IO_UNIT_BYTES,
     SLOT_BYTES,
@@ -229,6 +230,6 @@ def _clear(device: str, needed: int) -> None:
         at = 0
         while at < left:
             at += os.pwrite(fd, bytes(min(1 << 16, left - at)), at)
-        os.fsync(fd)
+        flush_to_medium(fd)
     finally:
         os.close(fd)
