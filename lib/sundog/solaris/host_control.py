@@ -11,6 +11,8 @@ from sundog.system.run import CommandFailed, Run
 
 WHO = "/usr/bin/who"
 FMDUMP = "/usr/sbin/fmdump"
+_KSTAT = "/usr/bin/kstat"
+_BOOT_TIME = "unix:0:system_misc:boot_time"
 #: savecore raises this event at every boot that finds an unsaved crash dump (savecore.c, raise_event).
 _DUMP_EVENT = "ireport.os.sunos.panic.dump_pending_on_device"
 #: The message of a panic that failfast or an operator has asked for (uadmin.c, kadmin).
@@ -33,12 +35,31 @@ class SolarisHostControl(HostControl):
         return "run-level 0" in output or "run-level 5" in output
 
     def has_panicked(self, run: Run) -> bool:
-        since_boot = f"{int(time.monotonic()) + 1}s"
-        found = _list_crash_times(run, "-t", since_boot)
-        return bool(found and found - _list_crash_times(run, "-T", since_boot))
+        boot_time = _read_boot_time(run)
+        found = _list_crash_times(run, "-t", _format_boot_age(boot_time))
+        return bool(found and found - _list_crash_times(run, "-T", _format_boot_age(boot_time)))
 
     def reset(self, how: str) -> None:
         reset_host(how)
+
+
+def _read_boot_time(run: Run) -> int:
+    """Return the time of day at which the host has booted, in whole seconds since 1970. Raises CommandFailed."""
+    done = run([_KSTAT, "-p", _BOOT_TIME], timeout_s=COMMAND_TIMEOUT_S)
+    seconds = done.out.removeprefix(_BOOT_TIME).strip()
+    if not done.ok or not seconds.isdecimal():
+        raise CommandFailed(done)
+    return int(seconds)
+
+
+def _format_boot_age(boot_time: int) -> str:
+    """Return the time since the boot as an argument of fmdump, which refuses an age below one second.
+
+    Either clock can overstate that time, so the smaller figure counts. The kernel does not correct `boot_time` when the
+    time of day is set (clock.c, clkset). On x86, the monotonic clock may keep running across a reboot (timestamp.c).
+    """
+    age_s = min(time.time() - boot_time, time.monotonic())
+    return f"{max(int(age_s), 0) + 1}s"
 
 
 def _list_crash_times(run: Run, *period: str) -> set[str]:

@@ -1,6 +1,7 @@
 """Kernel panics under online groups single out the culprit, and the evidence for them comes from the host."""
 
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
@@ -13,6 +14,7 @@ from sundog.core.ledger import formats
 from sundog.core.ledger._host_loss import PAUSED
 from sundog.core.ledger.ledger import ONLINE, GroupEntry, Ledger
 from sundog.core.recovery._host_losses import start_objection
+from sundog.solaris import host_control
 from sundog.solaris.host_control import SolarisHostControl
 from sundog.system.run import CommandFailed, CommandResult
 
@@ -87,14 +89,44 @@ def describe_dump(crash_time, message="BAD TRAP: type=e"):
 )
 def test_only_a_new_panic_that_nobody_has_asked_for_counts(earlier, since_boot, has_panicked):
     def run(argv, timeout_s):
+        if "-p" in argv:
+            return CommandResult(tuple(argv), 0, f"{argv[-1]}\t150\n", "", False, 0.0)
         return CommandResult(tuple(argv), 0, "TIME UUID\n" + (since_boot if "-t" in argv else earlier), "", False, 0.0)
 
     assert SolarisHostControl().has_panicked(run) is has_panicked
 
 
-def test_failed_query_is_an_error():
+@pytest.mark.parametrize(
+    "boot_time, monotonic_s, age",
+    [
+        (99_940, 60.5, "61s"),
+        (99_940, 90_000.0, "61s"),  # the processor's counter has run on across the reboot
+        (10_000, 60.5, "61s"),  # the time of day was set forward
+        (103_600, 60.5, "1s"),  # it was set back
+    ],
+)
+def test_no_clock_extends_the_search_into_an_earlier_boot(monkeypatch, boot_time, monotonic_s, age):
+    ages = []
+
+    def run(argv, timeout_s):
+        if "-p" in argv:
+            return CommandResult(tuple(argv), 0, f"{argv[-1]}\t{boot_time}\n", "", False, 0.0)
+        ages.append(argv[-1])
+        return CommandResult(tuple(argv), 0, describe_dump(100), "", False, 0.0)
+
+    monkeypatch.setattr(host_control, "time", SimpleNamespace(time=lambda: 100_000.5, monotonic=lambda: monotonic_s))
+    SolarisHostControl().has_panicked(run)
+    assert ages == [age, age]
+
+
+@pytest.mark.parametrize("kstat, fmdump_status", [((1, ""), 0), ((0, "nonsense"), 0), ((0, "{name}\t150\n"), 1)])
+def test_failed_query_is_an_error(kstat, fmdump_status):
+    def run(argv, timeout_s):
+        status, output = kstat if "-p" in argv else (fmdump_status, "")
+        return CommandResult(tuple(argv), status, output.format(name=argv[-1]), "", False, 0.0)
+
     with pytest.raises(CommandFailed):
-        SolarisHostControl().has_panicked(lambda argv, timeout_s: CommandResult(tuple(argv), 1, "", "", False, 0.0))
+        SolarisHostControl().has_panicked(run)
 
 
 def test_suspects_that_cannot_be_divided_are_paused_together():
