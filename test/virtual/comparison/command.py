@@ -38,7 +38,7 @@ def compare_seeds(seeds: range, against: str, candidate_name: Optional[str], job
                     trace = library.play(verdict.scenario, is_traced=True).trace
                     _say([f"---- seed {verdict.scenario.seed}, {library.name}", *trace])
                 if verdict.has_failed or is_traced:
-                    _say(_describe(verdict, release.name, candidate.name))
+                    _say(describe_verdict(verdict, release.name, candidate.name))
                 if verdict.has_failed:
                     _say([f"  to repeat it: {command} --seed {verdict.scenario.seed} --trace"])
         except KeyboardInterrupt:
@@ -56,7 +56,7 @@ def _say(lines: Iterable[str]) -> None:
     sys.stdout.flush()
 
 
-def _describe(verdict: Verdict, release_name: str, candidate_name: str) -> list[str]:
+def describe_verdict(verdict: Verdict, release_name: str, candidate_name: str) -> list[str]:
     findings = [difference.describe() for difference in verdict.regressions]
     result = "it could not be played" if verdict.has_error else "; ".join(findings) or "passed"
     parts = {
