@@ -7,12 +7,16 @@ or has just moved. Times are on the steady clock.
 import math
 from typing import Any, Mapping
 
+from sundog.health.problem_codes import list_disk_failures
+
 Problem = Mapping[str, Any]
 
 #: The owner of a group finds these, so they move with the group.
 _FOUND_BY_OWNER = frozenset(("next-start-at-risk", "check-failed", "check-unknown"))
 #: Other nodes than the problem's own may be the ones that have found these.
-_FOUND_BY_ANY_NODE = frozenset(("link-lost", "link-loses-data", "path-indirect", "fence-device-failed", "no-standby"))
+_FOUND_BY_ANY_NODE = frozenset(
+    ("link-lost", "link-loses-data", "disk-link-slow", "path-indirect", "fence-device-failed", "no-standby")
+)
 _FOUND_BY_CHECKS = _FOUND_BY_OWNER.union(
     _FOUND_BY_ANY_NODE,
     ("host-unhealthy", "host-monitor-failed", "network-lost", "network-impaired", "ping-target-lost"),
@@ -23,6 +27,8 @@ _FOUND_BY_CHECKS = _FOUND_BY_OWNER.union(
 _BLINDING = ("report-missing", "monitord-down", "monitord-hung", "replicad-down")
 #: A node that has started, or a group that has come online, has had its periodic checks after this long.
 FIRST_CHECKS_S = 45.0
+#: A node needs longer to find these, because it measures for some time.
+_MEASURED_FOR_S = {"disk-link-slow": 180.0}
 
 
 def is_found_by_owner(problem: Problem) -> bool:
@@ -65,6 +71,10 @@ class ProblemEvidence:
             return self._status.get("groups", {}).get(problem["group"], {}).get("owner") or problem.get("node")
         return problem.get("node")
 
+    def _has_disk_failed(self, disk: str) -> bool:
+        failures = list_disk_failures(disk)
+        return any((one["code"], one["subject"]["name"]) in failures for one in self._status.get("problems", ()))
+
     def has_looked_for(self, problem: Problem, now: float) -> bool:
         """Return whether the checks that would find the problem have run. A removed node or group needs none."""
         if problem["code"] not in _FOUND_BY_CHECKS:
@@ -76,7 +86,10 @@ class ProblemEvidence:
         stopped = self._status.get("groups", {}).get(problem.get("group"), {}).get("stopped_resources", ())
         if is_found_by_owner(problem) and problem["subject"]["name"].partition(".")[2] in stopped:
             return False
+        if problem["code"] == "disk-link-slow" and self._has_disk_failed(problem["subject"]["name"]):
+            return False
         keys = [("node", name) for name in (node, *problem.get("reporters", ()))]
         if problem.get("group"):
             keys.append(("group", problem["group"]))
-        return all(now >= self._checked_since[key][1] + FIRST_CHECKS_S for key in keys if key in self._checked_since)
+        needed_s = _MEASURED_FOR_S.get(problem["code"], FIRST_CHECKS_S)
+        return all(now >= self._checked_since[key][1] + needed_s for key in keys if key in self._checked_since)

@@ -87,10 +87,8 @@ def format_quorum(answer: QuorumStatus) -> str:
     )
     for name, voter in answer["holders"].items():
         if exchange_s := voter.get("exchange_s"):
-            duration = format_latency(exchange_s)
-            lines.append(
-                msg("an exchange with disk {name} takes {duration} on this node", name=name, duration=duration)
-            )
+            duration = format_latency(max(exchange_s, 0.001))
+            lines.append(msg("an exchange with {name} takes {duration} on this node", name=name, duration=duration))
     if answer["changing"]:
         lines.append(msg("the voters are changing: a majority of both the old and the new voters must agree"))
     if answer["waits"]:

@@ -14,6 +14,7 @@ from sundog.health import (
     silent_sites,
     unfenced_vms,
 )
+from sundog.health._slow_disks import find_slow_disk_problems
 from sundog.health.evidence import Evidence
 from sundog.health.problem import Problem, join_names, sort_worst_first
 from sundog.messages import msg
@@ -59,6 +60,7 @@ def assess_health(evidence: Evidence) -> list[Problem]:
     else:
         problems += group_problems.find_lost_groups(evidence)
     problems += redundancy.find_redundancy_problems(evidence)
+    problems += list(find_slow_disk_problems(evidence, problems))
     sites = silent_sites.find_silent_sites(evidence, problems)
     return diagnosis.diagnose(evidence, sort_worst_first([*problems, *sites]))
 

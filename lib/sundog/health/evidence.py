@@ -43,6 +43,13 @@ class StartError(NamedTuple):
     remedy: str
 
 
+class SlowDisk(NamedTuple):
+    """Why a disk is a poor link for one node. A field is 0 if the disk is good enough in that respect."""
+
+    exchange_s: float  # the median time of an exchange
+    failed_percent: int
+
+
 class NodeReport(NamedTuple):
     """The facts that only the node itself knows.
 
@@ -70,6 +77,7 @@ class NodeReport(NamedTuple):
     carriers: Mapping[str, str] = {}  # peer -> the node or quorum device through which alone its frames arrive
     start_errors: Mapping[str, Mapping[str, StartError]] = {}  # by group and resource, while the resource is down
     unchecked_groups: tuple[str, ...] = ()  # they run here, and not all risks to their next start are known
+    slow_disks: Mapping[str, SlowDisk] = {}  # by quorum disk or disk link
 
 
 class ClusterView(NamedTuple):

@@ -7,7 +7,7 @@ from typing import Any, Mapping, Optional
 
 from sundog.core.cause import codes
 from sundog.core.group.service_verdict import Verdict
-from sundog.health.evidence import ClusterView, DrillResult, FenceTest, NodeReport, StartError
+from sundog.health.evidence import ClusterView, DrillResult, FenceTest, NodeReport, SlowDisk, StartError
 from sundog.health.problem import Key, Problem
 from sundog.health.problem_codes import PROBLEM_TYPES
 from sundog.health.problem_start_times import Onset
@@ -71,6 +71,9 @@ def read_report(plain: Mapping[str, Any]) -> NodeReport:
             for group, rows in plain.get("start_errors", {}).items()
         },
         unchecked_groups=tuple(map(str, plain.get("unchecked_groups", ()))),
+        slow_disks={
+            str(disk): SlowDisk(float(row[0]), int(row[1])) for disk, row in plain.get("slow_disks", {}).items()
+        },
     )
 
 

@@ -17,6 +17,11 @@ SEVERITIES = (CRITICAL, WARNING, UNKNOWN)
 OUTAGE_CODES = ("group-owner-down", "group-down", "group-stop-failed", "group-unhealthy", "group-recovering")
 
 
+def list_disk_failures(disk: str) -> set[tuple[str, str]]:
+    """Return the code and the subject's name of each problem which says that the disk does not work at all."""
+    return {("vote-lost", disk), ("vote-unreachable", disk), ("link-lost", f"disk:{disk}")}
+
+
 class ProblemType(NamedTuple):
     """The properties of one problem code. `subject` is the kind of object that has the problem.
 
@@ -104,6 +109,9 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     ),
     "link-lost": ProblemType(WARNING, "link", 15, "a heartbeat link does not work between nodes that are up"),
     "link-loses-data": ProblemType(WARNING, "link", 15, "a link passes small packets but not large ones"),
+    "disk-link-slow": ProblemType(
+        WARNING, "link", 60, "a quorum disk or disk link is too slow, or fails too often, to replace the other links"
+    ),
     "fence-device-failed": ProblemType(WARNING, "fence-device", 15, "a fence device failed its last test"),
     "wan-dependent": ProblemType(WARNING, "site", 60, "groups run at a site that has no quorum without another site"),
     "no-standby": ProblemType(WARNING, "group", 60, "none of the group's other nodes could take it over"),

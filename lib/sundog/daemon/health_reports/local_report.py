@@ -30,13 +30,15 @@ from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.quorum.pinger import Pinger
+from sundog.daemon.quorum.worker_manager import QuorumDevices
 from sundog.daemon.reachability.network_watch import NetworkWatch
 from sundog.daemon.tasks import in_thread
 from sundog.daemon.timestamps.group_state_times import GroupTimestamps
 from sundog.errors import SundogError
 from sundog.health import core_evidence, group_problems, health_check_problems, replica_problems, service_state
 from sundog.health._impaired_networks import find_network_problems
-from sundog.health.evidence import NodeReport, StartError
+from sundog.health._slow_disks import find_limit_s
+from sundog.health.evidence import NodeReport, SlowDisk, StartError
 from sundog.health.problem import Problem, sort_worst_first
 from sundog.health.redundancy import find_ping_target_problems
 from sundog.json_types import Plain
@@ -63,6 +65,7 @@ class LocalReportContext(HostFindingsContext, Protocol):
     host_health: HostHealth
     network_watch: NetworkWatch
     pinger: Pinger
+    quorum_devices: QuorumDevices
     readiness: Readiness
     rollout: ConfigRollout
     shutdown_wait_reason: str
@@ -138,6 +141,7 @@ class LocalReportBuilder:
             },
             start_errors={group: errors for group in verdicts if (errors := self._list_start_errors(group))},
             unchecked_groups=daemon.readiness.of_owner.list_unchecked(),
+            slow_disks=self._list_slow_disks(),
             drill_results=dict(daemon.drills.stored.results),
             running_drill=daemon.drills.running.group if daemon.drills.running else "",
         )
@@ -203,6 +207,16 @@ class LocalReportBuilder:
                 verdict = verdict._replace(cause=replace(verdict.cause, detail=detail))
             verdicts[name] = verdict
         return verdicts
+
+    def _list_slow_disks(self) -> dict[str, SlowDisk]:
+        daemon = self._daemon
+        findings = {}
+        for name, meter in daemon.quorum_devices.list_meters().items():
+            limit_s = find_limit_s(daemon.cluster, daemon.node.ledger.format, name)
+            finding = None if limit_s is None else meter.judge(limit_s)
+            if finding is not None:
+                findings[name] = finding
+        return findings
 
     def _list_start_errors(self, group: str) -> dict[str, StartError]:
         daemon = self._daemon

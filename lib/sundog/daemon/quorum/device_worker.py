@@ -18,6 +18,7 @@ from sundog.core.messages.effects import WriteDisk
 from sundog.core.messages.events import DiskReplied
 from sundog.core.messages.frames import Block
 from sundog.core.vote import paxos
+from sundog.daemon.quorum._exchange_meter import ExchangeMeter
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -58,6 +59,7 @@ class QuorumDeviceWorker:
         self.duplicates = aliases
         self.on_result = answer
         self.log = tell
+        self.meter = ExchangeMeter()
         self._own_block: Optional[Block] = None  # this node's block, as the device has it
         self._has_read = False
         self._orders: "queue.SimpleQueue[Optional[WriteDisk]]" = runtime.current().create_queue()
@@ -100,6 +102,7 @@ class QuorumDeviceWorker:
         order = self._orders.get()
         while order is not None:
             outcome: ExchangeOutcome
+            began_at = runtime.current().monotonic()
             try:
                 outcome = self._exchange(order.block, order.replaces), None
             except SundogError as error:
@@ -107,7 +110,9 @@ class QuorumDeviceWorker:
             except Exception as defect:  # noqa: BLE001 (handed to the loop, where it ends the daemon)
                 self._call_in_loop(self._raise_in_loop, defect)
                 return
-            if not self._call_in_loop(self._on_finished, order, outcome, self.client.store_id):
+            # The thread reads the clock, so that a busy event loop does not count as a slow device.
+            span = began_at, runtime.current().monotonic()
+            if not self._call_in_loop(self._on_finished, order, outcome, self.client.store_id, span):
                 break
             order = self._orders.get()
         self.client.close()
@@ -156,12 +161,15 @@ class QuorumDeviceWorker:
         if waiting is not None:
             self._report_failure(waiting, str(error))
 
-    def _on_finished(self, order: WriteDisk, outcome: ExchangeOutcome, store_id: str) -> None:
+    def _on_finished(
+        self, order: WriteDisk, outcome: ExchangeOutcome, store_id: str, span: tuple[float, float]
+    ) -> None:
         if self._closed:
             return
         if self._timer is not None:
             self._timer.cancel()
         blocks, error = outcome
+        self.meter.record(*span, has_failed=error is not None)
         answered = self._timed_out
         self._running = None
         self._log_state_change(error)

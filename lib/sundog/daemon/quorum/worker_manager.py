@@ -9,6 +9,7 @@ from sundog.config.model import Cluster, PassiveHolder, Timing, WitnessHolder, Z
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.effects import WriteDisk
 from sundog.core.messages.frames import Block
+from sundog.daemon.quorum._exchange_meter import ExchangeMeter
 from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
 from sundog.daemon.quorum.device_worker import LogFunction, QuorumDeviceWorker, ResultCallback
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
@@ -122,6 +123,10 @@ class QuorumDevices:
                 return  # an earlier write may still complete, and would overwrite a newer one
             entry = self._workers[order.device] = (device, self._create_worker(device))
         entry[1].write(order)
+
+    def list_meters(self) -> dict[str, ExchangeMeter]:
+        """Return the measurements of each device in use. They begin anew with each worker."""
+        return {name: worker.meter for name, (_, worker) in self._workers.items()}
 
     def reconfigure(self, cluster: Cluster) -> None:
         """Register the devices of a newly activated configuration."""

@@ -213,7 +213,15 @@ def _voter_status(
         "answered_s": None if heard is None else round(heard[0], 3),
         "answers": is_responding,
         "state": state,
+        "exchange_s": _find_exchange_s(daemon, name),
     }
+
+
+def _find_exchange_s(daemon: QuorumContext, name: str) -> Optional[float]:
+    meter = daemon.quorum_devices.list_meters().get(name)
+    if meter is None or meter.median_s is None or _voter_kind(daemon, name) != "disk":
+        return None
+    return round(meter.median_s, 4) if _is_heard(daemon, name) else None
 
 
 def _voter_kind(daemon: QuorumContext, name: str) -> str:

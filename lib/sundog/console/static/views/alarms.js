@@ -30,6 +30,7 @@ const ALARMS = {
   "path-indirect": (p) => t("Node {node} reaches some nodes only indirectly.", p),
   "link-lost": (p) => t("Heartbeat link {name} does not work.", p),
   "link-loses-data": (p) => t("Link {name} loses large packets.", p),
+  "disk-link-slow": (p) => t("Disk {name} is too slow or unreliable as a heartbeat link.", p),
   "fence-device-failed": (p) => p.node ? t("Fence device {name} failed its last test.", p) : null,
   "no-standby": (p) => t("No standby can take over group {name}.", p),
   "next-start-at-risk": (p) => t("The next start of {name} is at risk.", p),
