@@ -5,8 +5,9 @@
 sundog.pml models the ledger, authority and leases; forced.pml models forced quorum; proof.pml models power readings and
 announced resets; long_lease.pml and inherited_lease.pml model the long lease of a lone owner; disk_relay.pml models a
 handover through the quorum disk, relay_delay.pml the age of a lease meanwhile, and relayed_votes.pml the votes that
-travel there; voters.pml models changes of the voters, and set_aside.pml the vote of a silent one; restarted_voter.pml
-models the waits that a new run inherits. Debian's spin and gcc are needed.
+travel there; linked_quorum.pml models an election while the old leader has only that disk; voters.pml models changes of
+the voters, and set_aside.pml the vote of a silent one; restarted_voter.pml models the waits that a new run inherits.
+Debian's spin and gcc are needed.
 
 With all guards, no assertion may fail. With any one guard left out, an assertion must fail. Otherwise the exit status
 is 1, and the trail of an unexpected failure is printed. --deep explores larger instances, which takes minutes and
@@ -36,6 +37,7 @@ OTHER_MODELS = {
     "RELAY_TIMEOUT": "disk_relay.pml",
     "LEASE_AGE": "relay_delay.pml",
     "RELAYED_AGE": "relayed_votes.pml",
+    "SLOWEST_EXCHANGE": "linked_quorum.pml",
     "VOTER_SETS": "voters.pml",
     "SILENT_AMONG": "set_aside.pml",
     "RUNS": "restarted_voter.pml",
@@ -63,6 +65,8 @@ WHOLE: list[dict[str, int]] = [
     {"LEASE_AGE": 6},
     {"RELAYED_AGE": 15},
     {"RELAYED_AGE": 24},
+    {"SLOWEST_EXCHANGE": 16, "NEEDS_DISK": 0},
+    {"SLOWEST_EXCHANGE": 2, "NEEDS_DISK": 1},
     *({"VOTER_SETS": sets, "BALLOTS": 2} for sets in (1, 2, 3)),
     {"VOTER_SETS": 4, "BALLOTS": 3},
     *({"SILENT_AMONG": 4, "AT_SITE": at_site, "BALLOTS": 2} for at_site in (1, 2)),
@@ -85,6 +89,8 @@ _INHERITED = {"LEDGERS": 2}
 _RELAY = {"RELAY_TIMEOUT": 2}
 _DELAY = {"LEASE_AGE": 6}
 _VOTES = {"RELAYED_AGE": 15}
+_LINKED = {"SLOWEST_EXCHANGE": 8, "NEEDS_DISK": 0}
+_LINKED_WITH_DISK = {"SLOWEST_EXCHANGE": 2, "NEEDS_DISK": 1}
 _DEVICES = {"VOTER_SETS": 1, "BALLOTS": 2}
 _NODES = {"VOTER_SETS": 3, "BALLOTS": 2}
 _PING = {"VOTER_SETS": 4, "BALLOTS": 2}
@@ -156,6 +162,10 @@ GUARDS: dict[str, tuple[str, dict[str, int]]] = {
     "VOTE_TEST": ("claim 125: one unanswered write begins the relay", _VOTES),
     "LEADER_PACE": ("claim 126: a leader that relays exchanges four notes in an interval", _VOTES),
     "VOTER_PACE": ("claim 126: so does the node that it asks", _VOTES),
+    "EARLY_PROBE": ("claim 160: a member tests the links before it relays", _LINKED_WITH_DISK),
+    "TWO_WAYS": ("claim 160: only an answer shows a link, not any frame", _LINKED),
+    "OUTSIDE_LEADER": ("claim 161: a linked quorum ignores a leader that is outside", _LINKED),
+    "OUTSIDE_CANDIDATE": ("claim 162: a node that is outside does not stand for election", _LINKED_WITH_DISK),
     "CONFIRMED_STOP": ("rule 6: the owner has confirmed the stop", _MOVE),
     "PERMIT": ("rule 7: only the owner by the ledger may start", _MOVE),
     "BOOT_ID": ("rule 7: a permit is for one boot of the owner", _CRASH),
