@@ -1,4 +1,4 @@
-"""The guards of a vote that is set aside (claims 140 to 144 of docs/developer/timing.md)."""
+"""The guards of a vote that is set aside (claims 140 to 143 of docs/developer/timing.md)."""
 
 from mutants.mutant import Mutant
 
@@ -9,7 +9,6 @@ SIMULATED = "../simulation/votes/test_set_aside.py::"
 SPARE = UNIT + "test_only_an_even_set_has_votes_to_spare_and_no_side_gains_a_majority"
 KEPT = UNIT + "test_a_voter_that_is_set_aside_keeps_its_store_id_while_another_falls_silent"
 EXCHANGED = UNIT + "test_a_returning_voter_takes_the_place_of_a_silent_one_by_a_joint_change"
-UNLINKED = "../simulation/votes/test_disk_link.py::test_leader_without_any_link_takes_no_vote_from_the_others"
 
 MUTANTS = (
     Mutant(RULE, "len(voters) % 2 or", "", SPARE),
@@ -35,8 +34,6 @@ MUTANTS = (
     Mutant("core/ledger/ledger", "*self.next_voters, *self.set_aside", "*self.next_voters", KEPT),
     Mutant(CHANGES, "without_voters(ledger.set_aside, present.answering)", "()", KEPT),
     Mutant(CHANGES, "without_voters(ledger.set_aside, present.answering)", "ledger.set_aside", EXCHANGED),
-    Mutant(CHANGES, "2 * len(linked) == len(goal)", "True", UNLINKED),
-    Mutant("core/lead/ledger_planner", "if is_steady else frozenset()", "", UNLINKED),
     Mutant(CHANGES, "{**returning, **aside}", "aside", EXCHANGED),
     Mutant(CHANGES, "without_voters(ledger.set_aside, ledger.next_voters)", "{}", EXCHANGED),
     Mutant(

@@ -65,6 +65,7 @@ class World(WorldView):
         self.takeovers: list[float] = []  # seconds from a power loss to online elsewhere
         self.store_s = 0.0  # how long a coordinator waits for a durable write
         self.lagging: set[str] = set()  # machines that cannot fetch a new configuration
+        self.unplugged: set[str] = set()  # machines that no router answers
         self.codes: dict[str, int] = {}  # journal entries by code
         self._down_since: dict[str, float] = {}  # group -> when its owner lost power
         self.liveness: Optional[LivenessChecker] = None  # set in random runs, to check liveness during faults
@@ -170,6 +171,16 @@ class World(WorldView):
         self.note(one, f"{way} {', '.join(others) or 'anybody'} on {', '.join(links) or 'all links'}")
         return self
 
+    def unplug(self, key: str, direction: str = "both") -> "World":
+        """Let no router answer a host, and drop the other hosts' frames to it ("in"), from it ("out") or both."""
+        self.unplugged.add(key)
+        self.note(key, f"unplugged ({direction})")
+        for other in self.machines:
+            if other != key:
+                ends = (other, key) if direction == "in" else (key, other)
+                self.wire.cut(*ends, (), direction != "both")
+        return self
+
     def disk_fails(self, name: str) -> "World":
         """Make all I/O to a quorum disk fail. The disk need not be configured yet."""
         self._add_quorum_device(name)
@@ -182,6 +193,7 @@ class World(WorldView):
         Hosts that are off stay off. Resource faults that a restart would end are left for the cluster to recover.
         """
         self.wire.heal()
+        self.unplugged.clear()
         for partition in self.partitions.values():
             partition.slowest_s = partition.usual_s
             partition.failing = 0.0

@@ -1,12 +1,14 @@
 """Released names of the decision core. They accept the released calls, and answer by today's rules."""
 
-from typing import Iterable, Mapping, Optional, Sequence
+from typing import Collection, Iterable, Mapping, Optional, Sequence
 
+from sundog.config._disk_link import MAX_NODES_ON_DISK_LINK
 from sundog.config.model import Group, Timing
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group.dependencies import DependencyState, list_awaited
 from sundog.core.lead.backoff import DoublingPause
+from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.device_tags import accepted_tags, current_tags
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.core.ledger.pool_devices import PoolDevices
@@ -19,6 +21,7 @@ from sundog.core.recovery._applications import list_optional_resources
 from sundog.core.recovery._rounds import DisplacingRounds, Rounds
 from sundog.core.recovery.retries import LONGEST_PAUSE_S, has_working_part
 from sundog.core.vote.paxos import PaxosWriter
+from sundog.core.vote.quorum_devices import list_correspondents
 from sundog.core.vote.voter_view import VoterView
 from sundog.json_types import Plain
 
@@ -123,3 +126,14 @@ class OwnerPriority:
 
     def find_cut_off_owner(self, now: float, timing: Timing) -> Optional[str]:
         return None
+
+
+def is_disk_a_link(nodes: Collection[str], ledger: Ledger) -> bool:
+    """Return whether a quorum disk, if there is one, carries the frames between all of these nodes."""
+    return len(nodes) <= MAX_NODES_ON_DISK_LINK and supports(ledger.format, Feature.NOTE_SECTIONS)
+
+
+def find_partner(node: str, nodes: Collection[str], ledger: Ledger) -> Optional[str]:
+    """Return the other node of a pair, or of the last two members of a larger cluster, if it can read notes."""
+    pair = list_correspondents(nodes, ledger, False)
+    return next((name for name in pair if name != node), None) if node in pair else None

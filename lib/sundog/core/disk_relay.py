@@ -2,7 +2,8 @@
 
 Each node adds a note to the blocks that it writes, with a section for each other node. As soon as the links fail to
 bring a heartbeat, a grant or a vote, that section also carries the frames for the node. All remain members, and the
-usual rules decide on each group (claims 114 to 120 and 124 to 130 of docs/developer/timing.md).
+usual rules decide on each group (claims 114 to 120 and 124 to 130 of docs/developer/timing.md). Nodes that have a
+quorum on their links take less from the notes of the others, or nothing (member/_linked_quorum.py).
 
 A node that misses its neighbours also asks in its note for the others' contacts, which member/reachability.py judges
 like any others.
@@ -10,13 +11,15 @@ like any others.
 
 from collections import deque
 from dataclasses import dataclass, field, replace
-from math import ceil, inf
+from math import inf
 from typing import Iterable, Mapping, Optional
 
 from sundog.core import _note_sections
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.member import eviction
 from sundog.core.member._gaps import keep_newest
+from sundog.core.member._linked_quorum import Standing
+from sundog.core.member.membership import DISK_LINK_PREFIX
 from sundog.core.member.reachability import Contact, Contacts, find_missed_neighbours
 from sundog.core.messages.effects import Effect, Send, WriteDisk
 from sundog.core.messages.events import ContactsListed, FrameReceived
@@ -37,12 +40,13 @@ from sundog.core.messages.frames import (
 from sundog.core.node_state import NodeState
 from sundog.core.vote import device_polling, ping_tie_breaker, quorum_devices
 
-DISK_LINK_PREFIX = "disk:"  # traffic through a quorum disk is recorded on the link with this prefix
 #: A frame stays in the notes for this many intervals, because a note may be overwritten before it is read.
 _REPEAT_BEATS = 2.5
 #: The links have failed if they have carried no heartbeat, or no grant for one, of the last so many intervals.
 _LINKED_BEATS = 2.5
-#: They have also failed if a write has had no reply for this many intervals, which is less than `_HURRIED_BEATS`.
+#: A link is late, and is tested, if it has brought no heartbeat or grant for this many intervals.
+_LATE_BEATS = 1.05
+#: The links have also failed if a write has had no reply for this many intervals, fewer than `_HURRIED_BEATS`.
 _UNANSWERED_BEATS = 0.2
 #: A member counts as relayed after this fraction of the timeout, so that a short fault changes no ledger.
 _RELAYED_FRACTION = 0.5
@@ -64,6 +68,7 @@ _NO_SECTION = NoteSection()
 class _Correspondent:
     """The exchange of notes with one other node."""
 
+    name: str
     since: float
     outbox: dict[tuple[type, str], tuple[float, Body]] = field(default_factory=dict)  # the newest frame of each kind
     # the last numbered frames from it, by any path
@@ -73,6 +78,7 @@ class _Correspondent:
     section: NoteSection = _NO_SECTION  # the part of `note` that is for this node
     read_at: float = -inf  # when `note` was first read
     linked_at: float = -inf  # when a link last brought the leader a heartbeat, or took a member's that was granted
+    arrived_at: float = -inf  # when a link last brought a grant, or the leader a heartbeat
     unanswered_at: float = inf  # when the oldest write without a reply on a link was sent
     unanswered: int = 0  # its request number
     is_linked: bool = True  # the links bring everything that this node expects of it
@@ -98,7 +104,7 @@ class DiskRelay:
         self._listed_at = -inf
         self._is_asking = False
         self._others: dict[str, _Correspondent] = {}
-        self._partner: Optional[str] = None  # the other node of a pair
+        self._linked_quorum = state.linked_quorum
         self._interval_at = -inf  # when the current interval began
         self._was_hurried = False  # at that time
         self._exchanged_at = -inf  # when a device was last read
@@ -117,11 +123,10 @@ class DiskRelay:
         self._is_asking = any(map(find_missed_neighbours, self._contacts.values()))
 
     def is_in_use(self, now: float) -> bool:
-        """Return whether either node of a pair needs the other's notes."""
+        """Return whether this node or another depends on the notes between them."""
         return self.needs_contacts(now) or any(
             self._is_relaying(now, other) or (self._is_recent(now, other) and other.section.has_frames)
-            for name, other in self._others.items()
-            if name == self._partner
+            for other in self._others.values()
         )
 
     def needs_contacts(self, now: float) -> bool:
@@ -153,7 +158,7 @@ class DiskRelay:
         ]
 
     def _accept_note(self, now: float, disk: str, writer: str, note: DiskNote) -> bool:
-        """Record a note, and return whether it is the newest of a node that this one corresponds with."""
+        """Record a note, and return whether it is the newest of a node whose frames this one may take."""
         other = self._others.get(writer)
         if other is None or other.last_notes.get(disk) == (note.run, note.written_at):
             return False
@@ -167,15 +172,16 @@ class DiskRelay:
             return False  # another device was faster
         other.note = note
         other.read_at = now
-        if note.sections or writer != self._partner:
+        if note.sections:
             other.section = note.sections.get(self._state.name, _NO_SECTION)
         else:
             other.section = _note_sections.read_pair_note(note)
+        if self._is_fresh(now, other.section):
+            self._linked_quorum.record_note(now, writer, note)
+        if self._judge(now, other) is Standing.ISOLATED:
+            return False
         if note.frames or other.section.has_frames:
             other.overheard_at = now
-        if self._is_fresh(now, other.section):
-            for node, age_s in note.link_ages_s.items():
-                self._state.peers.link_graph.record_link(writer, node, other.section.echo_at - age_s)
         is_asked = not other.section.hears_reader and self._state.leadership is not None
         other.asked_since = min(now, other.asked_since) if is_asked else inf
         return True
@@ -198,7 +204,20 @@ class DiskRelay:
                 other.received.append((run, type(body), number))
                 other.is_on_device = True
                 bodies.append(body)
-        return bodies
+        is_outside = self._judge(now, other) is not Standing.FULL
+        return [body for body in bodies if not is_outside or isinstance(body, (Heartbeat, Ask))]
+
+    def _judge(self, now: float, other: _Correspondent) -> Standing:
+        return self._linked_quorum.judge(now, other.name, other.note)
+
+    def is_from_outside_leader(self, now: float, event: FrameReceived) -> bool:
+        """Return whether a link has brought a probe or an announcement of a leader that is outside (claim 161)."""
+        body = event.body
+        if event.sender not in self._others or not isinstance(body, (Write, Elected)):
+            return False
+        ballot = body.block.mbal if isinstance(body, Write) else body.ballot
+        standing = self._judge(now, self._others[event.sender])
+        return ballot == self._state.following.ballot and standing is not Standing.FULL
 
     def _is_fresh(self, now: float, section: NoteSection) -> bool:
         """Return whether the section answers a note that this run has written within the timeout.
@@ -230,8 +249,10 @@ class DiskRelay:
             other.received.append(((event.boot_id, event.incarnation), type(body), number))
         if type(body) is Grant and body.sent_at <= now:
             other.linked_at = max(other.linked_at, body.sent_at)
+            other.arrived_at = now
         elif type(body) is Heartbeat and self._state.leadership is not None:
             other.linked_at = now
+            other.arrived_at = now
             if body.vote == ping_tie_breaker.NONE:
                 other.unanswered_at = inf  # a node that distrusts its store answers no write
         elif type(body) is Blocks and body.request >= other.unanswered:
@@ -242,13 +263,10 @@ class DiskRelay:
     def update_relaying(self, now: float, not_ready: Iterable[str] = ()) -> None:
         """Begin or end the relay of frames to each node, once in each interval. `not_ready` has no effect."""
         state = self._state
-        self._partner = quorum_devices.find_partner(state.name, state.peers.peers, state.ledger)
-        names = [] if self._partner is None else [self._partner]
-        if device_polling.PULSE in state.voting.roll.idle.values() and quorum_devices.is_disk_a_link(
-            state.peers.peers, state.ledger
-        ):
-            names = state.other_nodes()
-        self._others = {name: self._others.get(name) or _Correspondent(now) for name in names}
+        has_disk = device_polling.PULSE in state.voting.roll.idle.values()
+        correspondents = quorum_devices.list_correspondents(state.peers.peers, state.ledger, has_disk)
+        names = [name for name in correspondents if name != state.name] if state.name in correspondents else []
+        self._others = {name: self._others.get(name) or _Correspondent(name, now) for name in names}
         beat_s = state.timing.beat_s
         leader = state.leader
         awaited = state.voting.roll.write_targets() if names and leader == state.name and self._has_sections else []
@@ -262,24 +280,30 @@ class DiskRelay:
                 other.asked_since = inf  # a device that has failed or was removed brings no note that ends the request
             oldest_at = now - _REPEAT_BEATS * beat_s
             other.outbox = {key: (at, body) for key, (at, body) in other.outbox.items() if at > oldest_at}
-        self._update_link_graph(now)
+        self._linked_quorum.run_interval(now, names if self._is_any_link_late(now) else [], beat_s)
         self._interval_at = now
         self._was_hurried = self._is_hurried(now)
-        state.voting.has_note = self._partner is not None and self.is_in_use(now)
-        state.voting.relays_votes = self._has_sections and not all(other.is_linked for other in self._others.values())
+        state.voting.relies_on_notes = self.is_in_use(now) and not self._linked_quorum.has_quorum(now)
         self._update_relayed_nodes(now)
 
-    def _update_link_graph(self, now: float) -> None:
+    def _is_any_link_late(self, now: float) -> bool:
+        """Return whether a link is late, and a third node could be part of a linked quorum."""
         state = self._state
-        has_majority = self._others and self._partner is None  # neither node of a pair is one
-        members = [name for name, member in state.ledger.members.items() if member.joined] if has_majority else []
-        has_relay = any(
-            self._is_relaying(now, other) or (other.note and other.note.link_ages_s and self._is_recent(now, other))
-            for other in self._others.values()
+        if len(self._others) < 2 or not supports(state.ledger.format, Feature.LINKED_QUORUMS):
+            return False
+        late_at = now - _LATE_BEATS * state.timing.beat_s
+        return any(
+            self._lacks_link(now, other) or (state.leader in (name, state.name) and other.arrived_at < late_at)
+            for name, other in self._others.items()
         )
-        state.peers.link_graph.update(now, members, state.timing.beat_s, has_relay)
 
     def _is_relaying(self, now: float, other: _Correspondent) -> bool:
+        if not self._lacks_link(now, other):
+            return False
+        standing = self._judge(now, other)
+        return standing is Standing.FULL or (standing is Standing.OUTSIDE and self._state.leadership is not None)
+
+    def _lacks_link(self, now: float, other: _Correspondent) -> bool:
         return not other.is_linked or (not other.section.hears_reader and self._is_recent(now, other))
 
     def _update_relayed_nodes(self, now: float) -> None:
@@ -289,7 +313,6 @@ class DiskRelay:
         if nodes == state.peers.relayed_nodes:
             return
         state.peers.relayed_nodes = nodes
-        state.peers.relayed_changed_at = now
         if state.leadership is not None:
             state.leadership.dirty = True
 
@@ -360,8 +383,6 @@ class DiskRelay:
             if self.needs_contacts(now)
         }
         sections = {name: self._build_section(now, device, other) for name, other in self._others.items()}
-        is_relaying = any(self._is_relaying(now, other) for other in self._others.values())
-        links = self._state.peers.link_graph.list_links(self._state.name) if is_relaying else {}
         note = DiskNote(
             run=self._run,
             written_at=now,
@@ -381,11 +402,10 @@ class DiskRelay:
             },
             timeout_s=self._own_timeout_s,
             sections=sections if self._has_sections else {},
-            link_ages_s={name: ceil(100 * (now - at)) / 100 for name, at in links.items()},
+            linked_quorum=self._linked_quorum.list_nodes(now),
+            has_network=self._linked_quorum.has_network(now),
         )
-        if self._has_sections or self._partner is None:
-            return note
-        return _note_sections.write_pair_note(note, sections[self._partner])
+        return note if self._has_sections else _note_sections.write_pair_note(note, *sections.values())
 
     def _build_section(self, now: float, device: str, other: _Correspondent) -> NoteSection:
         state = self._state

@@ -1,6 +1,5 @@
 """Handles frames from other nodes, with one method for each frame class of core/messages/frames.py."""
 
-from sundog.core.disk_relay import DISK_LINK_PREFIX
 from sundog.core.dispatch_tables import build_dispatch_table
 from sundog.core.heartbeats import HeartbeatSender
 from sundog.core.lead import split_brain
@@ -13,6 +12,7 @@ from sundog.core.messages import events
 from sundog.core.messages.effects import Send
 from sundog.core.messages.frames import (
     Ask,
+    AskLink,
     Ballot,
     Blocks,
     Body,
@@ -20,6 +20,7 @@ from sundog.core.messages.frames import (
     Grant,
     Heartbeat,
     LedgerIs,
+    LinkWorks,
     Refused,
     Told,
     Write,
@@ -54,7 +55,7 @@ class FrameHandlers:
         self._leading = leading
         self._generation = generation
         self.counters: dict[str, int] = {}  # dropped frames, by reason
-        self._frame_handlers = build_dispatch_table(Body, "_", self, proofs)
+        self._frame_handlers = build_dispatch_table(Body, "_", self, proofs, state.linked_quorum)
 
     def on_frame_received(self, now: float, event: events.FrameReceived) -> None:
         if event.sender not in self._peers.peers or event.sender == self.name:
@@ -62,11 +63,9 @@ class FrameHandlers:
             self._handle_unknown_sender(now, event)
             return
         self._peers.record_frame(now, event.link, event.sender, event.boot_id)
-        if self._peers.link_graph.members and not event.link.startswith(DISK_LINK_PREFIX):
-            self._peers.link_graph.record_link(self.name, event.sender, now)
         if (
             event.body is not None
-            and self._generation.screen_frame(now, event, event.body)
+            and (isinstance(event.body, (AskLink, LinkWorks)) or self._generation.screen_frame(now, event, event.body))
             and not self._is_from_other_partition(event.body)
         ):
             self._frame_handlers[type(event.body)](now, event, event.body)

@@ -63,7 +63,7 @@ class HeartbeatSender:
             and self._following.is_config_long_outdated(now, leadership.elected_at)
             and any(node in self._voting.electorate()[0] for node in join.members_with_config(ledger, self._peers))
         )
-        is_stranded = self._is_stranded(now)
+        is_stranded = self._is_stranded()
         if should_resign or self._should_hand_over(now, is_stranded):
             self._voting.step_aside(now)
         elif is_stranded or self._following.is_config_long_outdated(now):
@@ -85,14 +85,10 @@ class HeartbeatSender:
         if peer is not None:
             self._out.append(SendEmptyFrame(peer))
 
-    def _is_stranded(self, now: float) -> bool:
-        """Return whether this node has only the quorum disk, while a majority has links or a voter reaches clients."""
+    def _is_stranded(self) -> bool:
+        """Return whether this node is cut off, and has only the quorum disk to a voter that reaches the clients."""
         relayed = self._peers.relayed_nodes
-        if not relayed:
-            return False
-        isolation = self._peers.link_graph.find_isolation(now, self.name)
         better_nodes = [node for loss in self.lost_networks for node in loss.better_nodes]
-        better_nodes += isolation.majority if isolation else ()
         return leader_sites.is_stranded(self._state.ledger, better_nodes, self._voting.roll.remote, relayed)
 
     def _should_hand_over(self, now: float, is_stranded: bool) -> bool:

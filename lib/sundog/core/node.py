@@ -10,7 +10,7 @@ from math import inf
 from typing import Mapping, Optional
 
 from sundog.config.model import Cluster
-from sundog.core.disk_relay import DISK_LINK_PREFIX, DiskRelay
+from sundog.core.disk_relay import DiskRelay
 from sundog.core.dispatch_tables import build_dispatch_table
 from sundog.core.frame_handlers import FrameHandlers
 from sundog.core.group import pool_device_records
@@ -28,7 +28,7 @@ from sundog.core.ledger._node_readiness import (
 from sundog.core.ledger.ledger import OFFLINE, GroupEntry, Ledger
 from sundog.core.ledger_generation_filter import GenerationFilter
 from sundog.core.member import clock_jumps
-from sundog.core.member._link_graph import Isolation
+from sundog.core.member.membership import DISK_LINK_PREFIX
 from sundog.core.member.power_readings import Verification
 from sundog.core.messages import events
 from sundog.core.messages.effects import (
@@ -87,9 +87,8 @@ class Node:
         self._stored = stored
         self._has_ended = False
         self._reported: tuple[object, ...] = ()
-        self._handlers = build_dispatch_table(
-            events.Event, "on_", self, self._hearing, self._tending, self._generation, self._replicas, self._proofs
-        )
+        parts = (self._hearing, self._tending, self._generation, self._replicas, self._proofs, state.linked_quorum)
+        self._handlers = build_dispatch_table(events.Event, "on_", self, *parts)
 
     # ---- read-only state
 
@@ -166,9 +165,8 @@ class Node:
         members = self._peers.list_relayed_members(self.ledger)
         return sorted(name for name in members if self._peers.last_heard(name) >= since)
 
-    def find_isolation(self, now: float) -> Optional[Isolation]:
-        """Return the evidence that most members reach each other and this node none of them, or None."""
-        return self._peers.link_graph.find_isolation(now, self.name)
+    def find_isolation(self, now: float) -> None:  # only for old programs
+        """Return None, because an isolated node loses its lease without any finding of its own."""
 
     def find_carrier(self, now: float, node: str) -> Optional[str]:
         """Return the node or quorum device through which `node` is heard, if that is the only way."""
@@ -274,6 +272,8 @@ class Node:
         self._generation.start(now)
         self._leading.renew_after_delay(now)
         if type(event) is events.FrameReceived:
+            if self.disk_relay.is_from_outside_leader(now, event):
+                event = event._replace(body=None)
             self.disk_relay.record_link_frame(now, event)
         self._handlers[type(event)](now, event)
         self.voting.check_timers(now)

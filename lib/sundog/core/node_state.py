@@ -12,6 +12,7 @@ from sundog.core.ledger import incarnation
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member import eviction, join
+from sundog.core.member._linked_quorum import LinkedQuorum
 from sundog.core.member.follower import FollowerState
 from sundog.core.member.lease_shortening import LeaseShortening
 from sundog.core.member.membership import Membership
@@ -50,6 +51,7 @@ class NodeState:
         self.peers = Membership(cluster.nodes, cluster.timing.timeout_s)
         self.peers.learn_ledger(self.ledger)
         self.voting = Voting(cluster, name, boot, stored, self.peers, self.out)
+        self.linked_quorum = LinkedQuorum(name, self.voting, self.out)
         self.former = FormerGeneration(stored)
         self.fork = SplitBrainResolver(cluster, name)
         self.agent = GroupAgent(

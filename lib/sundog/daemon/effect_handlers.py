@@ -11,6 +11,7 @@ from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.methods.permits import Permits
 from sundog.daemon.quorum.worker_manager import QuorumDevices
+from sundog.daemon.reachability.network_watch import NetworkWatch
 from sundog.daemon.reset_announcement import ResetContext, announce_reset
 from sundog.daemon.rpc.leader_requests import LeaderClient
 from sundog.errors import NotPermitted, SundogError
@@ -22,6 +23,7 @@ class EffectContext(ResetContext, Protocol):
     execution: GroupRunner
     fencer: Fencer
     is_shutting_down: bool
+    network_watch: NetworkWatch
     quorum_devices: QuorumDevices
     rollout: ConfigRollout
     store: VoteStore
@@ -56,6 +58,7 @@ class EffectRunner:
             effects.Fence: self._fence,
             effects.ReadPower: lambda order: daemon.fencer.read_power(order),
             effects.FindOwnController: lambda _: daemon.fencer.find_own_controller(),
+            effects.PingNeighbours: lambda _: daemon.network_watch.ping_neighbours(),
             effects.AnnounceReset: lambda effect: announce_reset(daemon, effect),
             effects.SetDeadline: self._set_deadline,
             effects.AnswerPermit: permits.handle_answer,

@@ -17,7 +17,8 @@ partition while hosts across a cut, too recently disturbed to be stable, have a 
   reach, that knew only old voters, that has booted, or that had just been elected. Nor is L2 checked
   while a stable host lacks the configuration and has lost the majority of the voters that it knows.
 * L3: Whatever the links do, no host of a pair is reset while both have long run and reached all their quorum devices.
-  The same holds for up to eight hosts with a quorum disk, if no exchange has taken over a quarter of an interval.
+  The same holds for up to eight hosts with a quorum disk, if no exchange has taken over a quarter of an interval,
+  except for a host that no router has answered within the last 2 L.
 """
 
 from collections import Counter
@@ -60,6 +61,7 @@ class LivenessChecker:
         ] = {}  # two hosts -> when a frame between them was last lost or late
         self._no_path: dict[tuple[str, str], float] = {}  # disk, host -> when the host last failed to reach the disk
         self._too_slow_at = NEVER  # when a disk was last too slow to carry votes
+        self._unplugged_at: dict[str, float] = {}  # host -> when no router last answered it
         self._outsider_at = NEVER  # when a host outside the stable partition last led
         self._elected: dict[str, float] = {}  # node -> when a voter last accepted its ballot
         self._lagged: dict[str, float] = {}  # host -> when it last lacked the active configuration
@@ -75,6 +77,7 @@ class LivenessChecker:
         world = self.world
         self.record_link_faults()
         self._record_disk_faults()
+        self._unplugged_at.update(dict.fromkeys(world.unplugged, world.now))
         self._powered_at.update({key: world.now for key, machine in world.machines.items() if machine.power})
         stable = self.stable_hosts()
         self._record_lagging_hosts(stable)
@@ -287,7 +290,9 @@ class LivenessChecker:
         slow = world.invariants.latest.voters.keys() == {ENSEMBLE}
         stable = self.stable_hosts()
         if machine.key not in stable:
-            if not stuck and self._can_rely_on_devices():
+            since = world.now - 2 * world.cluster.timing.timeout_s
+            is_isolated = len(world.machines) > 2 and self._unplugged_at.get(machine.key, NEVER) > since
+            if not stuck and not is_isolated and self._can_rely_on_devices():
                 world.invariants.fail("L3", f"{machine.key} is reset ({reason}), though all reach their devices")
             return
         if stuck:

@@ -24,6 +24,7 @@ class LinkFaults(FaultMixin):
             ("heard by some", 2, self.heard_by_some),
             ("forwarded pair", 0, self.forwarded_pair),
             ("switches reboot", 0, self.switches_reboot),
+            ("unplugged", 0, self.unplugged),
             ("targets lost", 0, self.targets_lost),
         ]
 
@@ -38,6 +39,19 @@ class LinkFaults(FaultMixin):
             self.later(self.random_duration(), self._undo_new_cuts(before))
 
         return self._on_a_machine(off)
+
+    def unplugged(self) -> bool:
+        """Cut a host off from the others, in one direction or both, and from its router."""
+
+        def unplug(machine: "Machine") -> None:
+            before = set(self.world.wire.cuts)
+            direction = self.random.choice(("in", "out", "both"))
+            self.world.unplug(machine.key, direction)
+            seconds = self.random_duration()
+            self.later(seconds, self._undo_new_cuts(before))
+            self.later(seconds, lambda: self.world.unplugged.discard(machine.key))
+
+        return self._on_a_machine(unplug)
 
     def cut_pair(self) -> bool:
         if len(self.world.machines) < 2:

@@ -48,6 +48,7 @@ PING_TARGETS = {
 SWITCHES = {
     **dict.fromkeys(LINKS, 4),
     "switches reboot": 20,
+    "unplugged": 8,
     "operator": 8,
     "resource dies": 3,
     **dict.fromkeys(("power cut", "power cut in a step", "daemon crash", "stall", "hung disk", "lost path"), 1),

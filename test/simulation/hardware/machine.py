@@ -64,6 +64,7 @@ class Machine(SimulatedHost):
             effects.Fence: self._fence,
             effects.ReadPower: self._read_power,
             effects.FindOwnController: self._find_own_controller,
+            effects.PingNeighbours: self._ping_neighbours,
             effects.AnnounceReset: self._announce_reset,
             effects.SetDeadline: self._set_deadline,
             effects.AnswerPermit: self._answer_permit,
@@ -367,6 +368,10 @@ class Machine(SimulatedHost):
     def _read_power(self, effect: effects.ReadPower) -> None:
         self.world.note(self.key, f"reads the power of {effect.node}")
         self.world.devices[effect.node].read_power(self, effect)
+
+    def _ping_neighbours(self, effect: effects.PingNeighbours) -> None:
+        if self.key not in self.world.unplugged:
+            self.daemon_later(0.001, self.handle_event, events.NeighbourAnswered())
 
     def _find_own_controller(self, effect: effects.FindOwnController) -> None:
         self.daemon_later(0.1, self.handle_event, events.OwnControllerFound(self.controller))

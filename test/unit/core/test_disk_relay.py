@@ -13,7 +13,7 @@ from sundog.core.disk_relay import DiskRelay
 from sundog.core.lead import ledger_size
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import GroupEntry, Ledger
-from sundog.core.member._link_graph import LinkGraph
+from sundog.core.member._linked_quorum import LinkedQuorum
 from sundog.core.messages import frames as bodies
 from sundog.core.messages.effects import Send, WriteDisk
 from sundog.core.messages.events import FrameReceived
@@ -36,11 +36,9 @@ def create_relay(name, nodes=THREE, run=THIS_RUN, ledger_format=formats.NEWEST, 
     view = DeviceView({block.writer: block for block in on_disk})
     state = SimpleNamespace(
         boot=SimpleNamespace(boot_id=run[0], incarnation=run[1]),
-        peers=SimpleNamespace(
-            peers=nodes, last_heard_by_link=lambda node: {}, relayed_nodes=frozenset(), link_graph=LinkGraph()
-        ),
+        peers=SimpleNamespace(peers=nodes, last_heard_by_link=lambda node: {}, relayed_nodes=frozenset()),
+        linked_quorum=LinkedQuorum(name, None, []),
         name=name,
-        other_nodes=lambda: [node for node in nodes if node != name],
         voting=SimpleNamespace(
             roll=SimpleNamespace(idle={"disk1": PULSE}), disks=SimpleNamespace(by_name={"disk1": view})
         ),

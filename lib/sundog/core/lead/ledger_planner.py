@@ -404,15 +404,12 @@ def _refuse_join(view: LeaderView, ledger: Ledger, node: str, refused: Refused) 
 def _change_voters(
     view: LeaderView, draft: PlanDraft, present: voter_changes.VoterPresence
 ) -> voter_changes.VoterPresence:
-    # When the switches fail, the nodes do not all begin to relay at the same moment.
-    is_steady = view.now >= view.peers.relayed_changed_at + _QUIET_FRACTION * view.cluster.timing.timeout_s
     present = replace(
         present,
         leaving=frozenset(view.leaving),
         handing_over=vote_handover.nodes_handing_over(view, draft.ledger),
         devices=frozenset(view.cluster.holders),
         nodes=frozenset(view.cluster.nodes),
-        relayed=view.peers.relayed_nodes if is_steady else frozenset(),
     )
     draft.ledger = site_votes.follow_groups(view.cluster, draft.ledger)
     step = voter_changes.next_step(draft.ledger, node_removal.wanted_voters(view, draft.ledger), present, view.cluster)

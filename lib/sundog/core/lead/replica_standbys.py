@@ -7,12 +7,11 @@ they are, and the standbys that are in step then may take over. core/replica/lag
 from dataclasses import replace
 from typing import Iterator, Optional
 
-from sundog.core.cause import codes
 from sundog.core.lead import replica_records
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
-from sundog.core.member.membership import NEVER, LastHeartbeat
+from sundog.core.member.membership import DISK_LINK_PREFIX, NEVER, LastHeartbeat
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.replicas import COMPLETE, StandbyLag
 from sundog.core.replica import catch_up, data_placement, lag_bound
@@ -21,11 +20,8 @@ from sundog.messages import join, msg
 
 #: A standby follows while its lag is within `max_loss`, or within two rounds and this many timeouts.
 _FOLLOWING_TIMEOUTS = 5
-#: A drop waits for the failover from an isolated owner until the owner's lease is this fraction of the timeout old.
-_POSTPONING_FRACTION = 0.55
-#: After so many intervals without a link, the leader knows whether a member is isolated, or whether it is itself.
-_MEMBER_VERDICT_BEATS = 3.0
-_OWN_VERDICT_BEATS = 4.5
+#: After so many intervals without a link, a leader that is outside has been replaced.
+_OUTSIDE_BEATS = 4.5
 
 
 def update_standbys(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
@@ -115,7 +111,7 @@ def _judge_standbys(
         if lag_bound.is_safely_within(record.max_loss_of(node), judged_s, wait_s, timing.timeout_s) or (
             lag_s != lag_bound.UNKNOWN_LAG
             and _may_postpone_drop(before, record, node)
-            and _awaits_failover(view, name, entry, beat)
+            and _may_be_isolated(view, ledger, name, entry)
         ):
             in_step.append(node)
         if node in in_step or (lag_s if node in record.following else joining_s) <= following_s:
@@ -134,26 +130,21 @@ def _judge_standbys(
 
 
 def _may_postpone_drop(before: Optional[GroupEntry], record: ReplicaRecord, node: str) -> bool:
-    """Return whether every lease of this epoch has kept the standby within its present bound (claim 134)."""
+    """Return whether every lease of this epoch has kept the standby within its present bound (claim 166)."""
     if before is None or before.replica is None or before.state not in (ONLINE, STOPPING):
         return False
     is_listed = node in record.in_step and node in before.replica.in_step
     return is_listed and record.max_loss_of(node) == before.replica.max_loss_of(node)
 
 
-def _awaits_failover(view: LeaderView, name: str, entry: GroupEntry, beat: LastHeartbeat) -> bool:
-    """Return whether a drop waits, because the group may have to leave an isolated owner (claims 135 and 136)."""
-    owner = entry.owner or ""
-    timing = view.cluster.timing
-    graph = view.peers.link_graph
-    is_isolated = graph.find_isolation(view.now, owner) is not None
-    if is_isolated and entry.state == STOPPING and entry.cause.code == codes.FAILOVER:
-        return True
-    silent_s = view.now - max(graph.list_links(owner).values(), default=NEVER)
-    verdict_s = (_OWN_VERDICT_BEATS if owner == view.me else _MEMBER_VERDICT_BEATS) * timing.beat_s
-    is_undecided = view.evidence.age_s(view.now, ("drop", name, entry.epoch)) < silent_s < verdict_s
-    lease_age_s = beat.sent_at - view.peers.leased_from(owner, entry.boot_id)
-    return (is_isolated or is_undecided) and lease_age_s < _POSTPONING_FRACTION * timing.timeout_s
+def _may_be_isolated(view: LeaderView, ledger: Ledger, name: str, entry: GroupEntry) -> bool:
+    """Return whether the leader owns the group, and no link has brought it a frame since the drop was due."""
+    if entry.owner != view.me or sum(member.joined for member in ledger.members.values()) < 3:
+        return False
+    links = (link for node, peer in view.peers.peers.items() if node != view.me for link in peer.links.items())
+    silent_s = view.now - max((at for link, at in links if not link.startswith(DISK_LINK_PREFIX)), default=NEVER)
+    due_s = view.evidence.age_s(view.now, ("drop", name, entry.epoch))
+    return due_s < silent_s < _OUTSIDE_BEATS * view.cluster.timing.beat_s
 
 
 def _lag_for_joining_s(

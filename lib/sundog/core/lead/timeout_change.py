@@ -189,9 +189,8 @@ def _find_lone_owners(view: LeaderView, ledger: Ledger, answering: Container[str
     if view.cluster.arbiter is not None or any(voters.ARBITER in voter_set for voter_set in sets):
         return {}  # the other node could lead without learning of the long lease
     owners = ledger.active_owners()
-    # A lease rests on a quorum device if its grants pass through it, or if the leader has no majority without it.
     unlinked = relayed.union(*(voter_set.keys() - joined for voter_set in sets))
-    on_device = joined if relayed and not voters.can_reach_quorum(sets, unlinked) else relayed
+    rests_on_device = bool(relayed) and not voters.can_reach_quorum(sets, unlinked)
     away |= leaving
     stopping = find_stopping_owners(leaving, ledger)
     silent = {node for node in away if node not in answering}  # one that shuts down takes no group, but may still vote
@@ -204,7 +203,7 @@ def _find_lone_owners(view: LeaderView, ledger: Ledger, answering: Container[str
         node: _long_lease_s(view.cluster, ledger, node, away, node in stopping, view.lost_networks)
         for node in sorted(joined - (leaving - owners))
         if (node in owners or node in ledger.long_leases)  # it keeps the lease between two attempts to start a group
-        and (node in on_device or is_alone(node))
+        and (rests_on_device or is_alone(node))
     }
     return {
         node: length_s

@@ -109,6 +109,9 @@ class Feature:
     LOCAL_SNAPSHOTS = 7  # the snapshots that a user has taken on a standby stay in its live tree
     VOTES_SET_ASIDE = 7  # an even set of voters does without the vote of a silent one
 
+    # Version 0.7.0
+    LINKED_QUORUMS = 8  # nodes test their links, and do without the disk link while these give them a quorum
+
 
 def supports(format_number: int, since: int) -> bool:
     """Return whether a format has what format `since` introduced: a `Feature`, a setting, or another node's ledger."""

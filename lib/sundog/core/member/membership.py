@@ -12,11 +12,11 @@ from sundog.core.ledger._node_readiness import (
 )
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Ledger, Member
-from sundog.core.member._link_graph import LinkGraph
 from sundog.core.messages.frames import GroupReport, Heartbeat, LostNetwork, StrayReport
 from sundog.core.messages.replicas import ReplicaBeat
 
 NEVER = float("-inf")
+DISK_LINK_PREFIX = "disk:"  # traffic through a quorum disk is recorded on the link with this prefix
 _MAX_RETURNS = 16  # remembered for each node
 #: Fraction of the timeout for which a frame counts as recent. It is shorter than a promise, so a node that was cut off
 #: right after the leader's last frame knows that it is isolated before its turn as a candidate.
@@ -100,8 +100,6 @@ class Membership:
         self._timeout_s = timeout_s
         self._version = 0  # of the newest ledger
         self.relayed_nodes: frozenset[str] = frozenset()  # the nodes that are heard only through a quorum device
-        self.relayed_changed_at = NEVER  # when that set last changed
-        self.link_graph = LinkGraph()
         self._boots: dict[str, list[str]] = {}  # node -> the boots that the ledger has named, oldest first
 
     def list_relayed_members(self, ledger: Ledger) -> set[str]:

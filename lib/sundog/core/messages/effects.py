@@ -156,6 +156,11 @@ class FindOwnController:
 
 
 @dataclass(frozen=True)
+class PingNeighbours:
+    """Find out whether clients may still reach this host. NeighbourAnswered follows if they may."""
+
+
+@dataclass(frozen=True)
 class AnnounceReset:
     """Give failfast a final deadline, `within_s` from now. Send the frames only if failfast has acknowledged it."""
 
@@ -282,6 +287,7 @@ Effect = Union[
     Fence,
     ReadPower,
     FindOwnController,
+    PingNeighbours,
     AnnounceReset,
     SetDeadline,
     AnswerPermit,

@@ -320,6 +320,11 @@ class PingTargetsReached:
 
 
 @dataclass(frozen=True)
+class NeighbourAnswered:
+    """A router in a watched network has answered a PingNeighbours, or any neighbour in one without a router."""
+
+
+@dataclass(frozen=True)
 class ClockJumped:
     """The wall clock has moved by `by_s` relative to the monotonic clock, because the host paused or the
     clock was set.
@@ -375,6 +380,7 @@ Event = Union[
     StraysFound,
     ClockJumped,
     PingTargetsReached,
+    NeighbourAnswered,
     DevicesChecked,
     QuorumForced,
     ReplicasReported,

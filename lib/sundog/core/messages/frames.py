@@ -273,8 +273,31 @@ class Resetting:
     within_s: float
 
 
+@dataclass(frozen=True)
+class AskLink:
+    """Asks the receiver to show that the links work in both directions. Sent only from format 8 on."""
+
+
+@dataclass(frozen=True)
+class LinkWorks:
+    """The reply to AskLink."""
+
+
 Body = Union[
-    Heartbeat, Grant, Refused, Elected, LedgerIs, Write, Blocks, Ask, Told, AskController, ControllerIs, Resetting
+    Heartbeat,
+    Grant,
+    Refused,
+    Elected,
+    LedgerIs,
+    Write,
+    Blocks,
+    Ask,
+    Told,
+    AskController,
+    ControllerIs,
+    Resetting,
+    AskLink,
+    LinkWorks,
 ]
 
 
@@ -368,8 +391,9 @@ class DiskNote:
     # The `changes_s` of each contact.
     changes: Mapping[str, Mapping[str, tuple[float, ...]]] = field(default_factory=dict, metadata=formats.IN_SIXTH)
     sections: Mapping[str, NoteSection] = field(default_factory=dict, metadata=formats.IN_SEVENTH)  # by reader
-    # While the writer relays: node -> the seconds since a link last connected the two (core/member/_link_graph.py).
-    link_ages_s: Mapping[str, float] = field(default_factory=dict, metadata=formats.IN_SEVENTH)
+    link_ages_s: Mapping[str, float] = field(default_factory=dict, metadata=formats.IN_SEVENTH)  # only 0.6.0 uses it
+    linked_quorum: tuple[str, ...] = field(default=(), metadata=formats.IN_EIGHTH)  # the writer's, if it knows of one
+    has_network: bool = field(default=False, metadata=formats.IN_EIGHTH)  # a neighbour answers the writer's pings
 
     @property
     def frames(self) -> tuple[Body, ...]:

@@ -2,11 +2,12 @@
 
 A leader needs a majority of the votes, and a new one must be a node that becomes a candidate. Every other node needs a
 network or a serial line to that leader, or networks to one node that has a network to it.
-A quorum disk that both reach is enough for up to eight nodes, and any quorum device in a pair.
+A quorum device that both reach can be enough (core/disk_relay.py), but not for a node without any network while others
+have a quorum on their links.
 """
 
 from dataclasses import field
-from typing import AbstractSet, Iterable, Mapping, Optional
+from typing import AbstractSet, Iterable, Iterator, Mapping, Optional
 
 from sundog._old_keywords import accepts_old_keywords
 from sundog.config.fields import quoted
@@ -95,34 +96,20 @@ def forecast_outage(
         lines = {link.name for link in cluster.links.values() if isinstance(link, SerialLink)}
         by_lan = _reachable_nodes(cluster, alive, failed | lines, present)
         reach = {node: peers.union(*(by_lan[peer] for peer in by_lan[node])) for node, peers in reach.items()}
-    disks = {name for name, device in cluster.holders.items() if isinstance(device, DiskHolder)}
-    for disk in {*disks, *cluster.heartbeat_disks} - present.silent_voters:
-        users = {node for node in alive if _reaches_device(cluster, node, disk, failed)}
-        if quorum_devices.is_disk_a_link(cluster.nodes, ledger):
-            reach = {node: peers | users if node in users else peers for node, peers in reach.items()}
-    votes = {
-        node: sum(
-            voter in reach[node] if voter in cluster.nodes else _reaches_device(cluster, node, voter, failed)
-            for voter in electorate
-            if voter not in present.silent_voters
-        )
-        for node in alive
-    }
+    linked = []
+    if supports(ledger.format, Feature.LINKED_QUORUMS):
+        votes = _count_votes(cluster, electorate, present, failed, reach)
+        linked = [node for node in alive if len(reach[node]) > 1 and votes[node] >= voters.majority(electorate)]
+    for users in _list_note_users(cluster, ledger, present, failed, alive):
+        if linked:  # the others need a network of their own (claim 163)
+            users = {node for node in users if _has_lan(cluster, node, failed)}
+        reach = {node: peers | users if node in users else peers for node, peers in reach.items()}
+    votes = _count_votes(cluster, electorate, present, failed, reach)
     needed = voters.majority(electorate)
     barred = (voter_view.find_barred_nodes(cluster, ledger) | present.distrusted_nodes) - {present.leader}
     passed_over = [node for node in alive if votes[node] >= needed and node in barred]
     able = [node for node, count in votes.items() if count >= needed and node not in passed_over]
     leader = present.leader if present.leader in able else max(able, key=lambda node: len(reach[node]), default=None)
-    partner = quorum_devices.find_partner(leader or "", cluster.nodes, ledger)
-    if (
-        leader is not None
-        and partner in alive
-        and any(
-            all(_reaches_device(cluster, node, device, failed) for node in (leader, partner))
-            for device in {*cluster.holders, *cluster.heartbeat_disks} - present.silent_voters
-        )
-    ):
-        reach[leader].add(partner)
     states = {}
     for name in cluster.nodes:
         if name in failed:
@@ -147,6 +134,37 @@ def forecast_outage(
     return OutageForecast(
         states, votes[leader] if leader else max(votes.values(), default=0), needed, len(electorate), tuple(notes)
     )
+
+
+def _count_votes(
+    cluster: Cluster,
+    electorate: voters.VoterSet,
+    present: ClusterCondition,
+    failed: AbstractSet[str],
+    reach: Mapping[str, set[str]],
+) -> dict[str, int]:
+    return {
+        node: sum(
+            voter in peers if voter in cluster.nodes else _reaches_device(cluster, node, voter, failed)
+            for voter in electorate
+            if voter not in present.silent_voters
+        )
+        for node, peers in reach.items()
+    }
+
+
+def _list_note_users(
+    cluster: Cluster, ledger: Ledger, present: ClusterCondition, failed: AbstractSet[str], alive: list[str]
+) -> Iterator[set[str]]:
+    """Yield the nodes that can exchange frames through each quorum device."""
+    for name, device in {**cluster.holders, **cluster.heartbeat_disks}.items():
+        if name not in present.silent_voters:
+            nodes = quorum_devices.list_correspondents(cluster.nodes, ledger, isinstance(device, DiskHolder))
+            yield {node for node in alive if node in nodes and _reaches_device(cluster, node, name, failed)}
+
+
+def _has_lan(cluster: Cluster, node: str, failed: AbstractSet[str]) -> bool:
+    return any(_is_path_up(node, link, failed) for link in heartbeat_links.lan_endpoints(cluster, node))
 
 
 def find_fence_obstacle(cluster: Cluster, present: ClusterCondition, target: str, lost: Iterable[str] = ()) -> str:

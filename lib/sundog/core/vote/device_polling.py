@@ -5,7 +5,7 @@ the network carries no heartbeat, because it would add nothing to the network li
 read, so that the leader's counter is known to within one interval (WATCH). The first candidates
 (`election_staggering.WATCHERS`) read a ZooKeeper ensemble in the same way, so that they need not begin to watch it when
 the leader has died. The other nodes of a large cluster read it once at the start, and then only while they hear no
-leader (WAIT). The member of a pair also writes to these devices while its links fail (core/disk_relay.py).
+leader (WAIT). A node also writes to these devices while it relies on its notes (core/disk_relay.py).
 
 Reading late is safe. A candidate writes before it reads. If the leader's counter differs from the last value seen,
 however long ago, it counts as having advanced at the time of the read. The leader then cannot be challenged for another

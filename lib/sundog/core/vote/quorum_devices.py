@@ -181,14 +181,10 @@ def _has_advanced(before: Block, now: Block) -> bool:
     return (before.counter, before.mbal, before.bal, before.version) != (now.counter, now.mbal, now.bal, now.version)
 
 
-def is_disk_a_link(nodes: Collection[str], ledger: Ledger) -> bool:
-    """Return whether a quorum disk, if there is one, carries the frames between all of these nodes."""
-    return len(nodes) <= MAX_NODES_ON_DISK_LINK and supports(ledger.format, Feature.NOTE_SECTIONS)
-
-
-def find_partner(node: str, nodes: Collection[str], ledger: Ledger) -> Optional[str]:
-    """Return the other node of a pair, or of the last two members of a larger cluster, if it can read notes."""
-    pair = nodes if len(nodes) == 2 else [name for name, member in ledger.members.items() if member.joined]
-    if len(pair) != 2 or node not in pair or not supports(ledger.format, Feature.DISK_RELAY):
-        return None
-    return next(name for name in pair if name != node)
+def list_correspondents(nodes: Collection[str], ledger: Ledger, has_disk: bool) -> Collection[str]:
+    """Return the nodes that exchange notes: all, or else the members, if the quorum devices can serve that many."""
+    if not supports(ledger.format, Feature.DISK_RELAY):
+        return ()
+    limit = MAX_NODES_ON_DISK_LINK if has_disk and supports(ledger.format, Feature.NOTE_SECTIONS) else 2
+    members = [name for name, member in ledger.members.items() if member.joined]
+    return next((names for names in (nodes, members) if len(names) <= limit), ())

@@ -8,8 +8,7 @@ Store IDs come from the voters' own replies. A voter that returns with a new sto
 same change.
 
 An even set of voters sets the vote of a silent one aside until it answers, and then survives one more failure
-(config/_dispensable_votes.py). That voter keeps its store ID in the ledger, and is left out only of the majorities. A
-node that only a quorum disk reaches gives way in the same manner, if the others can then do without that disk.
+(config/_dispensable_votes.py). That voter keeps its store ID in the ledger, and is left out only of the majorities.
 """
 
 from dataclasses import field, replace
@@ -50,7 +49,7 @@ class VoterPresence:
     nodes: frozenset[str] = frozenset()  # the nodes in the leader's configuration
     locations: VoterLocations = NO_LOCATIONS  # those that the leader uses
     silent: frozenset[str] = frozenset()  # the voters that have acknowledged nothing for a timeout
-    relayed: frozenset[str] = frozenset()  # the nodes that the leader has long heard only through a quorum device
+    relayed: frozenset[str] = frozenset()  # only for old programs
 
     @property
     def findings(self) -> Findings:
@@ -128,9 +127,6 @@ def next_step(
 def _choose_aside(cluster: Cluster, ledger: Ledger, goal: VoterSet, present: VoterPresence) -> VoterSet:
     """Return the voter of `goal` whose vote is set aside, if any. A silent one that already is stays so."""
     absent = [*without_voters(ledger.set_aside, present.answering), *sorted(present.silent)]
-    linked = present.nodes.intersection(goal) - present.relayed - present.silent
-    if 2 * len(linked) == len(goal):
-        absent += sorted(present.relayed)  # the linked nodes become a majority by themselves (claim 144)
     if not absent or not supports(ledger.format, Feature.VOTES_SET_ASIDE):
         return {}
     dispensable = list_dispensable(cluster, goal)

@@ -79,8 +79,7 @@ class Voting:
         self.long_leased_at = inf  # the last one on which a long lease can rest
         self.leads = self.elected = False
         self.sends_disk_heartbeat = False  # true while we hold a lease, or run groups that need one
-        self.has_note = False  # the other node of a pair needs our note, so we write to every device
-        self.relays_votes = False  # votes may come in notes, so a candidate keeps writing to a device that has promised
+        self.relies_on_notes = False  # frames travel in notes, so this node keeps writing to every device
         self.chosen: Optional[Ledger] = None
 
     def is_leading(self, now: float) -> bool:
@@ -273,7 +272,7 @@ class Voting:
                 if node not in writer.promises
             ]
         for disk in self.disks.by_name:
-            is_needed = disk not in writer.promises or self.relays_votes
+            is_needed = disk not in writer.promises or self.relies_on_notes
             if writer.phase == WRITING or (is_needed and not self.disks.refusal_remaining_s(now, disk)):
                 self._send_to_device(now, WriteDisk(disk, request, block))
             elif disk not in writer.promises:
@@ -304,7 +303,7 @@ class Voting:
         """
         mode = self.roll.idle.get(name, device_polling.PULSE)
         beat_s = self._timing.beat_s
-        if mode == device_polling.PULSE or self.has_note:
+        if mode == device_polling.PULSE or self.relies_on_notes:
             self._write_idle_block(now, name)
         elif device_polling.should_read(mode, now, self.disks.by_name[name].read_at, self.leader_seen_at, beat_s):
             self._send_to_device(now, WriteDisk(name, 0, None))
@@ -433,12 +432,12 @@ class Voting:
         self._overtaken = self._overtaken or above > writer.ballot
         lost = not voters.can_reach_quorum(self.electorate(), self._refused)
         # A candidate only reads a device that has a leader, so that leader would get no notes from it.
-        is_partner_back = self.has_note and for_s > 0 and voter in self.disks.by_name
+        is_leader_back = self.relies_on_notes and for_s > 0 and voter in self.disks.by_name
         # In phase 2 the other voters may still choose the ledger. If two candidates yielded to each other, neither
         # would be elected.
         if lost and above > writer.ballot and for_s <= 0 and writer.phase == WRITING:
             self._begin_ballot(now)
-        elif lost or (writer.phase == PREPARING and (self._overtaken or is_partner_back)):
+        elif lost or (writer.phase == PREPARING and (self._overtaken or is_leader_back)):
             self._abandon_ballot(now, for_s)
 
     def _detect_lost_write(self, voter: str, body: Blocks) -> None:

@@ -6,12 +6,14 @@ lists those neighbours, so that a fault that outlasts the coordinator is still n
 
 import asyncio
 import contextlib
+from collections import deque
 from functools import partial
 from typing import Mapping, Optional
 
 from sundog.atomic_files import write_atomically
 from sundog.core.member.membership import NEVER
 from sundog.core.member.reachability import SILENT_AFTER_S, Contact
+from sundog.core.messages.events import NeighbourAnswered
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.reachability._answer_log import AnswerLog
 from sundog.daemon.reachability.client_networks import ClientNetwork, Neighbour
@@ -25,6 +27,7 @@ REPLY_WAIT_S = 0.4
 REPEAT_S = 0.1
 #: A firewall is suspected after two rounds without any reply, which is before the silence is reported.
 _FILTER_AFTER_S = 4.5
+_REMEMBERED_TESTS = 256
 
 
 def _key(subnet: str, neighbour: Neighbour) -> str:
@@ -38,6 +41,7 @@ class ContactTracker:
         self._echo = EchoSockets(daemon.loop, self._record_reply)
         self._sequence = 0
         self._requests: dict[tuple[str, int], str] = {}  # of the current round: address and sequence -> key
+        self._tests: deque[tuple[str, int]] = deque(maxlen=_REMEMBERED_TESTS)  # the pings of `test_networks`
         self._replies: dict[str, AnswerLog] = {}
         self._heartbeats: dict[str, AnswerLog] = {}
         self._unanswered: dict[str, Neighbour] = {}  # in the current round
@@ -110,6 +114,15 @@ class ContactTracker:
             if self._replies[key].last_at < self._daemon.loop.time() - SILENT_AFTER_S:
                 self._ping(key, neighbour)
 
+    def test_networks(self, networks: Mapping[str, ClientNetwork]) -> None:
+        """Ping each network's routers, or all its neighbours if no router has ever replied, for the core."""
+        for subnet, network in networks.items():
+            pinged = [neighbour for neighbour in network.neighbours if neighbour.is_pinged]
+            routers = [router for router in pinged if router.is_router and _key(subnet, router) in self._responders]
+            for neighbour in routers or pinged:
+                self._ping("", neighbour)
+                self._tests.append((neighbour.address, self._sequence))
+
     def find_heard_node(self, subnet: str, network: ClientNetwork) -> Optional[Neighbour]:
         """Return a node whose heartbeats arrive, although it has stopped answering pings when all neighbours did."""
         neighbours = {_key(subnet, one): one for one in network.neighbours}
@@ -136,6 +149,8 @@ class ContactTracker:
         return True
 
     def _record_reply(self, address: str, sequence: int) -> None:
+        if (address, sequence) in self._tests:
+            self._daemon.submit(NeighbourAnswered())
         key = self._requests.get((address, sequence), "")
         if key in self._replies:
             self._replies[key].record_answer(self._round_at, SILENT_AFTER_S)

@@ -8,16 +8,14 @@ misses its own.
 import asyncio
 import contextlib
 import os
-from typing import Callable, Collection, Mapping, NamedTuple, Optional, Protocol
+from typing import Callable, Mapping, NamedTuple, Optional, Protocol
 
 from sundog._old_keywords import accepts_old_keywords
 from sundog.config.model import Cluster
 from sundog.core.group.readiness import Finding
-from sundog.core.member._link_graph import Isolation
 from sundog.core.member.membership import NEVER
 from sundog.core.member.reachability import (
     LINK_PATIENCE_S,
-    PATIENCE_S,
     Contacts,
     NetworkLoss,
     find_missed_neighbours,
@@ -53,10 +51,6 @@ _STEP_S = 0.5
 #: While a router is down, every node asks every other. The pause between two requests grows with their number.
 _PAUSE_PER_NODE_S = 0.25
 _LONGEST_PAUSE_S = 3.5
-#: The key of the finding that this node is isolated (core/member/_link_graph.py).
-_ISOLATED = "isolated"
-#: An owner with a standby in step makes that finding after this fraction of the timeout.
-_REPLICA_PATIENCE_FRACTION = 0.4
 
 
 class NetworkWatchContext(Coordinator, Protocol):
@@ -92,7 +86,7 @@ class NetworkWatch:
         self._peer_contacts = PeerContacts(daemon, daemon.peers, self._judge_soon)
         self._comparison = PeerComparison(daemon, daemon.peers)
         self._networks: Mapping[str, ClientNetwork] = {}
-        self._findings: dict[str, _Finding] = {}  # by the key in `list_contacts`, or _ISOLATED
+        self._findings: dict[str, _Finding] = {}  # by the key in `list_contacts`
         self._reported: tuple[LostNetwork, ...] = ()
         self._errors: set[str] = set()
         self._impaired: set[str] = set()  # as logged
@@ -104,7 +98,6 @@ class NetworkWatch:
             for work in (self._follow_routes, self._follow_links, self._keep_in_touch, self._judge_periodically):
                 self._daemon.start_task(work())
             self._daemon.start_task(self._comparison.run())
-            self._daemon.start_task(self._ping_while_isolated())
 
     def is_cut_off(self, group: str) -> bool:
         """Return whether the group's network is missing now. Between two gaps, only placement avoids this node."""
@@ -218,7 +211,7 @@ class NetworkWatch:
                 self._tracker.run_round(self._networks)
                 self._log_impaired()
                 is_needed = self._share_contacts() or bool(self._links.troubled)
-                if is_needed or self._findings or self._find_isolation() is not None:
+                if is_needed or self._findings:
                     self._judge_alarm.set(self._daemon.loop.time() + _STEP_S)
                 if is_needed or self._daemon.loop.time() >= self._links_read_at + self._links.interval_s:
                     self.read_links_soon()
@@ -228,29 +221,12 @@ class NetworkWatch:
         finally:
             self._tracker.close()
 
-    @property
-    def _is_isolation_urgent(self) -> bool:
-        """Whether a standby is in step, which it stays only for a part of the timeout, or the finding is made."""
-        owned = self._daemon.node.ledger.groups_assigned_to(self._daemon.name, self._daemon.boot.boot_id)
-        return _ISOLATED in self._findings or any(entry.replica and entry.replica.in_step for entry in owned.values())
-
-    @property
-    def _isolated_interval_s(self) -> float:
-        """The pause between the pings of an isolated node."""
-        if not self._is_isolation_urgent:
-            return ROUND_INTERVAL_S
-        return min(max(2 * self._daemon.cluster.timing.beat_s, REPLY_WAIT_S), ROUND_INTERVAL_S)
-
-    async def _ping_while_isolated(self) -> None:
-        while True:
-            interval_s = self._isolated_interval_s
-            await sleep_aligned(interval_s)
-            if interval_s < ROUND_INTERVAL_S and self._find_isolation() is not None:
-                self._tracker.run_round(self._networks)
-                self._judge_soon()
+    def ping_neighbours(self) -> None:
+        """Carry out a `PingNeighbours`."""
+        self._tracker.test_networks(self._networks)
 
     def _share_contacts(self) -> bool:
-        """Give the contacts to the core if either node of a pair may need them, and return whether one may."""
+        """Give the contacts to the core if any node may need them, and return whether one may."""
         daemon = self._daemon
         contacts = self.list_contacts()
         is_missing = any(map(find_missed_neighbours, contacts.values()))
@@ -290,8 +266,6 @@ class NetworkWatch:
             if due_in_s > -LINK_PATIENCE_S:
                 self._judge_alarm.set(daemon.loop.time() + (due_in_s if due_in_s > 0 else _STEP_S) + 0.01)
                 pause_s = pause_s if due_in_s > 0 else _STEP_S
-            if _ISOLATED not in self._findings and self._find_isolation() is not None:
-                self._judge_alarm.set(daemon.loop.time() + _STEP_S)
             if any(map(find_missed_neighbours, self.list_contacts().values())):
                 self._peer_contacts.ask(pause_s)
             losses = self._find_losses()
@@ -326,8 +300,7 @@ class NetworkWatch:
 
     def _find_losses(self) -> dict[str, NetworkLoss]:
         cluster = self._daemon.cluster
-        isolated = self._judge_isolation()
-        losses = {} if isolated is None else {_ISOLATED: isolated}
+        losses = {}
         for key, own in self.list_contacts().items():
             others = self._peer_contacts.list_by_node(key)
             if key in self._links.troubled:
@@ -337,53 +310,6 @@ class NetworkWatch:
             if loss is not None:
                 losses[key] = loss
         return losses
-
-    def _find_isolation(self) -> Optional[Isolation]:
-        return self._daemon.node.find_isolation(self._daemon.loop.time())
-
-    def _judge_isolation(self) -> Optional[NetworkLoss]:
-        """Return the finding that this node has long been isolated, and has heard no neighbour (claims 132 and 133)."""
-        daemon = self._daemon
-        isolation = self._find_isolation()
-        if isolation is None:
-            return None
-        contacts = self.list_contacts()
-        answers_s = [contact.last_s for subnet in self._networks for contact in contacts[subnet].values()]
-        silent_s = min([daemon.loop.time() - isolation.since, *answers_s])
-        timeout_s = daemon.cluster.timing.timeout_s
-        patience_s = max(PATIENCE_S, timeout_s)
-        if self._is_isolation_urgent:
-            patience_s = _REPLICA_PATIENCE_FRACTION * timeout_s
-        has_answer = any(answer_s < 2 * self._isolated_interval_s + REPLY_WAIT_S for answer_s in answers_s)
-        if has_answer or min(silent_s, isolation.outlasted_s) < patience_s:
-            return None
-        return NetworkLoss(silent_s, isolation.majority)
-
-    def _list_stranded_users(self, majority: Collection[str]) -> list[Key]:
-        """Return the checked resources of the groups that a node of the majority could take from this one."""
-        daemon = self._daemon
-        owned = daemon.node.ledger.groups_assigned_to(daemon.name, daemon.boot.boot_id)
-        users = []
-        for name, group in daemon.cluster.groups.items():
-            record = owned[name].replica if name in owned else None
-            standbys = [
-                node
-                for node in group.nodes
-                if record is None or record.keeper_of(node) in (record.source, *record.in_step)
-            ]
-            if daemon.name in group.nodes and any(node in majority for node in standbys):
-                checked = [resource for resource in group.resources if resource.watch.on]
-                servers = [resource for resource in checked if resource.has_clients]
-                users += [(name, resource.name) for resource in servers or checked]
-        return users
-
-    def _name_network(self, key: str) -> str:
-        """An isolated node has lost all networks. One stands for them: if possible, one with clients."""
-        if key != _ISOLATED:
-            return key.removeprefix(LINK_PREFIX)
-        cluster = self._daemon.cluster
-        beating = (subnet for link in cluster.links for subnet in cluster.subnets.get(link, ()))
-        return [*self._networks, *beating, *cluster.links][0]
 
     def _list_rivals(self, key: str, down_s: float) -> set[str]:
         """Return the nodes whose link says something about this one. A node without its groups does not watch it."""
@@ -409,8 +335,7 @@ class NetworkWatch:
             fault = earlier[key].fault if key in earlier and loss.silent_s else None
             if better_nodes or key in earlier:
                 fault = fault or (self._build_fault(key, loss) if better_nodes else None)
-                users = self._list_stranded_users(loss.better_nodes) if key == _ISOLATED else self._list_users(key)
-                findings[key] = _Finding(users, fault, better_nodes)
+                findings[key] = _Finding(self._list_users(key), fault, better_nodes)
         self._findings = findings
         if findings != earlier:
             self._publish()
@@ -421,7 +346,7 @@ class NetworkWatch:
         text = msg(
             "{node} is cut off from network {network}, which {other} still reaches",
             node=self._daemon.name,
-            network=self._name_network(key),
+            network=key.removeprefix(LINK_PREFIX),
             other=loss.better_nodes[0],
         )
         if key in self._links.troubled:
@@ -436,7 +361,7 @@ class NetworkWatch:
         lost: dict[str, LostNetwork] = {}
         faults: dict[Key, NetworkFault] = {}
         for key, finding in reversed(self._findings.items()):  # a lost link explains a silent router
-            name = self._name_network(key)
+            name = key.removeprefix(LINK_PREFIX)
             if finding.fault is not None and name not in known and name not in lost:
                 daemon.log("NETWORK-LOST", "warning", finding.fault.result.message, node=daemon.name)
             if finding.fault is not None:

@@ -1,4 +1,4 @@
-"""Groups leave a node that has only the quorum disk while most nodes reach each other, and in no other case."""
+"""A node without any network is reset while the others have a quorum on their links, and in no other case."""
 
 import asyncio
 import contextlib
@@ -31,6 +31,7 @@ def run_group(tmp_path, owner, resources, scene, size=3, timeout_s=10):
 
     async def play(cluster):
         cabling = Cabling(cluster)
+        cluster[owner].reboot_s = 30.0
         cluster.boot()
         await cluster.until(lambda: cluster.owner("db") and (not is_replicated or cluster.is_in_step()), 120)
         if cluster.owner("db") != owner:
@@ -57,6 +58,10 @@ def assert_no_reset(cluster):
     assert not any(machine.punishments for machine in cluster.machines)
 
 
+def assert_only_reset(cluster, owner):
+    assert [machine.name for machine in cluster.machines if machine.punishments] == [owner]
+
+
 def assert_untouched(cluster, owner):
     assert cluster.is_online("db", owner)
     assert not cluster.entry(LEADER, "db").failures
@@ -67,30 +72,19 @@ def assert_untouched(cluster, owner):
 @pytest.mark.slow
 @pytest.mark.parametrize("owner, size", ((LEADER, 3), ("n2", 3), (LEADER, 5)))
 @pytest.mark.parametrize("resources", ((APP,), (APP, REPLICA, ADDRESS)), ids=("unwatched", "replicated"))
-def test_group_leaves_an_unplugged_owner_without_a_reset(tmp_path, owner, size, resources):
+def test_group_leaves_an_unplugged_owner_although_its_stop_would_hang(tmp_path, owner, size, resources):
     async def scene(cluster, cabling):
+        cluster[owner].resource("db", "app").stop_s = 300
         with unplugged(cluster, cabling, owner):
             await cluster.until(lambda: cluster.owner("db") not in ("", owner), 25)
             successor = cluster.owner("db")
             await asyncio.sleep(20)
             assert cluster.is_online("db", successor)
         await asyncio.sleep(15)
-        assert not (await cluster[owner].status())["problems"]
-        assert_no_reset(cluster)
+        assert cluster[owner].is_member
+        assert_only_reset(cluster, owner)
 
     run_group(tmp_path, owner, resources, scene, size)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("owner", OWNERS)
-def test_replicated_group_fails_over_by_a_reset_if_its_stop_outlasts_the_lease(tmp_path, owner):
-    async def scene(cluster, cabling):
-        cluster[owner].resource("db", "app").stop_s = 40
-        with unplugged(cluster, cabling, owner):
-            await cluster.until(lambda: cluster[owner].resets, cluster.config.groups["db"].replica.max_loss_s)
-            await cluster.until(lambda: cluster.owner("db") not in ("", owner), 20)
-
-    run_group(tmp_path, owner, (APP, REPLICA), scene)
 
 
 @pytest.mark.slow
@@ -133,8 +127,7 @@ def test_replicated_group_leaves_an_unplugged_owner_with_a_small_bound(tmp_path,
         cluster.stalled.clear()
         with unplugged(cluster, cabling, owner):
             await cluster.until(lambda: cluster.owner("db") not in ("", owner), 2.5 * timeout_s)
-            assert "NETWORK-BACK" not in cluster[owner].codes()
-        assert_no_reset(cluster)
+        assert_only_reset(cluster, owner)
 
     replica = REPLICA.replace("}", f", max_loss: {max_loss}}}")
     run_group(tmp_path, owner, (APP, replica, ADDRESS), scene, timeout_s=timeout_s)

@@ -1,0 +1,103 @@
+"""Nodes that have a quorum on their links survive whatever a node without links does."""
+
+import pytest
+
+from simulation.votes.test_disk_link import assert_unharmed, cluster, cut_all, list_members
+from sundog.core.ledger._features import Feature
+from sundog.core.placement.survivor_forecast import ClusterCondition, forecast_outage
+
+
+def await_failover(world, *names, within_s):
+    world.boot_s = lambda: 120.0  # a quick boot would itself free the groups
+    groups = [f"g{name[1:]}" for name in names]
+    world.run(until=lambda: all(world.online(group) not in (None, *names) for group in groups), within_s=within_s)
+
+
+def assert_only_reset(world, *names):
+    others = [name for name in world.machines if name not in names]
+    assert [world.online(f"g{name[1:]}") for name in others] == others
+    assert world.resets <= len(names)
+
+
+@pytest.mark.parametrize("has_router", (False, True))
+@pytest.mark.parametrize("direction", ("both", "in", "out"))
+@pytest.mark.parametrize("size, slowest_s", [(3, 0.4), (5, 0.6), (5, 1.2), (8, 0.6)])
+def test_slow_disk_costs_the_linked_nodes_nothing_when_the_leader_is_cut_off(size, slowest_s, direction, has_router):
+    world = cluster(size, size)
+    world.partitions["disk1"].slowest_s = slowest_s
+    leader = world.run(3).leader()
+    world.unplug(leader, direction)
+    if has_router:
+        world.unplugged.clear()
+    assert_only_reset(world.run(30), leader)
+
+
+@pytest.mark.parametrize("role", ("leader", "member"))
+@pytest.mark.parametrize("direction", ("both", "in", "out"))
+@pytest.mark.parametrize("size", (3, 4))
+def test_groups_leave_a_node_without_any_network(size, direction, role):
+    world = cluster(size)
+    name = world.leader() if role == "leader" else list_members(world)[0]
+    await_failover(world.unplug(name, direction), name, within_s=25)
+    assert_only_reset(world.run(10), name)
+
+
+@pytest.mark.parametrize("has_leader", (False, True))
+def test_nodes_without_any_link_yield_to_a_linked_half(has_leader):
+    world = cluster(4)
+    names = [world.leader(), *list_members(world)][slice(2) if has_leader else slice(2, 4)]
+    for name in names:
+        world.unplug(name)
+    await_failover(world, *names, within_s=25)
+    assert_only_reset(world, *names)
+
+
+def test_two_linked_halves_keep_their_groups_without_any_router():
+    world = cluster(4)
+    world.unplugged.update(world.machines)
+    assert_unharmed(world.cut("n1", "n3", "n4").cut("n2", "n3", "n4").run(40))
+
+
+def test_leader_that_has_a_majority_with_two_disks_makes_way():
+    world = cluster(3, disks=2)
+    leader = world.leader()
+    await_failover(world.unplug(leader), leader, within_s=25)
+    assert_only_reset(world, leader)
+
+
+def test_node_that_loses_its_router_later_is_reset_within_three_timeouts():
+    world = cluster(3)
+    name = list_members(world)[0]
+    assert_unharmed(world.cut(name).run(40))
+    world.unplug(name).run(until=lambda: world.resets, within_s=30)
+
+
+@pytest.mark.parametrize("role", ("leader", "member"))
+@pytest.mark.parametrize("size", (3, 5))
+def test_last_port_has_a_minute_to_return(size, role):
+    world = cluster(size)
+    late = world.leader() if role == "leader" else list_members(world)[-1]
+    world.unplugged.update(world.machines)
+    assert_unharmed(cut_all(world).run(15).heal().unplug(late).run(55))
+    await_failover(world, late, within_s=30)
+
+
+def test_linked_nodes_turn_to_the_disk_when_they_lose_their_links_too():
+    world = cluster(5)
+    world.cut(list_members(world)[0]).run(25)
+    world.unplugged.update(world.machines)
+    assert_unharmed(cut_all(world).run(30))
+
+
+def test_links_are_not_tested_before_every_node_can_answer(monkeypatch):
+    monkeypatch.setattr(Feature, "LINKED_QUORUMS", 99)
+    world = cluster(3)
+    assert_unharmed(world.unplug(list_members(world)[0]).run(30))
+
+
+@pytest.mark.parametrize("count, state", ((1, "cut-off"), (2, "up")))
+def test_forecast_cuts_a_node_without_networks_off_only_beside_a_linked_quorum(count, state):
+    world = cluster(3)
+    failing = [f"{node}:{link}" for node in ("n3", "n2")[:count] for link in world.cluster.links]
+    forecast = forecast_outage(world.cluster, world.invariants.latest, ClusterCondition("n1"), failing)
+    assert forecast.states == {"n1": "up", "n2": "up", "n3": state}
