@@ -8,7 +8,16 @@ from virtual.comparison.differences import DOWNTIME, LOST_WRITES, RESETS, SECOND
 from virtual.comparison.drawing import draw_scenario
 from virtual.comparison.libraries import LibraryNotFound, find_library
 from virtual.comparison.outcome import Outage, Outcome, Reset
-from virtual.comparison.scenario import ADDRESSED, BOTH, REPLICATED, STOP_FAILS_IF_DOWN, Group, Scenario, Trouble
+from virtual.comparison.scenario import (
+    ADDRESSED,
+    BOTH,
+    REPLICATED,
+    STOP_FAILS_IF_DOWN,
+    Group,
+    PathQuality,
+    Scenario,
+    Trouble,
+)
 from virtual.comparison.trades import TRADES, list_trades
 from virtual.comparison.verdict import TIMINGS, judge_scenario
 
@@ -104,6 +113,30 @@ def test_trade_covers_its_resets_and_the_downtime_after_them():
 )
 def test_trade_covers_nothing_else(scenario, candidate):
     assert judge(FLAWLESS, candidate, scenario, TRADES).has_failed
+
+
+UNPLUGGED = Trouble("unplug", 0.0, 20.0, ("n1",), BOTH)
+SPLIT = Trouble("split", 0.0, 20.0, ("n1",), BOTH, NODES[1:])
+
+
+@pytest.mark.parametrize(
+    ("troubles", "victim", "is_traded"),
+    [
+        ((UNPLUGGED,), "n1", True),
+        ((UNPLUGGED._replace(kind="filter_output"),), "n1", True),
+        ((UNPLUGGED._replace(nodes=NODES[:2]),), "n1", True),
+        ((SPLIT, Trouble("hang_device", 0.0, 20.0, NODES)), "n1", True),
+        ((UNPLUGGED,), "n2", False),
+        ((UNPLUGGED._replace(links=BOTH[:1]),), "n1", False),
+        ((UNPLUGGED._replace(nodes=NODES[:3]),), "n1", False),
+        ((SWITCHES._replace(at_s=0.0),), "n1", False),
+        ((SPLIT,), "n1", False),
+    ],
+)
+def test_reset_is_traded_only_for_an_isolated_node(troubles, victim, is_traded):
+    paths = tuple(PathQuality(node, 0.002) for node in NODES)
+    scenario = SCENARIO._replace(device="disk", paths=paths, troubles=troubles)
+    assert judge(FLAWLESS, Outcome(reset(9, victim)), scenario, list_trades("0.6.0", False)).has_failed != is_traded
 
 
 def test_tolerated_defect_is_found_in_a_release_and_against_other_releases():

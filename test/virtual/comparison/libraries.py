@@ -18,7 +18,15 @@ from virtual.comparison.scenario import Scenario
 
 CACHE = TOP / ".cache/comparison"
 #: These files draw scenarios and judge outcomes, but have no part in playing them.
-_JUDGING_FILES = ("command.py", "differences.py", "drawing.py", "libraries.py", "trades.py", "verdict.py")
+_JUDGING_FILES = (
+    "command.py",
+    "differences.py",
+    "drawing.py",
+    "isolation.py",
+    "libraries.py",
+    "trades.py",
+    "verdict.py",
+)
 
 
 class LibraryNotFound(Exception):

@@ -8,6 +8,7 @@ or a second copy.
 from typing import Callable, NamedTuple, Sequence
 
 from virtual.comparison.differences import DOWNTIME, Difference
+from virtual.comparison.isolation import is_isolated
 from virtual.comparison.outcome import POLL_S, Outage, Reset
 from virtual.comparison.scenario import BOTH, STOP_FAILS_IF_DOWN, TIMEOUT_S, Scenario, Trouble
 
@@ -62,6 +63,11 @@ def _measure_blocked_s(scenario: Scenario, outage: Outage) -> float:
     return 0.0
 
 
+def _ends_isolation(scenario: Scenario, reset: Reset) -> bool:
+    """The node was isolated while its last lease ran out."""
+    return is_isolated(scenario, reset.node, reset.at_s - TIMEOUT_S / 2)
+
+
 TRADES = (
     Trade(
         "a vote that is set aside costs the long lease",
@@ -78,6 +84,13 @@ TRADES = (
         _follows_failed_stop_command,
         _measure_blocked_s,
         is_defect=True,
+    ),
+    Trade(
+        "a node without a network is reset",
+        "An orderly stop through the disk made the linked nodes depend on that disk, and on a stop that may hang. "
+        "The price is one reset, and a failover after the lease.",
+        ("0.6.0",),
+        _ends_isolation,
     ),
 )
 
