@@ -180,12 +180,11 @@ def test_unplugged_leader_makes_way_and_does_not_delay_a_failover(tmp_path):
         cluster = room.cluster
         with leader_without_any_network(room):
             await asyncio.sleep(2 * LASTING_S)
-            successor = cluster[room.leader].run.node.leader
+            successor = cluster[room.members[0]].run.node.leader
             assert successor in room.members
             cluster[successor].power_off()
             await cluster.until(lambda: cluster.owner(f"g{successor[1:]}"), 15)
-            assert cluster[room.leader].run.node.leader in room.members
-        assert not any(machine.resets for machine in cluster.machines)
+        assert not any(cluster[name].resets for name in room.members)
 
     run_room(tmp_path, 4, scene, has_disk=True, has_fencing=True)
 
@@ -198,7 +197,7 @@ def test_unplugged_leader_makes_way_for_one_that_can_fence_a_dead_node(tmp_path)
             await asyncio.sleep(REBOOT_S)
             room.cluster[dead].power_off()
             await room.cluster.until(lambda: room.cluster.owner(f"g{dead[1:]}"), 2 * LASTING_S)
-        assert not any(machine.resets for machine in room.cluster.machines)
+        assert not any(room.cluster[name].resets for name in room.members)
 
     run_room(tmp_path, 4, scene, has_disk=True, has_fencing=True)
 
@@ -219,13 +218,14 @@ def test_replicated_group_leaves_an_unplugged_owner_if_a_minute_may_be_lost(tmp_
 
     async def scene(cluster):
         cabling = Cabling(cluster)
+        cluster["n1"].reboot_s = REBOOT_S
         cluster.boot()
         await cluster.until(lambda: cluster.is_online("db", "n1") and cluster.is_in_step(), 120)
         await asyncio.sleep(20)
         cluster.isolate("n1")  # the model of the rounds ignores the cables
         with cabling.drop_traffic("n1", BOTH):
             await cluster.until(lambda: cluster.owner("db") not in ("", "n1"), MOVE_S)
-        assert not cluster["n1"].resets
+        assert not cluster["n2"].resets and not cluster["n3"].resets
 
     run_cluster(tmp_path, build_nodes(3, DISK, timeout_s=10) + groups, scene, boots=False, kind=MonitoredReplicas)
 

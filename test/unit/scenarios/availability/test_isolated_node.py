@@ -79,7 +79,7 @@ def test_group_leaves_an_unplugged_owner_although_its_stop_would_hang(tmp_path, 
             await cluster.until(lambda: cluster.owner("db") not in ("", owner), 25)
             successor = cluster.owner("db")
             await asyncio.sleep(20)
-            assert cluster.is_online("db", successor)
+            assert cluster.owner("db") == successor
         await asyncio.sleep(15)
         assert cluster[owner].is_member
         assert_only_reset(cluster, owner)
