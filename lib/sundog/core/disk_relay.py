@@ -263,9 +263,12 @@ class DiskRelay:
     def update_relaying(self, now: float, not_ready: Iterable[str] = ()) -> None:
         """Begin or end the relay of frames to each node, once in each interval. `not_ready` has no effect."""
         state = self._state
-        has_disk = device_polling.PULSE in state.voting.roll.idle.values()
-        correspondents = quorum_devices.list_correspondents(state.peers.peers, state.ledger, has_disk)
-        names = [name for name in correspondents if name != state.name] if state.name in correspondents else []
+        users = {
+            device: quorum_devices.list_correspondents(state.peers.peers, state.ledger, idle == device_polling.PULSE)
+            for device, idle in state.voting.roll.idle.items()
+        }
+        devices = [device for device, nodes in users.items() if state.name in nodes]
+        names = sorted({node for device in devices for node in users[device]} - {state.name})
         self._others = {name: self._others.get(name) or _Correspondent(name, now) for name in names}
         beat_s = state.timing.beat_s
         leader = state.leader
@@ -283,7 +286,7 @@ class DiskRelay:
         self._linked_quorum.run_interval(now, names if self._is_any_link_late(now) else [], beat_s)
         self._interval_at = now
         self._was_hurried = self._is_hurried(now)
-        state.voting.relies_on_notes = self.is_in_use(now) and not self._linked_quorum.has_quorum(now)
+        state.voting.note_devices = devices if self.is_in_use(now) and not self._linked_quorum.has_quorum(now) else ()
         self._update_relayed_nodes(now)
 
     def _is_any_link_late(self, now: float) -> bool:

@@ -2,8 +2,12 @@
 
 import pytest
 
+from simulation.hardware.network import LinkQuality
 from simulation.votes.test_disk_link import assert_unharmed, cluster, cut_all, list_members
+from simulation.world import World
 from sundog.core.ledger._features import Feature
+from sundog.core.member.reachability import Contact
+from sundog.core.messages.events import ContactsListed
 from sundog.core.placement.survivor_forecast import ClusterCondition, forecast_outage
 
 
@@ -87,6 +91,23 @@ def test_linked_nodes_turn_to_the_disk_when_they_lose_their_links_too():
     world.cut(list_members(world)[0]).run(25)
     world.unplugged.update(world.machines)
     assert_unharmed(cut_all(world).run(30))
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_links_that_delay_their_frames_give_no_linked_quorum(seed):
+    world = cluster(5, seed)
+    world.wire.qualities = dict.fromkeys(world.wire.qualities, LinkQuality(2.5, 1.0))
+    assert_unharmed(world.run(30))
+
+
+def test_members_of_three_write_nothing_to_a_witness_while_they_miss_their_router():
+    world = World(1, 10.0).nodes("n1", "n2", "n3").witness().group("g1").settle()
+    (witness,) = world.partitions.values()
+    writers = set(witness.slots)
+    for machine in world.machines.values():
+        machine.handle_event(ContactsListed({"192.0.2.0/24": {"192.0.2.254": Contact(30.0, 60.0, True)}}))
+    world.run(5)
+    assert set(witness.slots) == writers != set(world.machines)
 
 
 def test_links_are_not_tested_before_every_node_can_answer(monkeypatch):

@@ -18,7 +18,7 @@ from sundog.core.vote import voters
 from sundog.core.vote.voting import Voting
 
 # Numbers of heartbeat intervals.
-_SIDE_BEATS = 1.25  # for which a node's answer counts
+_SIDE_BEATS = 1.25  # for which a node's answer counts, from the question
 _NETWORK_BEATS = 3.0  # for which a neighbour's answer counts
 _DEVICE_BEATS = 10.0  # for which a read of a quorum device counts
 _OUTAGE_BEATS = 4.0  # within which the notes show a linked quorum, if there is one
@@ -41,7 +41,7 @@ class LinkedQuorum:
         self._out = out
         self._beat_s = 0.0
         self._asking_since = inf
-        self._answered_at: dict[str, float] = {}  # by node
+        self._answered_at: dict[str, float] = {}  # by node: when the newest question that it has answered was sent
         self._neighbour_answered_at = -inf
         self._quorum_at = -inf  # when the links last needed no test, or a linked quorum was last known
         self._outage_at = -inf  # when the nodes last had only the devices, and no linked quorum
@@ -50,7 +50,7 @@ class LinkedQuorum:
         """Test the links to these nodes. If there are any, test the networks too, unless the links give a quorum."""
         self._beat_s = beat_s
         self._asking_since = min(now, self._asking_since) if asked_nodes else inf
-        self._out += [Send(node, AskLink()) for node in asked_nodes]
+        self._out += [Send(node, AskLink(now)) for node in asked_nodes]
         if asked_nodes and not self.has_quorum(now):
             self._out.append(PingNeighbours())
         else:
@@ -58,10 +58,11 @@ class LinkedQuorum:
             self._neighbour_answered_at = -inf  # an answer counts only if it is younger than the fault
 
     def _ask_link(self, now: float, event: events.FrameReceived, body: AskLink) -> None:
-        self._out.append(Send(event.sender, LinkWorks()))
+        self._out.append(Send(event.sender, LinkWorks(body.sent_at)))
 
     def _link_works(self, now: float, event: events.FrameReceived, body: LinkWorks) -> None:
-        self._answered_at[event.sender] = now
+        if self._answered_at.get(event.sender, -inf) < body.asked_at <= now:
+            self._answered_at[event.sender] = body.asked_at
 
     def on_neighbour_answered(self, now: float, event: events.NeighbourAnswered) -> None:
         self._neighbour_answered_at = now

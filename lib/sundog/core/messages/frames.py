@@ -277,10 +277,14 @@ class Resetting:
 class AskLink:
     """Asks the receiver to show that the links work in both directions. Sent only from format 8 on."""
 
+    sent_at: float
+
 
 @dataclass(frozen=True)
 class LinkWorks:
     """The reply to AskLink."""
+
+    asked_at: float  # on the receiver's clock
 
 
 Body = Union[

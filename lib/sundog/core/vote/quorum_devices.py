@@ -181,10 +181,10 @@ def _has_advanced(before: Block, now: Block) -> bool:
     return (before.counter, before.mbal, before.bal, before.version) != (now.counter, now.mbal, now.bal, now.version)
 
 
-def list_correspondents(nodes: Collection[str], ledger: Ledger, has_disk: bool) -> Collection[str]:
-    """Return the nodes that exchange notes: all, or else the members, if the quorum devices can serve that many."""
+def list_correspondents(nodes: Collection[str], ledger: Ledger, is_disk: bool) -> Collection[str]:
+    """Return the nodes that exchange notes on a quorum device: all, or else the members, if it can serve that many."""
     if not supports(ledger.format, Feature.DISK_RELAY):
         return ()
-    limit = MAX_NODES_ON_DISK_LINK if has_disk and supports(ledger.format, Feature.NOTE_SECTIONS) else 2
+    limit = MAX_NODES_ON_DISK_LINK if is_disk and supports(ledger.format, Feature.NOTE_SECTIONS) else 2
     members = [name for name, member in ledger.members.items() if member.joined]
     return next((names for names in (nodes, members) if len(names) <= limit), ())

@@ -14,7 +14,7 @@ node.
 """
 
 from math import inf
-from typing import Optional
+from typing import Container, Optional
 
 from sundog.config.model import Cluster
 from sundog.core.ledger import forced_quorum_generations
@@ -79,7 +79,7 @@ class Voting:
         self.long_leased_at = inf  # the last one on which a long lease can rest
         self.leads = self.elected = False
         self.sends_disk_heartbeat = False  # true while we hold a lease, or run groups that need one
-        self.relies_on_notes = False  # frames travel in notes, so this node keeps writing to every device
+        self.note_devices: Container[str] = ()  # frames travel in the notes on these, so this node keeps writing there
         self.chosen: Optional[Ledger] = None
 
     def is_leading(self, now: float) -> bool:
@@ -272,7 +272,7 @@ class Voting:
                 if node not in writer.promises
             ]
         for disk in self.disks.by_name:
-            is_needed = disk not in writer.promises or self.relies_on_notes
+            is_needed = disk not in writer.promises or disk in self.note_devices
             if writer.phase == WRITING or (is_needed and not self.disks.refusal_remaining_s(now, disk)):
                 self._send_to_device(now, WriteDisk(disk, request, block))
             elif disk not in writer.promises:
@@ -303,7 +303,7 @@ class Voting:
         """
         mode = self.roll.idle.get(name, device_polling.PULSE)
         beat_s = self._timing.beat_s
-        if mode == device_polling.PULSE or self.relies_on_notes:
+        if mode == device_polling.PULSE or name in self.note_devices:
             self._write_idle_block(now, name)
         elif device_polling.should_read(mode, now, self.disks.by_name[name].read_at, self.leader_seen_at, beat_s):
             self._send_to_device(now, WriteDisk(name, 0, None))
@@ -432,7 +432,7 @@ class Voting:
         self._overtaken = self._overtaken or above > writer.ballot
         lost = not voters.can_reach_quorum(self.electorate(), self._refused)
         # A candidate only reads a device that has a leader, so that leader would get no notes from it.
-        is_leader_back = self.relies_on_notes and for_s > 0 and voter in self.disks.by_name
+        is_leader_back = voter in self.note_devices and for_s > 0
         # In phase 2 the other voters may still choose the ledger. If two candidates yielded to each other, neither
         # would be elected.
         if lost and above > writer.ballot and for_s <= 0 and writer.phase == WRITING:
