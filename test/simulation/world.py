@@ -65,6 +65,7 @@ class World(WorldView):
         self.takeovers: list[float] = []  # seconds from a power loss to online elsewhere
         self.store_s = 0.0  # how long a coordinator waits for a durable write
         self.lagging: set[str] = set()  # machines that cannot fetch a new configuration
+        self.has_routers = True  # false if the groups watch no network
         self.unplugged: set[str] = set()  # machines that no router answers
         self.codes: dict[str, int] = {}  # journal entries by code
         self._down_since: dict[str, float] = {}  # group -> when its owner lost power

@@ -19,7 +19,6 @@ from sundog.core.ledger._features import Feature, supports
 from sundog.core.member import eviction
 from sundog.core.member._gaps import keep_newest
 from sundog.core.member._linked_quorum import Standing
-from sundog.core.member.membership import DISK_LINK_PREFIX
 from sundog.core.member.reachability import Contact, Contacts, find_missed_neighbours
 from sundog.core.messages.effects import Effect, Send, WriteDisk
 from sundog.core.messages.events import ContactsListed, FrameReceived
@@ -40,6 +39,7 @@ from sundog.core.messages.frames import (
 from sundog.core.node_state import NodeState
 from sundog.core.vote import device_polling, ping_tie_breaker, quorum_devices
 
+DISK_LINK_PREFIX = "disk:"  # traffic through a quorum disk is recorded on the link with this prefix
 #: A frame stays in the notes for this many intervals, because a note may be overwritten before it is read.
 _REPEAT_BEATS = 2.5
 #: The links have failed if they have carried no heartbeat, or no grant for one, of the last so many intervals.
@@ -197,9 +197,10 @@ class DiskRelay:
         bodies: list[Body] = [LedgerIs(chosen, block.bal)] if block.leads and chosen is not self._state.ledger else []
         for body in _note_sections.list_frames(other.section, blocks):
             number = _find_number(body)
+            if not block.leads and (isinstance(body, Elected) or (isinstance(body, Write) and body.block.leads)):
+                continue  # its writer has resigned since
             if number is None:
-                # An earlier version repeats its announcement after it has resigned.
-                bodies += [body] if block.leads or not isinstance(body, Elected) else []
+                bodies.append(body)
             elif (run, type(body), number) not in other.received:
                 other.received.append((run, type(body), number))
                 other.is_on_device = True
@@ -286,7 +287,7 @@ class DiskRelay:
         self._linked_quorum.run_interval(now, names if self._is_any_link_late(now) else [], beat_s)
         self._interval_at = now
         self._was_hurried = self._is_hurried(now)
-        state.voting.note_devices = devices if self.is_in_use(now) and not self._linked_quorum.has_quorum(now) else ()
+        state.voting.note_devices = devices if self.is_in_use(now) and not self._linked_quorum.list_nodes(now) else ()
         self._update_relayed_nodes(now)
 
     def _is_any_link_late(self, now: float) -> bool:

@@ -10,7 +10,7 @@ from math import inf
 from typing import Mapping, Optional
 
 from sundog.config.model import Cluster
-from sundog.core.disk_relay import DiskRelay
+from sundog.core.disk_relay import DISK_LINK_PREFIX, DiskRelay
 from sundog.core.dispatch_tables import build_dispatch_table
 from sundog.core.frame_handlers import FrameHandlers
 from sundog.core.group import pool_device_records
@@ -28,7 +28,6 @@ from sundog.core.ledger._node_readiness import (
 from sundog.core.ledger.ledger import OFFLINE, GroupEntry, Ledger
 from sundog.core.ledger_generation_filter import GenerationFilter
 from sundog.core.member import clock_jumps
-from sundog.core.member.membership import DISK_LINK_PREFIX
 from sundog.core.member.power_readings import Verification
 from sundog.core.messages import events
 from sundog.core.messages.effects import (

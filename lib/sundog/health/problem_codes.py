@@ -17,9 +17,9 @@ SEVERITIES = (CRITICAL, WARNING, UNKNOWN)
 OUTAGE_CODES = ("group-owner-down", "group-down", "group-stop-failed", "group-unhealthy", "group-recovering")
 
 
-def list_disk_failures(disk: str) -> set[tuple[str, str]]:
+def list_disk_failures(name: str) -> set[tuple[str, str]]:
     """Return the code and the subject's name of each problem which says that the disk does not work at all."""
-    return {("vote-lost", disk), ("vote-unreachable", disk), ("link-lost", f"disk:{disk}")}
+    return {("vote-lost", name), ("vote-unreachable", name), ("link-lost", f"disk:{name}")}
 
 
 class ProblemType(NamedTuple):

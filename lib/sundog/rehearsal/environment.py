@@ -101,6 +101,18 @@ class SimulatedEnvironment:
             "",
         )
 
+    def list_client_networks(self, node: str) -> list[str]:
+        """Return the networks in which a group that may run on this node has an address."""
+        addresses = [
+            value.address
+            for group in self.cluster.groups.values()
+            if node in group.nodes
+            for resource in group.at_site(self.cluster.nodes[node].site).resources
+            for value in resource.param_values
+            if isinstance(value, Cidr)
+        ]
+        return [name for name, net in self.networks.items() if any(_inside(address, net) for address in addresses)]
+
     def fencing(self, asker: str, node: str) -> tuple[float, Optional[FenceLevel]]:
         """Return how long fencing takes, and the level that succeeds, if any. Manual fencing is never confirmed."""
         levels = [level for level in self.cluster.fence.get(node, ()) if not FENCES.trait(level.type, "BY_HAND")]

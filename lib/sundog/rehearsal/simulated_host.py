@@ -58,6 +58,7 @@ class RehearsalHost:
             effects.WriteDisk: lambda write: self._later(_DISK_S * site.random.random(), self._exchange, write),
             effects.Store: self._store,
             effects.SetDeadline: self._set_deadline,
+            effects.PingNeighbours: lambda _: self._later(_FRAME_S, self._ping_neighbours),
             effects.Fence: self._fence,
             effects.Activate: self._activate,
             effects.Deactivate: self._deactivate,
@@ -106,6 +107,12 @@ class RehearsalHost:
             if lost[name]:
                 self._serves(name, self.name, False)
                 self.submit_event(events.ResourceUnhealthy(name, lost[name], failed_check(msg("no network"), MOVE)))
+
+    def _ping_neighbours(self) -> None:
+        """A router answers in each working network in which a group has an address."""
+        networks = self.site.list_client_networks(self.name)
+        if not networks or any(self.site.works(self.name, network) for network in networks):
+            self.submit_event(events.NeighboursPinged(has_answer=bool(networks)))
 
     def break_resource(self, group: str) -> None:
         """Fail a random resource of the group. The next health check detects the failure, and a restart fixes it."""

@@ -370,8 +370,8 @@ class Machine(SimulatedHost):
         self.world.devices[effect.node].read_power(self, effect)
 
     def _ping_neighbours(self, effect: effects.PingNeighbours) -> None:
-        if self.key not in self.world.unplugged:
-            self.daemon_later(0.001, self.handle_event, events.NeighbourAnswered())
+        if self.key not in self.world.unplugged or not self.world.has_routers:
+            self.daemon_later(0.001, self.handle_event, events.NeighboursPinged(self.world.has_routers))
 
     def _find_own_controller(self, effect: effects.FindOwnController) -> None:
         self.daemon_later(0.1, self.handle_event, events.OwnControllerFound(self.controller))

@@ -1,5 +1,7 @@
 """The standbys of an owner that has only the quorum disk stay in step for a failover, but cost no lease without one."""
 
+from itertools import product
+
 import pytest
 
 from simulation.world import World
@@ -29,12 +31,12 @@ def assert_dropped_without_harm(world, owner):
 
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("max_loss_s", (DEFAULT_MAX_LOSS_S, SMALLEST_MAX_LOSS_S))
-@pytest.mark.parametrize("owner_leads", (True, False))
-def test_standbys_of_an_isolated_owner_stay_in_step_and_take_over(owner_leads, max_loss_s, seed):
+@pytest.mark.parametrize("owner_leads, direction", [*product((True, False), ("both", "out")), (True, "in")])
+def test_standbys_of_an_isolated_owner_stay_in_step_and_take_over(owner_leads, direction, max_loss_s, seed):
     world = replicated(owner_leads, max_loss_s, seed)
     owner = world.owner("db")
     world.boot_s = lambda: 120.0
-    world.unplug(owner).run(until=lambda: world.online("db") not in (None, owner), within_s=22)
+    world.unplug(owner, direction).run(until=lambda: world.online("db") not in (None, owner), within_s=22)
 
 
 @pytest.mark.parametrize("seed", range(3))

@@ -110,6 +110,40 @@ def test_members_of_three_write_nothing_to_a_witness_while_they_miss_their_route
     assert set(witness.slots) == writers != set(world.machines)
 
 
+@pytest.mark.parametrize("has_router", (False, True))
+@pytest.mark.parametrize("seconds", (2.1, 2.4, 2.7, 3.0, 3.3, 3.6, 3.9, 4.4, 5.2))
+@pytest.mark.parametrize("size, seed", [(3, 0), (3, 5), (5, 0), (5, 3)])
+def test_brief_cut_of_the_leader_resets_no_host(size, seed, seconds, has_router):
+    world = cluster(size, seed)
+    (world.cut if has_router else world.unplug)(world.leader()).run(seconds).wire.heal()
+    world.unplugged.clear()
+    assert_unharmed(world.run(10))
+
+
+@pytest.mark.parametrize("cabled", (("n1", "n2"), ("n2", "n3")))
+@pytest.mark.parametrize("size", (3, 4))
+def test_reboot_of_the_switch_resets_no_host_beside_two_with_a_cable_of_their_own(size, cabled):
+    world = cluster(size)
+    world.unplugged.update(world.machines)
+    for name in sorted(world.machines.keys() - set(cabled)):
+        world.cut(name)
+    world.run(30).unplugged.difference_update(cabled)
+    assert_unharmed(world.run(30))
+
+
+def test_node_that_watches_no_network_is_isolated_without_its_links():
+    world = cluster(3)
+    world.has_routers = False
+    name = list_members(world)[0]
+    await_failover(world.cut(name), name, within_s=22)
+
+
+def test_node_that_cannot_vote_completes_no_linked_quorum():
+    world = cluster(4)
+    world.machines["n4"].distrusted = "its vote file is outdated"
+    assert_unharmed(world.kill_daemon("n4").run(30).cut("n1").cut("n2").run(40))
+
+
 def test_links_are_not_tested_before_every_node_can_answer(monkeypatch):
     monkeypatch.setattr(Feature, "LINKED_QUORUMS", 99)
     world = cluster(3)

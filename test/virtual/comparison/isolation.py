@@ -15,9 +15,10 @@ def is_isolated(scenario: Scenario, node: str, at_s: float) -> bool:
     in_quorum = {name for name, side in sides.items() if len(side) > 1 and 2 * (len(side) + 1) > scenario.votes}
     if scenario.device != DISK or not in_quorum or node in in_quorum:
         return False
-    watches = any(group.kind in (ADDRESSED, REPLICATED) and node in group.nodes for group in scenario.groups)
-    has_router = watches and _can_converse(troubles, node, _ROUTER, PUBLIC)
-    return not (has_router and all(_has_good_disk(scenario, troubles, name) for name in (node, *in_quorum)))
+    watching = {name for group in scenario.groups if group.kind in (ADDRESSED, REPLICATED) for name in group.nodes}
+    answered = {name for name in watching if _can_converse(troubles, name, _ROUTER, PUBLIC)}
+    is_no_worse_off = node in answered or in_quorum <= watching - answered
+    return not (is_no_worse_off and all(_has_good_disk(scenario, troubles, name) for name in (node, *in_quorum)))
 
 
 def _has_good_disk(scenario: Scenario, troubles: list[Trouble], node: str) -> bool:

@@ -168,7 +168,8 @@ def make_plan(
         _move_groups(view, draft, nodes)
     draft.ledger = dependent_stops.stop_users_without_pool(view.cluster.groups, draft.ledger)
     draft.ledger = dependent_stops.order_stops(view.cluster.groups, ledger, draft.ledger)
-    replica_standbys.update_standbys(view, draft, ledger)
+    ages_s = [age_s for voter, age_s in present.ages.items() if voter in ledger.members and voter != view.me]
+    replica_standbys.update_standbys(view, draft, ledger, min(ages_s, default=float("inf")))
     draft.wake_at = min(draft.wake_at, view.now + _next_plan_delay_s(view, draft))
     if draft.ledger.groups is not ledger.groups:
         draft.ledger = failure_records.trim_details(draft.ledger)

@@ -5,13 +5,14 @@ they are, and the standbys that are in step then may take over. core/replica/lag
 """
 
 from dataclasses import replace
+from math import inf
 from typing import Iterator, Optional
 
 from sundog.core.lead import replica_records
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
-from sundog.core.member.membership import DISK_LINK_PREFIX, NEVER, LastHeartbeat
+from sundog.core.member.membership import LastHeartbeat
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.replicas import COMPLETE, StandbyLag
 from sundog.core.replica import catch_up, data_placement, lag_bound
@@ -20,13 +21,13 @@ from sundog.messages import join, msg
 
 #: A standby follows while its lag is within `max_loss`, or within two rounds and this many timeouts.
 _FOLLOWING_TIMEOUTS = 5
-#: After so many intervals without a link, a leader that is outside has been replaced.
+#: After so many intervals without an answer, a leader that is outside has been replaced.
 _OUTSIDE_BEATS = 4.5
 
 
-def update_standbys(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
+def update_standbys(view: LeaderView, draft: PlanDraft, chosen: Ledger, unanswered_s: float = inf) -> None:
     """Drop and add standbys. This is the plan's last step, so it covers new starts, detached nodes and longer
-    leases.
+    leases. `unanswered_s` is the age of the newest write that another node has acknowledged.
     """
     for name, entry in draft.ledger.groups.items():
         record = entry.replica
@@ -40,7 +41,8 @@ def update_standbys(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
         peer = view.peers.peers.get(record.source)
         beat = peer.beat if peer is not None and peer.beat is not None and peer.beat.boot_id == entry.boot_id else None
         if beat is not None:
-            record = _judge_standbys(view, draft.ledger, name, record, beat, None if is_new_start else before)
+            previous = None if is_new_start else before
+            record = _judge_standbys(view, draft.ledger, name, record, beat, previous, unanswered_s)
         if draft.ledger.is_detached(record.source, entry.boot_id):
             record = replace(record, in_step=())  # no lease limits how long the owner writes
         replica_records.put_record(draft, name, record)
@@ -94,6 +96,7 @@ def _judge_standbys(
     record: ReplicaRecord,
     beat: LastHeartbeat,
     before: Optional[GroupEntry],
+    unanswered_s: float,
 ) -> ReplicaRecord:
     """`before` is the chosen entry, if it has the same epoch."""
     entry = ledger.groups[name]
@@ -111,7 +114,7 @@ def _judge_standbys(
         if lag_bound.is_safely_within(record.max_loss_of(node), judged_s, wait_s, timing.timeout_s) or (
             lag_s != lag_bound.UNKNOWN_LAG
             and _may_postpone_drop(before, record, node)
-            and _may_be_isolated(view, ledger, name, entry)
+            and _may_be_isolated(view, ledger, name, entry, unanswered_s)
         ):
             in_step.append(node)
         if node in in_step or (lag_s if node in record.following else joining_s) <= following_s:
@@ -137,14 +140,12 @@ def _may_postpone_drop(before: Optional[GroupEntry], record: ReplicaRecord, node
     return is_listed and record.max_loss_of(node) == before.replica.max_loss_of(node)
 
 
-def _may_be_isolated(view: LeaderView, ledger: Ledger, name: str, entry: GroupEntry) -> bool:
-    """Return whether the leader owns the group, and no link has brought it a frame since the drop was due."""
+def _may_be_isolated(view: LeaderView, ledger: Ledger, name: str, entry: GroupEntry, unanswered_s: float) -> bool:
+    """Return whether the leader owns the group, and no other node has answered a write since the drop was due."""
     if entry.owner != view.me or sum(member.joined for member in ledger.members.values()) < 3:
         return False
-    links = (link for node, peer in view.peers.peers.items() if node != view.me for link in peer.links.items())
-    silent_s = view.now - max((at for link, at in links if not link.startswith(DISK_LINK_PREFIX)), default=NEVER)
     due_s = view.evidence.age_s(view.now, ("drop", name, entry.epoch))
-    return due_s < silent_s < _OUTSIDE_BEATS * view.cluster.timing.beat_s
+    return due_s < unanswered_s < _OUTSIDE_BEATS * view.cluster.timing.beat_s
 
 
 def _lag_for_joining_s(

@@ -1,9 +1,9 @@
 """Finds out whether this node has a quorum on its links, and so need not rely on the notes of a node without one.
 
 While a link is late, the node asks all others for an answer. Those that give one are its side. A side of two or more
-nodes that is a majority with the quorum devices is a linked quorum. It lets no node outside lead, and leaves such a
-node its lease only while a router still answers that node. Claims 160 to 165 of docs/developer/timing.md have the
-argument. Times are seconds on this node's clock.
+nodes that is a majority with the quorum devices is a linked quorum. It lets no node outside lead, and gives such a node
+no lease if that node alone has lost its routers. Claims 160 to 165 of docs/developer/timing.md have the argument.
+Times are seconds on this node's clock.
 """
 
 from enum import Enum
@@ -21,6 +21,7 @@ from sundog.core.vote.voting import Voting
 _SIDE_BEATS = 1.25  # for which a node's answer counts, from the question
 _NETWORK_BEATS = 3.0  # for which a neighbour's answer counts
 _DEVICE_BEATS = 10.0  # for which a read of a quorum device counts
+_OUTSIDE_BEATS = 2.0  # for which a node asks before it makes way
 _OUTAGE_BEATS = 4.0  # within which the notes show a linked quorum, if there is one
 
 
@@ -41,51 +42,61 @@ class LinkedQuorum:
         self._out = out
         self._beat_s = 0.0
         self._asking_since = inf
-        self._answered_at: dict[str, float] = {}  # by node: when the newest question that it has answered was sent
+        self._answers: dict[str, LinkWorks] = {}  # by node, to the newest question
         self._neighbour_answered_at = -inf
-        self._quorum_at = -inf  # when the links last needed no test, or a linked quorum was last known
-        self._outage_at = -inf  # when the nodes last had only the devices, and no linked quorum
+        self._knows_neighbours = True
+        self._calm_at = -inf  # when the links last needed no test, or a linked quorum was last known to serve
+        self._outage_at = -inf  # when the nodes had last been without one for long
 
     def run_interval(self, now: float, asked_nodes: Sequence[str], beat_s: float) -> None:
-        """Test the links to these nodes. If there are any, test the networks too, unless the links give a quorum."""
+        """Test the links to these nodes. If there are any, test the groups' networks too."""
         self._beat_s = beat_s
-        self._asking_since = min(now, self._asking_since) if asked_nodes else inf
-        self._out += [Send(node, AskLink(now)) for node in asked_nodes]
-        if asked_nodes and not self.has_quorum(now):
-            self._out.append(PingNeighbours())
+        if asked_nodes:
+            self._asking_since = min(now, self._asking_since)
+            self._out += [*(Send(node, AskLink(now)) for node in asked_nodes), PingNeighbours()]
         else:
-            self._quorum_at = now
+            self._asking_since = inf
             self._neighbour_answered_at = -inf  # an answer counts only if it is younger than the fault
+        if not asked_nodes or self._can_serve(now):
+            self._calm_at = now
+
+    @property
+    def _own_vote(self) -> str:
+        return voters.NO_STORE if self._voting.roll.distrust else self._voting.store_id
 
     def _ask_link(self, now: float, event: events.FrameReceived, body: AskLink) -> None:
-        self._out.append(Send(event.sender, LinkWorks(body.sent_at)))
+        self._out.append(Send(event.sender, LinkWorks(body.sent_at, self._own_vote)))
 
     def _link_works(self, now: float, event: events.FrameReceived, body: LinkWorks) -> None:
-        if self._answered_at.get(event.sender, -inf) < body.asked_at <= now:
-            self._answered_at[event.sender] = body.asked_at
+        if self._answers.get(event.sender, body).asked_at <= body.asked_at <= now:
+            self._answers[event.sender] = body
+        if self.list_nodes(now):
+            self._voting.outside_until = -inf  # the voters may still be bound to this node
 
-    def on_neighbour_answered(self, now: float, event: events.NeighbourAnswered) -> None:
-        self._neighbour_answered_at = now
+    def on_neighbours_pinged(self, now: float, event: events.NeighboursPinged) -> None:
+        self._knows_neighbours = event.has_answer
+        self._neighbour_answered_at = now if event.has_answer else -inf
 
     def has_network(self, now: float) -> bool:
         return now < self._neighbour_answered_at + _NETWORK_BEATS * self._beat_s
 
     def _is_on_side(self, now: float, node: str) -> bool:
-        return now < self._answered_at.get(node, -inf) + _SIDE_BEATS * self._beat_s
+        return node in self._answers and now < self._answers[node].asked_at + _SIDE_BEATS * self._beat_s
 
     def list_nodes(self, now: float) -> tuple[str, ...]:
         """Return the nodes of this node's linked quorum, if it has one. It knows that only while it tests its links."""
-        side = [node for node in self._answered_at if self._is_on_side(now, node)]
+        side = {node: answer.store_id for node, answer in self._answers.items() if self._is_on_side(now, node)}
         if not side:
             return ()
+        side[self._name] = self._own_vote
         since = now - _DEVICE_BEATS * self._beat_s
-        devices = [name for name, view in self._voting.disks.by_name.items() if (view.read_at or -inf) > since]
-        sets = self._voting.electorate()
-        absent = set().union(*sets) - {self._name, *side, *devices}
-        return (self._name, *side) if voters.can_reach_quorum(sets, absent) else ()
+        views = self._voting.disks.by_name
+        devices = {name: view.store_id for name, view in views.items() if (view.read_at or -inf) > since}
+        return tuple(side) if voters.has_quorum(self._voting.electorate(), {**side, **devices}) else ()
 
-    def has_quorum(self, now: float) -> bool:
-        return bool(self.list_nodes(now))
+    def _can_serve(self, now: float) -> bool:
+        """Return whether this node is in a linked quorum, and has no sign that it has lost the clients."""
+        return (self.has_network(now) or not self._knows_neighbours) and bool(self.list_nodes(now))
 
     def _is_other_side(self, note: DiskNote) -> bool:
         """Return whether the note's writer is in a linked quorum without this node."""
@@ -93,18 +104,18 @@ class LinkedQuorum:
 
     def judge(self, now: float, node: str, note: Optional[DiskNote]) -> Standing:
         """Return the standing of another node, given its newest note."""
-        if note is None or self._is_on_side(now, node) or self._is_other_side(note) or not self.has_quorum(now):
+        if note is None or self._is_on_side(now, node) or self._is_other_side(note) or not self.list_nodes(now):
             return Standing.FULL
-        may_return = now < self._outage_at + RETURN_PATIENCE_S
+        may_return = now < self._outage_at + RETURN_PATIENCE_S or not self._can_serve(now)
         return Standing.OUTSIDE if note.has_network or may_return else Standing.ISOLATED
 
     def record_note(self, now: float, node: str, note: DiskNote) -> None:
-        """Make way if a new note shows that this node is outside (claim 162), or else record the outage (claim 164)."""
-        if now < self._asking_since + _SIDE_BEATS * self._beat_s or self._is_on_side(now, node) or self.has_quorum(now):
+        """Make way if a new note shows that this node is outside (claim 162), and record an outage (claim 164)."""
+        if self._is_on_side(now, node):
             return
-        if note.linked_quorum:
-            self._quorum_at = now
-        if self._is_other_side(note):
-            self._voting.step_aside(now)
-        if now > self._quorum_at + _OUTAGE_BEATS * self._beat_s:
+        if self._is_other_side(note) and not self.list_nodes(now):
+            self._calm_at = now
+            if now >= self._asking_since + _OUTSIDE_BEATS * self._beat_s:
+                self._voting.make_way(now)
+        elif now > self._calm_at + _OUTAGE_BEATS * self._beat_s:
             self._outage_at = now

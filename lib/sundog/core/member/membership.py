@@ -16,7 +16,6 @@ from sundog.core.messages.frames import GroupReport, Heartbeat, LostNetwork, Str
 from sundog.core.messages.replicas import ReplicaBeat
 
 NEVER = float("-inf")
-DISK_LINK_PREFIX = "disk:"  # traffic through a quorum disk is recorded on the link with this prefix
 _MAX_RETURNS = 16  # remembered for each node
 #: Fraction of the timeout for which a frame counts as recent. It is shorter than a promise, so a node that was cut off
 #: right after the leader's last frame knows that it is isolated before its turn as a candidate.

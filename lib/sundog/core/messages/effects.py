@@ -157,7 +157,7 @@ class FindOwnController:
 
 @dataclass(frozen=True)
 class PingNeighbours:
-    """Find out whether clients may still reach this host. NeighbourAnswered follows if they may."""
+    """Ping the routers of the watched networks, or all neighbours in one without any. NeighboursPinged may follow."""
 
 
 @dataclass(frozen=True)

@@ -320,8 +320,10 @@ class PingTargetsReached:
 
 
 @dataclass(frozen=True)
-class NeighbourAnswered:
-    """A router in a watched network has answered a PingNeighbours, or any neighbour in one without a router."""
+class NeighboursPinged:
+    """A neighbour has answered a PingNeighbours, or else the host knows none that would. Silence causes no event."""
+
+    has_answer: bool
 
 
 @dataclass(frozen=True)
@@ -380,7 +382,7 @@ Event = Union[
     StraysFound,
     ClockJumped,
     PingTargetsReached,
-    NeighbourAnswered,
+    NeighboursPinged,
     DevicesChecked,
     QuorumForced,
     ReplicasReported,

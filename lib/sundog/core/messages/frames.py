@@ -285,6 +285,7 @@ class LinkWorks:
     """The reply to AskLink."""
 
     asked_at: float  # on the receiver's clock
+    store_id: str  # the sender's, or empty if it does not vote
 
 
 Body = Union[

@@ -101,8 +101,8 @@ def forecast_outage(
         votes = _count_votes(cluster, electorate, present, failed, reach)
         linked = [node for node in alive if len(reach[node]) > 1 and votes[node] >= voters.majority(electorate)]
     for users in _list_note_users(cluster, ledger, present, failed, alive):
-        if linked:  # the others need a network of their own (claim 163)
-            users = {node for node in users if _has_lan(cluster, node, failed)}
+        if any(_has_lan(cluster, node, failed) for node in linked):  # then the others need one too (claim 163)
+            users = {node for node in users if node in linked or _has_lan(cluster, node, failed)}
         reach = {node: peers | users if node in users else peers for node, peers in reach.items()}
     votes = _count_votes(cluster, electorate, present, failed, reach)
     needed = voters.majority(electorate)

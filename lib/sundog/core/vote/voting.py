@@ -72,6 +72,7 @@ class Voting:
         self._turn = election_staggering.CandidacyTimer(cluster.timing)
         self._renewed_at = -inf  # when we last began a new ballot while leading
         self.leader_seen_at = -inf  # when the node last heard of another leader
+        self.outside_until = -inf  # no candidacy before, because a linked quorum exists without this node
         self.leads_until = -inf
         self.authority_s = self._proposed_s = cluster.timing.authority_s
         self.acknowledged_at = -inf  # send time of the newest probe that a majority acknowledged
@@ -168,7 +169,7 @@ class Voting:
         if self.is_superseded:
             return inf
         free_at = max(self._acceptor.free_at(self.run, self.writer.timeout_s), self._devices_free_at())
-        return max(free_at, self.quiet_until, self._turn.ready_at) + self.roll.stagger_s
+        return max(free_at, self.quiet_until, self._turn.ready_at, self.outside_until) + self.roll.stagger_s
 
     def _devices_free_at(self) -> float:
         """Return when enough devices are free, by the newest ledger whose devices this node could read."""
@@ -346,12 +347,17 @@ class Voting:
         self.resign(now)
         self._turn.ready_at = now + self._timing.promise_s + 2 * self._timing.beat_s
 
+    def make_way(self, now: float) -> None:
+        """Neither lead nor stand for a while. Show that on the devices, so that no node waits for their promise."""
+        self.outside_until = now + self._timing.timeout_s
+        if self.writer.phase != IDLE:
+            self.resign(now)
+            self.writer.stop()
+            for name in self.disks.by_name:
+                self._write_idle_block(now, name)
+
     def yield_to_owner(self, now: float, owner: str) -> None:  # only for old programs
-        """Stop leading, and show that on the quorum devices, so that `owner` need not wait for their promise."""
-        self.step_aside(now)
-        self.writer.stop()
-        for name in self.disks.by_name:
-            self._write_idle_block(now, name)
+        self.make_way(now)
 
     def defer_candidacy(self) -> None:
         """Let the other nodes become candidates first when the current leader is gone."""

@@ -13,7 +13,7 @@ from typing import Mapping, Optional
 from sundog.atomic_files import write_atomically
 from sundog.core.member.membership import NEVER
 from sundog.core.member.reachability import SILENT_AFTER_S, Contact
-from sundog.core.messages.events import NeighbourAnswered
+from sundog.core.messages.events import NeighboursPinged
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.reachability._answer_log import AnswerLog
 from sundog.daemon.reachability.client_networks import ClientNetwork, Neighbour
@@ -115,13 +115,16 @@ class ContactTracker:
                 self._ping(key, neighbour)
 
     def test_networks(self, networks: Mapping[str, ClientNetwork]) -> None:
-        """Ping each network's routers, or all its neighbours if no router has ever replied, for the core."""
+        """Ping each network's routers for the core, or its other neighbours. Only those that have replied count."""
+        targets = []
         for subnet, network in networks.items():
-            pinged = [neighbour for neighbour in network.neighbours if neighbour.is_pinged]
-            routers = [router for router in pinged if router.is_router and _key(subnet, router) in self._responders]
-            for neighbour in routers or pinged:
-                self._ping("", neighbour)
-                self._tests.append((neighbour.address, self._sequence))
+            known = [neighbour for neighbour in network.neighbours if _key(subnet, neighbour) in self._responders]
+            targets += [neighbour for neighbour in known if neighbour.is_router] or known
+        for neighbour in targets:
+            self._ping("", neighbour)
+            self._tests.append((neighbour.address, self._sequence))
+        if not targets:
+            self._daemon.submit(NeighboursPinged(has_answer=False))
 
     def find_heard_node(self, subnet: str, network: ClientNetwork) -> Optional[Neighbour]:
         """Return a node whose heartbeats arrive, although it has stopped answering pings when all neighbours did."""
@@ -150,7 +153,7 @@ class ContactTracker:
 
     def _record_reply(self, address: str, sequence: int) -> None:
         if (address, sequence) in self._tests:
-            self._daemon.submit(NeighbourAnswered())
+            self._daemon.submit(NeighboursPinged(has_answer=True))
         key = self._requests.get((address, sequence), "")
         if key in self._replies:
             self._replies[key].record_answer(self._round_at, SILENT_AFTER_S)
