@@ -57,6 +57,7 @@ def _format_boot_age(boot_time: int) -> str:
 
     Either clock can overstate that time, so the smaller figure counts. The kernel does not correct `boot_time` when the
     time of day is set (clock.c, clkset). On x86, the monotonic clock may keep running across a reboot (timestamp.c).
+    A time of day that was set back understates it, which can only hide a panic.
     """
     age_s = min(time.time() - boot_time, time.monotonic())
     return f"{max(int(age_s), 0) + 1}s"
