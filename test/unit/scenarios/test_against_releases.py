@@ -1,0 +1,60 @@
+"""This tree is no worse than the last release, and the judge finds where one release was worse than another."""
+
+from contextlib import ExitStack, closing
+from functools import cache
+
+import pytest
+
+from source_tree import TOP, resolve_commit
+from unit.compatibility.releases import COMMITS
+from virtual.comparison.command import describe_verdict
+from virtual.comparison.differences import DOWNTIME, RESETS, Measure
+from virtual.comparison.drawing import draw_scenario
+from virtual.comparison.libraries import find_library
+from virtual.comparison.scenario import BOTH, DISK, REPLICATED, UNWATCHED, WITNESS, Group, Scenario, Trouble
+from virtual.comparison.trades import list_trades
+from virtual.comparison.verdict import judge_scenario
+
+pytestmark = pytest.mark.slow
+SEEDS = range(20)
+NODES = ("n1", "n2", "n3")
+WEB = Group("web", UNWATCHED, NODES)
+
+
+@pytest.fixture(scope="module")
+def open_library():
+    """A function that returns the library of a commit, or that of this tree."""
+    with ExitStack() as libraries:
+
+        @cache
+        def open_once(commit=""):
+            if commit and not resolve_commit(commit):
+                pytest.skip(f"this tree lacks the release {commit[:7]}; run 'git fetch --unshallow'")
+            return libraries.enter_context(closing(find_library(commit or str(TOP))))
+
+        yield open_once
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_tree_is_no_worse_than_the_last_release(open_library, seed):
+    release = open_library(COMMITS[max(COMMITS)])
+    trades = list_trades(release.read_version(), is_candidate_released=False)
+    verdict = judge_scenario(draw_scenario(seed), release.play, open_library().play, trades)
+    assert not verdict.has_failed, "\n".join(describe_verdict(verdict, release.name, "this tree"))
+
+
+def test_judge_finds_that_0_6_0_keeps_a_group_on_a_deaf_node(open_library):
+    deafness = Trouble("filter_input", 0.0, 30.0, ("n1",), BOTH)
+    scenario = Scenario(0, NODES, "n2", DISK, (), (WEB,), (deafness,))
+    verdict = judge_scenario(scenario, open_library(COMMITS[6]).play, open_library(COMMITS[7]).play, ())
+    assert [difference.measure for difference in verdict.regressions] == [Measure(DOWNTIME, "web")]
+
+
+def test_clients_see_the_reset_and_the_lost_writes_of_an_owner_that_is_split_off(open_library):
+    split = Trouble("split", 0.0, 20.0, ("n1",), BOTH, NODES[1:])
+    scenario = Scenario(0, NODES, "n3", WITNESS, (), (Group("db", REPLICATED, NODES[:2]),), (split,))
+    outcome = open_library().play(scenario)
+    assert Measure(RESETS).read(outcome) == 1, outcome.describe()
+    assert outcome.measure_lost_writes_s("db") == pytest.approx(outcome.resets[0].at_s, abs=1.0)
+    assert outcome.outages[0].at_s == pytest.approx(outcome.resets[0].at_s, abs=0.2)
+    assert open_library().play(scenario) == outcome
