@@ -21,6 +21,17 @@ CLUSTER: dict[str, JournalCode] = {
         "a group was running, failfast resets the host (self-fencing)",
         msg("check the heartbeat links ('sundog link list') and the load on the host (LOOP-LATE)"),
     ),
+    "NODE-OUTSIDE": JournalCode(
+        544,
+        WARNING,
+        "the node",
+        "other nodes have a quorum on their heartbeat links, and this node reaches them only through the quorum "
+        "disk. If it is isolated, it gets no lease, and failfast resets the host if a group runs there",
+        msg(
+            "check the cables, switch ports and packet filters of this node; see 'sundog link list'. "
+            "A node that watches no network is isolated whenever it loses its heartbeat links"
+        ),
+    ),
     "CLOCK-JUMPED": JournalCode(
         4,
         WARNING,

@@ -314,6 +314,8 @@ class DiskRelay:
         """Tell the planner which nodes have long been answering in notes, but not on the links."""
         state = self._state
         nodes = frozenset(name for name in self._others if self._is_relayed(name))
+        outside = (name for name in nodes if self._judge(now, self._others[name]) is not Standing.FULL)
+        state.peers.outside_nodes = frozenset(outside)
         if nodes == state.peers.relayed_nodes:
             return
         state.peers.relayed_nodes = nodes

@@ -164,6 +164,10 @@ class Node:
         members = self._peers.list_relayed_members(self.ledger)
         return sorted(name for name in members if self._peers.last_heard(name) >= since)
 
+    def list_other_side(self, now: float) -> list[str]:
+        """Return the nodes that have a quorum on their links, if this node has no link to them."""
+        return sorted(self._state.linked_quorum.list_other_side(now))
+
     def find_isolation(self, now: float) -> None:  # only for old programs
         """Return None, because an isolated node loses its lease without any finding of its own."""
 

@@ -103,7 +103,9 @@ def _cluster_problems(evidence: Evidence) -> Iterator[Problem]:
             name,
             None,
             service_state.describe_lost_quorum(evidence),
-            msg("bring back the missing nodes or quorum devices; see 'sundog quorum status'"),
+            msg("repair the network of this node, and run 'sundog status' on another")
+            if evidence.is_outside
+            else msg("bring back the missing nodes or quorum devices; see 'sundog quorum status'"),
             planned=is_stopped,
         )
     elif evidence.leader is None:

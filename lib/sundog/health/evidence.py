@@ -122,6 +122,7 @@ class Evidence(NamedTuple):
     interrupted_s: Mapping[str, float] = {}  # by group: for how long a planned stop or start has interrupted it
     last_reports: Mapping[str, NodeReport] = {}  # by node, however old
     relayed_nodes: tuple[str, ...] = ()  # the members that the observer reaches only through a quorum device
+    is_outside: bool = False  # other nodes have a quorum on their links, and continue without the observer
 
     def is_up(self, node: str) -> bool:
         """Return whether the node sends heartbeats and, if there is quorum to admit it, has joined the cluster."""

@@ -174,7 +174,7 @@ def _choose_takeover(root: Problem, evidence: Evidence) -> Optional[NextStep]:
 def _choose_release(problems: Sequence[Problem], evidence: Evidence, votes: VoteCount) -> Optional[NextStep]:
     """Return the step that ends a wait for silent voters, or for a fence device."""
     for problem in problems:
-        if problem.code == "no-quorum":
+        if problem.code == "no-quorum" and not evidence.is_outside:
             # Without a consequence, the silence is too short to tell a lost site from lost nodes.
             is_certain = evidence.has_listened and len(problems) > 1 and votes.present < votes.needed
             return (

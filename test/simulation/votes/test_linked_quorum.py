@@ -69,10 +69,11 @@ def test_leader_that_has_a_majority_with_two_disks_makes_way():
     assert_only_reset(world, leader)
 
 
-def test_node_that_loses_its_router_later_is_reset_within_three_timeouts():
+@pytest.mark.parametrize("later_s", (7, 40))
+def test_node_that_loses_its_router_later_is_reset_within_three_timeouts(later_s):
     world = cluster(3)
     name = list_members(world)[0]
-    assert_unharmed(world.cut(name).run(40))
+    assert_unharmed(world.cut(name).run(later_s))
     world.unplug(name).run(until=lambda: world.resets, within_s=30)
 
 

@@ -104,7 +104,7 @@ def find_library(name: str) -> Library:
     if not commit:
         raise LibraryNotFound(
             f"{name} is neither a commit nor a directory with Sundog's library; "
-            "in a shallow clone, run 'git fetch --unshallow'"
+            "test/unit/compatibility/releases.py lists the commits of the releases, which a shallow clone lacks"
         )
     directory = CACHE / commit / "lib"
     if not directory.exists():

@@ -190,7 +190,8 @@ def _find_lone_owners(view: LeaderView, ledger: Ledger, answering: Container[str
         return {}  # the other node could lead without learning of the long lease
     owners = ledger.active_owners()
     unlinked = relayed.union(*(voter_set.keys() - joined for voter_set in sets))
-    rests_on_device = bool(relayed) and not voters.can_reach_quorum(sets, unlinked)
+    rests_on_device = relayed and not voters.can_reach_quorum(sets, unlinked)
+    on_device = joined - view.peers.outside_nodes if rests_on_device else set()
     away |= leaving
     stopping = find_stopping_owners(leaving, ledger)
     silent = {node for node in away if node not in answering}  # one that shuts down takes no group, but may still vote
@@ -203,7 +204,7 @@ def _find_lone_owners(view: LeaderView, ledger: Ledger, answering: Container[str
         node: _long_lease_s(view.cluster, ledger, node, away, node in stopping, view.lost_networks)
         for node in sorted(joined - (leaving - owners))
         if (node in owners or node in ledger.long_leases)  # it keeps the lease between two attempts to start a group
-        and (rests_on_device or is_alone(node))
+        and (node in on_device or is_alone(node))
     }
     return {
         node: length_s

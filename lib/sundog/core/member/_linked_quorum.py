@@ -12,10 +12,11 @@ from typing import Optional, Sequence
 
 from sundog.core.member.reachability import RETURN_PATIENCE_S
 from sundog.core.messages import events
-from sundog.core.messages.effects import Effect, PingNeighbours, Send
+from sundog.core.messages.effects import Effect, JournalMessage, PingNeighbours, Send
 from sundog.core.messages.frames import AskLink, DiskNote, LinkWorks
 from sundog.core.vote import voters
 from sundog.core.vote.voting import Voting
+from sundog.messages import msg
 
 # Numbers of heartbeat intervals.
 _SIDE_BEATS = 1.25  # for which a node's answer counts, from the question
@@ -23,6 +24,11 @@ _NETWORK_BEATS = 3.0  # for which a neighbour's answer counts
 _DEVICE_BEATS = 10.0  # for which a read of a quorum device counts
 _OUTSIDE_BEATS = 2.0  # for which a node asks before it makes way
 _OUTAGE_BEATS = 4.0  # within which the notes show a linked quorum, if there is one
+
+_OUTSIDE = msg("{node} has no heartbeat link to {nodes}, which continue without its vote")
+_ISOLATED = msg(
+    "{node} is isolated: it has no heartbeat link to {nodes}, and no router in a watched network answers it"
+)
 
 
 class Standing(Enum):
@@ -45,6 +51,8 @@ class LinkedQuorum:
         self._answers: dict[str, LinkWorks] = {}  # by node, to the newest question
         self._neighbour_answered_at = -inf
         self._knows_neighbours = True
+        self._other_side: tuple[str, ...] = ()  # the linked quorum for which this node has last made way
+        self._was_isolated = False  # at that time
         self._calm_at = -inf  # when the links last needed no test, or a linked quorum was last known to serve
         self._outage_at = -inf  # when the nodes had last been without one for long
 
@@ -116,6 +124,20 @@ class LinkedQuorum:
         if self._is_other_side(note) and not self.list_nodes(now):
             self._calm_at = now
             if now >= self._asking_since + _OUTSIDE_BEATS * self._beat_s:
-                self._voting.make_way(now)
+                self._make_way(now, note)
         elif now > self._calm_at + _OUTAGE_BEATS * self._beat_s:
             self._outage_at = now
+
+    def list_other_side(self, now: float) -> tuple[str, ...]:
+        """Return the nodes of the linked quorum that continues without this node, if this node is outside."""
+        return self._other_side if now < self._voting.outside_until else ()
+
+    def _make_way(self, now: float, note: DiskNote) -> None:
+        is_isolated = not self.has_network(now)
+        if not self.list_other_side(now) or is_isolated != self._was_isolated:
+            template = _ISOLATED if is_isolated else _OUTSIDE
+            text = template.format(node=self._name, nodes=", ".join(sorted(note.linked_quorum)))
+            self._out.append(JournalMessage("NODE-OUTSIDE", "warning", text, "", self._name))
+        self._other_side = note.linked_quorum
+        self._was_isolated = is_isolated
+        self._voting.make_way(now)

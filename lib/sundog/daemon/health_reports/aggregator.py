@@ -182,6 +182,7 @@ class HealthAggregator:
             observer=self._name,
             relayed_node=min(relayed, default=None),
             relayed_nodes=tuple(relayed),
+            is_outside=bool(node.list_other_side(now)),
             find_inspection=find_inspection,
             takeover=find_takeover_state(node.ledger, node.former),
             interrupted_s=self._onsets.measure_interruptions(now),

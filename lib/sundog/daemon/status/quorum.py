@@ -97,6 +97,12 @@ def explain_no_leader(daemon: QuorumContext) -> str:
         return ""
     if daemon.rollout.exclusion_reason:
         return daemon.rollout.exclusion_reason
+    if others := daemon.node.list_other_side(daemon.loop.time()):
+        return msg(
+            "{node} has no heartbeat link to {nodes}, which continue without it",
+            node=daemon.name,
+            nodes=", ".join(others),
+        )
     if daemon.node.ledger.version:
         return explain_missing_votes(daemon)
     answered = {daemon.name, voters.ARBITER, *daemon.node.voting.store_ids.by_voter}
@@ -156,7 +162,7 @@ def list_missing_votes(daemon: QuorumContext, within_s: float = math.inf) -> lis
 def _can_elect_leader(daemon: QuorumContext) -> bool:
     """Return whether a majority of the voters answers, and during a change also a majority of the new voters."""
     ledger = daemon.node.ledger
-    if not ledger.voters or daemon.rollout.exclusion_reason:
+    if not ledger.voters or daemon.rollout.exclusion_reason or daemon.node.list_other_side(daemon.loop.time()):
         return False
     missing = set(list_missing_votes(daemon))
     missing.update(name for name in ledger.next_voters if name not in ledger.voters and not _is_heard(daemon, name))

@@ -175,6 +175,25 @@ def leader_without_any_network(room):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("role", ("leader", "member"))
+def test_isolated_node_says_why_it_is_reset_and_does_not_advise_forcing_quorum(tmp_path, role):
+    async def scene(room):
+        machine = room.cluster[room.leader if role == "leader" else room.members[0]]
+        others = ", ".join(name for name in room.names if name != machine.name)
+        with room.cabling.pull_cables(machine.name, BOTH):
+            await room.cluster.until(lambda: machine.resets, 10)
+            (text,) = (entry["text"] for entry in machine.entries if entry["code"] == "NODE-OUTSIDE")
+            assert f"{machine.name} is isolated" in text
+            await asyncio.sleep(2 * REBOOT_S)
+            for words in ("status",), ("quorum", "status"):
+                out = (await machine.sundog(*words)).out
+                assert f"no heartbeat link to {others}, which continue without it" in " ".join(out.split())
+                assert "quorum force" not in out and "election" not in out
+
+    run_room(tmp_path, 3, scene, has_disk=True)
+
+
+@pytest.mark.slow
 def test_unplugged_leader_makes_way_and_does_not_delay_a_failover(tmp_path):
     async def scene(room):
         cluster = room.cluster
