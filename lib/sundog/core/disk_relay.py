@@ -284,10 +284,11 @@ class DiskRelay:
                 other.asked_since = inf  # a device that has failed or was removed brings no note that ends the request
             oldest_at = now - _REPEAT_BEATS * beat_s
             other.outbox = {key: (at, body) for key, (at, body) in other.outbox.items() if at > oldest_at}
-        self._linked_quorum.run_interval(now, names if self._is_any_link_late(now) else [], beat_s)
+        failing = [name for name, other in self._others.items() if leader and not other.is_linked]
+        self._linked_quorum.run_interval(now, names if self._is_any_link_late(now) else [], failing, beat_s)
         self._interval_at = now
         self._was_hurried = self._is_hurried(now)
-        state.voting.note_devices = devices if self.is_in_use(now) and not self._linked_quorum.list_nodes(now) else ()
+        state.voting.note_devices = devices if self.is_in_use(now) and not self._linked_quorum.has_quorum(now) else ()
         self._update_relayed_nodes(now)
 
     def _is_any_link_late(self, now: float) -> bool:
@@ -408,7 +409,8 @@ class DiskRelay:
             },
             timeout_s=self._own_timeout_s,
             sections=sections if self._has_sections else {},
-            linked_quorum=self._linked_quorum.list_nodes(now),
+            side=self._linked_quorum.list_side(now),
+            has_quorum=self._linked_quorum.has_quorum(now),
             has_network=self._linked_quorum.has_network(now),
         )
         return note if self._has_sections else _note_sections.write_pair_note(note, *sections.values())

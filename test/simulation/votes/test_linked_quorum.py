@@ -1,5 +1,7 @@
 """Nodes that have a quorum on their links survive whatever a node without links does."""
 
+from itertools import product
+
 import pytest
 
 from simulation.hardware.network import LinkQuality
@@ -143,6 +145,35 @@ def test_node_that_cannot_vote_completes_no_linked_quorum():
     world = cluster(4)
     world.machines["n4"].distrusted = "its vote file is outdated"
     assert_unharmed(world.kill_daemon("n4").run(30).cut("n1").cut("n2").run(40))
+
+
+@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("loss", (0.8, 0.9))
+@pytest.mark.parametrize("size", (3, 5))
+def test_leader_whose_links_lose_most_frames_costs_no_host(size, loss, seed):
+    world = cluster(size, seed + 5)
+    leader = world.leader()
+    for link, member in product(world.wire.qualities, list_members(world)):
+        for ends in (leader, member), (member, leader):
+            world.wire.ways[(link, *ends)] = LinkQuality(loss=loss)
+    assert_unharmed(world.run(22))
+
+
+@pytest.mark.parametrize("size", (3, 5))
+def test_leader_whose_links_flap_costs_no_host(size):
+    world = cluster(size)
+    leader = world.leader()
+    for _ in range(5):
+        world.unplug(leader).run(3.1).heal().run(1.1)
+    assert_unharmed(world.run(10))
+
+
+@pytest.mark.parametrize("earlier_s", (2.0, 2.8, 3.6))
+@pytest.mark.parametrize("size", (3, 5))
+def test_reboot_of_the_switches_resets_no_host_if_the_port_of_the_leader_fails_first(size, earlier_s):
+    world = cluster(size)
+    world.unplug(world.leader()).run(earlier_s).unplugged.update(world.machines)
+    assert_unharmed(cut_all(world).run(20))
 
 
 def test_links_are_not_tested_before_every_node_can_answer(monkeypatch):

@@ -88,7 +88,8 @@ TRADES = (
     Trade(
         "a node without a network is reset",
         "An orderly stop through the disk made the linked nodes depend on that disk, and on a stop that may hang. "
-        "The price is one reset, and a failover after the lease.",
+        "The price is one reset, and a failover after the lease. A node without heartbeat links pays it too if it "
+        "watches no network, or if the disk fails it, because it no longer gets a long lease.",
         ("0.6.0",),
         _ends_isolation,
     ),

@@ -2,13 +2,13 @@
 
 While a link is late, the node asks all others for an answer. Those that give one are its side. A side of two or more
 nodes that is a majority with the quorum devices is a linked quorum. It lets no node outside lead, and gives such a node
-no lease if that node alone has lost its routers. Claims 160 to 165 of docs/developer/timing.md have the argument.
+no lease if that node alone has lost its routers. Claims 160 to 167 of docs/developer/timing.md have the argument.
 Times are seconds on this node's clock.
 """
 
 from enum import Enum
 from math import inf
-from typing import Optional, Sequence
+from typing import Iterable, Optional, Sequence
 
 from sundog.core.member.reachability import RETURN_PATIENCE_S
 from sundog.core.messages import events
@@ -20,6 +20,7 @@ from sundog.messages import msg
 
 # Numbers of heartbeat intervals.
 _SIDE_BEATS = 1.25  # for which a node's answer counts, from the question
+_LOSSY_BEATS = 10.0  # for which a link counts that has answered after a loss
 _NETWORK_BEATS = 3.0  # for which a neighbour's answer counts
 _DEVICE_BEATS = 10.0  # for which a read of a quorum device counts
 _OUTSIDE_BEATS = 2.0  # for which a node asks before it makes way
@@ -49,6 +50,10 @@ class LinkedQuorum:
         self._beat_s = 0.0
         self._asking_since = inf
         self._answers: dict[str, LinkWorks] = {}  # by node, to the newest question
+        self._asked_at = -inf  # at the last interval
+        self._missed: set[str] = set()  # the nodes whose links had lost a frame by then
+        self._lossy_until: dict[str, float] = {}  # by node
+        self._sides: dict[str, tuple[float, tuple[str, ...]]] = {}  # by node: until when its note counts, and its side
         self._neighbour_answered_at = -inf
         self._knows_neighbours = True
         self._other_side: tuple[str, ...] = ()  # the linked quorum for which this node has last made way
@@ -56,9 +61,14 @@ class LinkedQuorum:
         self._calm_at = -inf  # when the links last needed no test, or a linked quorum was last known to serve
         self._outage_at = -inf  # when the nodes had last been without one for long
 
-    def run_interval(self, now: float, asked_nodes: Sequence[str], beat_s: float) -> None:
-        """Test the links to these nodes. If there are any, test the groups' networks too."""
+    def run_interval(self, now: float, asked_nodes: Sequence[str], failing: Iterable[str], beat_s: float) -> None:
+        """Test the links to these nodes. If there are any, test the groups' networks too.
+
+        `failing` has the nodes whose links have lost a write, heartbeats or grants.
+        """
         self._beat_s = beat_s
+        self._missed = {node for node in asked_nodes if self._find_answer_at(node) < self._asked_at}.union(failing)
+        self._asked_at = now if asked_nodes else -inf
         if asked_nodes:
             self._asking_since = min(now, self._asking_since)
             self._out += [*(Send(node, AskLink(now)) for node in asked_nodes), PingNeighbours()]
@@ -76,9 +86,11 @@ class LinkedQuorum:
         self._out.append(Send(event.sender, LinkWorks(body.sent_at, self._own_vote)))
 
     def _link_works(self, now: float, event: events.FrameReceived, body: LinkWorks) -> None:
-        if self._answers.get(event.sender, body).asked_at <= body.asked_at <= now:
+        if self._find_answer_at(event.sender) < body.asked_at <= now:
             self._answers[event.sender] = body
-        if self.list_nodes(now):
+        if event.sender in self._missed:
+            self._lossy_until[event.sender] = now + _LOSSY_BEATS * self._beat_s
+        if event.sender in self._other_side:
             self._voting.outside_until = -inf  # the voters may still be bound to this node
 
     def on_neighbours_pinged(self, now: float, event: events.NeighboursPinged) -> None:
@@ -88,43 +100,57 @@ class LinkedQuorum:
     def has_network(self, now: float) -> bool:
         return now < self._neighbour_answered_at + _NETWORK_BEATS * self._beat_s
 
-    def _is_on_side(self, now: float, node: str) -> bool:
-        return node in self._answers and now < self._answers[node].asked_at + _SIDE_BEATS * self._beat_s
+    def _find_answer_at(self, node: str) -> float:
+        return self._answers[node].asked_at if node in self._answers else -inf
 
-    def list_nodes(self, now: float) -> tuple[str, ...]:
-        """Return the nodes of this node's linked quorum, if it has one. It knows that only while it tests its links."""
-        side = {node: answer.store_id for node, answer in self._answers.items() if self._is_on_side(now, node)}
-        if not side:
-            return ()
-        side[self._name] = self._own_vote
+    def _has_answered(self, now: float, node: str) -> bool:
+        return now < self._find_answer_at(node) + _SIDE_BEATS * self._beat_s
+
+    def list_side(self, now: float) -> tuple[str, ...]:
+        """Return the other nodes to which this one has a link, even a lossy one. It knows them only while it asks."""
+        lossy = self._lossy_until
+        return tuple(node for node in self._answers if self._has_answered(now, node) or now < lossy.get(node, -inf))
+
+    def has_quorum(self, now: float) -> bool:
+        """Return whether the nodes that have just answered are a linked quorum with this one."""
+        votes = {node: answer.store_id for node, answer in self._answers.items() if self._has_answered(now, node)}
+        if not votes:
+            return False
         since = now - _DEVICE_BEATS * self._beat_s
         views = self._voting.disks.by_name
-        devices = {name: view.store_id for name, view in views.items() if (view.read_at or -inf) > since}
-        return tuple(side) if voters.has_quorum(self._voting.electorate(), {**side, **devices}) else ()
+        votes.update({name: view.store_id for name, view in views.items() if (view.read_at or -inf) > since})
+        return voters.has_quorum(self._voting.electorate(), {**votes, self._name: self._own_vote})
 
     def _can_serve(self, now: float) -> bool:
         """Return whether this node is in a linked quorum, and has no sign that it has lost the clients."""
-        return (self.has_network(now) or not self._knows_neighbours) and bool(self.list_nodes(now))
+        return (self.has_network(now) or not self._knows_neighbours) and self.has_quorum(now)
 
-    def _is_other_side(self, note: DiskNote) -> bool:
-        """Return whether the note's writer is in a linked quorum without this node."""
-        return bool(note.linked_quorum) and self._name not in note.linked_quorum
+    def _is_connected(self, now: float, node: str) -> bool:
+        """Return whether the node's side overlaps with that of this node, or with one that does."""
+        sides = [side for until, side in self._sides.values() if now < until]
+        connected = {self._name, *self.list_side(now)}
+        for side in sides * 2:
+            if not connected.isdisjoint(side):
+                connected.update(side)
+        return node in connected
 
     def judge(self, now: float, node: str, note: Optional[DiskNote]) -> Standing:
         """Return the standing of another node, given its newest note."""
-        if note is None or self._is_on_side(now, node) or self._is_other_side(note) or not self.list_nodes(now):
+        if note is None or note.has_quorum or not self.has_quorum(now) or self._is_connected(now, node):
             return Standing.FULL
         may_return = now < self._outage_at + RETURN_PATIENCE_S or not self._can_serve(now)
         return Standing.OUTSIDE if note.has_network or may_return else Standing.ISOLATED
 
     def record_note(self, now: float, node: str, note: DiskNote) -> None:
         """Make way if a new note shows that this node is outside (claim 162), and record an outage (claim 164)."""
-        if self._is_on_side(now, node):
-            return
-        if self._is_other_side(note) and not self.list_nodes(now):
+        self._sides[node] = (now + _OUTAGE_BEATS * self._beat_s, (node, *note.side))
+        if self._is_connected(now, node):
+            if node in self._other_side:
+                self._voting.outside_until = -inf
+        elif note.has_quorum and not self.has_quorum(now):
             self._calm_at = now
             if now >= self._asking_since + _OUTSIDE_BEATS * self._beat_s:
-                self._make_way(now, note)
+                self._make_way(now, tuple(sorted((node, *note.side))))
         elif now > self._calm_at + _OUTAGE_BEATS * self._beat_s:
             self._outage_at = now
 
@@ -132,12 +158,12 @@ class LinkedQuorum:
         """Return the nodes of the linked quorum that continues without this node, if this node is outside."""
         return self._other_side if now < self._voting.outside_until else ()
 
-    def _make_way(self, now: float, note: DiskNote) -> None:
+    def _make_way(self, now: float, other_side: tuple[str, ...]) -> None:
         is_isolated = not self.has_network(now)
         if not self.list_other_side(now) or is_isolated != self._was_isolated:
             template = _ISOLATED if is_isolated else _OUTSIDE
-            text = template.format(node=self._name, nodes=", ".join(sorted(note.linked_quorum)))
+            text = template.format(node=self._name, nodes=", ".join(other_side))
             self._out.append(JournalMessage("NODE-OUTSIDE", "warning", text, "", self._name))
-        self._other_side = note.linked_quorum
+        self._other_side = other_side
         self._was_isolated = is_isolated
         self._voting.make_way(now)

@@ -397,7 +397,8 @@ class DiskNote:
     changes: Mapping[str, Mapping[str, tuple[float, ...]]] = field(default_factory=dict, metadata=formats.IN_SIXTH)
     sections: Mapping[str, NoteSection] = field(default_factory=dict, metadata=formats.IN_SEVENTH)  # by reader
     link_ages_s: Mapping[str, float] = field(default_factory=dict, metadata=formats.IN_SEVENTH)  # only 0.6.0 uses it
-    linked_quorum: tuple[str, ...] = field(default=(), metadata=formats.IN_EIGHTH)  # the writer's, if it knows of one
+    side: tuple[str, ...] = field(default=(), metadata=formats.IN_EIGHTH)  # the nodes that answer the writer on a link
+    has_quorum: bool = field(default=False, metadata=formats.IN_EIGHTH)  # the writer is in a linked quorum
     has_network: bool = field(default=False, metadata=formats.IN_EIGHTH)  # a neighbour answers the writer's pings
 
     @property
