@@ -88,7 +88,7 @@ def test_difference_is_chance_unless_only_the_candidate_repeats_it():
     others = [FLAWLESS] * (TIMINGS - 2)
     for verdict in judge([FLAWLESS, *others, down(60)], down(60)), judge(FLAWLESS, [down(60), *others, FLAWLESS]):
         assert not verdict.has_failed and list_measures(verdict.chances) == [Measure(DOWNTIME, "web")]
-    assert judge(FLAWLESS, [down(60), *others, down(60)]).has_failed
+    assert judge(FLAWLESS, [down(60), FLAWLESS, FLAWLESS, down(60)]).has_failed
 
 
 def test_one_second_copy_is_no_chance():
@@ -137,6 +137,27 @@ def test_reset_is_traded_only_for_an_isolated_node(troubles, victim, is_traded):
     paths = tuple(PathQuality(node, 0.002) for node in NODES)
     scenario = SCENARIO._replace(device="disk", paths=paths, troubles=troubles)
     assert judge(FLAWLESS, Outcome(reset(9, victim)), scenario, list_trades("0.6.0", False)).has_failed != is_traded
+
+
+CRASH = Trouble("crash_application", 0.0, group="web")
+
+
+@pytest.mark.parametrize(
+    ("troubles", "candidate", "is_traded"),
+    [
+        ((SPLIT, CRASH), down(18), True),
+        ((SPLIT, CRASH), down(20), False),
+        ((CRASH,), down(18), False),
+        ((SWITCHES._replace(at_s=0.0), POWER_CUT._replace(nodes=("n1",))), down(52), True),
+        ((SWITCHES._replace(at_s=0.0), POWER_CUT._replace(nodes=("n1",))), down(60), False),
+        ((SWITCHES._replace(at_s=0.0), POWER_CUT), down(52), False),
+        ((POWER_CUT._replace(nodes=("n1",)),), down(52), False),
+    ],
+)
+def test_waits_are_traded_only_for_their_cause_and_length(troubles, candidate, is_traded):
+    paths = tuple(PathQuality(node, 0.002) for node in NODES)
+    scenario = SCENARIO._replace(device="disk", paths=paths, troubles=troubles)
+    assert judge(down(10), candidate, scenario, list_trades("0.5.0", False)).has_failed != is_traded
 
 
 def test_tolerated_defect_is_found_in_a_release_and_against_other_releases():

@@ -18,10 +18,10 @@ def is_isolated(scenario: Scenario, node: str, at_s: float) -> bool:
     watching = {name for group in scenario.groups if group.kind in (ADDRESSED, REPLICATED) for name in group.nodes}
     answered = {name for name in watching if _can_converse(troubles, name, _ROUTER, PUBLIC)}
     is_no_worse_off = node in answered or in_quorum <= watching - answered
-    return not (is_no_worse_off and all(_has_good_disk(scenario, troubles, name) for name in (node, *in_quorum)))
+    return not (is_no_worse_off and all(has_good_disk(scenario, troubles, name) for name in (node, *in_quorum)))
 
 
-def _has_good_disk(scenario: Scenario, troubles: list[Trouble], node: str) -> bool:
+def has_good_disk(scenario: Scenario, troubles: list[Trouble], node: str) -> bool:
     path = next(path for path in scenario.paths if path.node == node)
     is_failing = any(trouble.kind in ("fail_device", "hang_device") and node in trouble.nodes for trouble in troubles)
     is_slow = path.delay_s * (len(scenario.nodes) + _FURTHER_REQUESTS) > _EXCHANGE_S

@@ -8,12 +8,17 @@ or a second copy.
 from typing import Callable, NamedTuple, Sequence
 
 from virtual.comparison.differences import DOWNTIME, Difference
-from virtual.comparison.isolation import is_isolated
-from virtual.comparison.outcome import POLL_S, Outage, Reset
-from virtual.comparison.scenario import BOTH, STOP_FAILS_IF_DOWN, TIMEOUT_S, Scenario, Trouble
+from virtual.comparison.isolation import has_good_disk, is_isolated
+from virtual.comparison.outcome import POLL_S, Outage, Outcome, Reset
+from virtual.comparison.scenario import BOOT_S, BOTH, DISK, STOP_FAILS_IF_DOWN, TIMEOUT_S, Scenario, Trouble
 
 _ABSENCES = ("cut_power", "shut_down", "fail_device", "hang_device")
 _NETWORK_TROUBLES = ("unplug", "drop_traffic", "filter_input", "filter_output", "split", "reboot_switches")
+#: How long a command, and SMF's restart of a resource, wait for a member's check of strays.
+_COMMAND_CHECK_S = 8.0
+_RESTART_CHECK_S = 4.0
+#: By how much a long lease exceeds the usual one while a standby is up.
+_LONG_LEASE_EXTRA_S = 40.0
 
 
 class Trade(NamedTuple):
@@ -22,7 +27,7 @@ class Trade(NamedTuple):
     against: tuple[str, ...]  # the versions of the releases that do better
     is_its_reset: Callable[[Scenario, Reset], bool] = lambda scenario, reset: False
     #: The seconds of an outage that the trade explains without a reset.
-    measure_its_wait_s: Callable[[Scenario, Outage], float] = lambda scenario, outage: 0.0
+    measure_its_wait_s: Callable[[Scenario, Outage, Outcome], float] = lambda scenario, outage, candidate: 0.0
     is_defect: bool = False  # tolerated only until it is fixed, so it still fails a released candidate
 
 
@@ -53,8 +58,11 @@ def _follows_failed_stop_command(scenario: Scenario, reset: Reset) -> bool:
     return False
 
 
-def _measure_blocked_s(scenario: Scenario, outage: Outage) -> float:
-    """After the typo's repair, such a group stays blocked on the node where its stop command has failed."""
+def _measure_blocked_s(scenario: Scenario, outage: Outage, candidate: Outcome) -> float:
+    """Such a group stays blocked after the typo's repair, and a later trouble finds the host still booting."""
+    for reset in candidate.resets:
+        if _follows_failed_stop_command(scenario, reset) and reset.at_s - POLL_S <= outage.at_s < reset.at_s + BOOT_S:
+            return outage.until_s - outage.at_s
     for trouble in scenario.troubles:
         if trouble.kind == "break_application" and trouble.group == outage.group:
             is_affected = scenario.find_group(outage.group).stop_habit == STOP_FAILS_IF_DOWN
@@ -66,6 +74,43 @@ def _measure_blocked_s(scenario: Scenario, outage: Outage) -> float:
 def _ends_isolation(scenario: Scenario, reset: Reset) -> bool:
     """The node was isolated while its last lease ran out."""
     return is_isolated(scenario, reset.node, reset.at_s - TIMEOUT_S / 2)
+
+
+def _measure_command_wait_s(scenario: Scenario, outage: Outage, candidate: Outcome) -> float:
+    """The operator starts a group while an isolated node is still a member, and does not answer."""
+    is_start = any(
+        trouble.kind == "take_offline" and trouble.group == outage.group and abs(trouble.until_s - outage.at_s) < 1.0
+        for trouble in scenario.troubles
+    )
+    is_waiting = is_start and any(is_isolated(scenario, node, outage.at_s) for node in scenario.nodes)
+    return _COMMAND_CHECK_S if is_waiting else 0.0
+
+
+def _measure_restart_wait_s(scenario: Scenario, outage: Outage, candidate: Outcome) -> float:
+    """The group's application crashes while another member cannot be asked."""
+    is_crash = any(
+        trouble.kind in ("crash_application", "break_application")
+        and trouble.group == outage.group
+        and outage.at_s - 1.0 <= trouble.at_s < outage.until_s
+        and any(_silences_voter(other) and other.at_s <= trouble.at_s < other.until_s for other in scenario.troubles)
+        for trouble in scenario.troubles
+    )
+    return _RESTART_CHECK_S if is_crash else 0.0
+
+
+def _measure_long_lease_s(scenario: Scenario, outage: Outage, candidate: Outcome) -> float:
+    """One of three or more nodes is lost with its group, while it depends on a poor disk or the switches are off."""
+    if scenario.device != DISK or len(scenario.nodes) < 3:
+        return 0.0
+    losses_at = [reset.at_s for reset in candidate.resets if reset.node == outage.node]
+    losses_at += [one.at_s for one in scenario.troubles if one.kind == "cut_power" and outage.node in one.nodes]
+    for lost_at in losses_at:
+        troubles = [trouble for trouble in scenario.troubles if trouble.at_s <= lost_at < trouble.until_s]
+        has_no_switches = any(trouble.kind == "reboot_switches" and trouble.links == BOTH for trouble in troubles)
+        is_waited_for = outage.at_s - POLL_S <= lost_at < outage.until_s - _LONG_LEASE_EXTRA_S
+        if is_waited_for and (has_no_switches or not has_good_disk(scenario, troubles, outage.node)):
+            return _LONG_LEASE_EXTRA_S
+    return 0.0
 
 
 TRADES = (
@@ -92,6 +137,20 @@ TRADES = (
         "watches no network, or if the disk fails it, because it no longer gets a long lease.",
         ("0.6.0",),
         _ends_isolation,
+        _measure_command_wait_s,
+    ),
+    Trade(
+        "a restart waits for a silent node",
+        "That node may run a copy that was started by hand, and a restart would then start a second one.",
+        ("0.5.0",),
+        measure_its_wait_s=_measure_restart_wait_s,
+    ),
+    Trade(
+        "a failover waits for the long lease",
+        "Owners that depend on the disk get that lease, so that a pause of the disk resets none of them. The leader "
+        "cannot know whether a node that is then lost has received it.",
+        ("0.5.0",),
+        measure_its_wait_s=_measure_long_lease_s,
     ),
 )
 
@@ -112,7 +171,7 @@ def find_covering_trades(scenario: Scenario, difference: Difference, trades: Seq
             traded_resets.append(reset)
     outages = []
     for outage in candidate.outages if measure.kind == DOWNTIME else ():
-        waits_s = {trade.name: trade.measure_its_wait_s(scenario, outage) for trade in trades}
+        waits_s = {trade.name: trade.measure_its_wait_s(scenario, outage, candidate) for trade in trades}
         names.update(name for name, wait_s in waits_s.items() if wait_s and outage.group == measure.subject)
         resets_at = [reset.at_s for reset in traded_resets if outage.at_s - POLL_S <= reset.at_s]
         until_s = min([outage.until_s - sum(waits_s.values()), *resets_at])

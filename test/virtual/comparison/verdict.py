@@ -6,6 +6,7 @@ them, or if the candidate does so only once. A second copy and lost writes need 
 """
 
 from dataclasses import dataclass, field
+from itertools import islice
 from typing import Callable, Sequence
 
 from virtual.comparison.differences import DOWNTIME, RESETS, Difference, list_differences
@@ -13,7 +14,9 @@ from virtual.comparison.outcome import Outcome
 from virtual.comparison.scenario import Scenario
 from virtual.comparison.trades import Trade, find_covering_trades
 
-TIMINGS = 4
+TIMINGS = 12
+#: The candidate must repeat a difference within its first few timings.
+_CANDIDATE_TIMINGS = 4
 
 #: Plays a scenario with the timing of that number.
 Play = Callable[[Scenario, int], Outcome]
@@ -87,4 +90,4 @@ def _is_confirmed(scenario: Scenario, difference: Difference, releases: _Repetit
     if measure.kind not in (RESETS, DOWNTIME):
         return True
     worst = max([difference.release, *releases], key=measure.read)
-    return any(measure.is_worse(scenario, worst, candidate) for candidate in candidates)
+    return any(measure.is_worse(scenario, worst, candidate) for candidate in islice(candidates, _CANDIDATE_TIMINGS - 1))
