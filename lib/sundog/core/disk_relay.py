@@ -3,7 +3,7 @@
 Each node adds a note to the blocks that it writes, with a section for each other node. As soon as the links fail to
 bring a heartbeat, a grant or a vote, that section also carries the frames for the node. All remain members, and the
 usual rules decide on each group (claims 114 to 120 and 124 to 130 of docs/developer/timing.md). Nodes that have a
-quorum on their links take less from the notes of the others, or nothing (member/_linked_quorum.py).
+quorum on their links take less from the notes of the others, or nothing (_linked_quorum.py).
 
 A node that misses its neighbours also asks in its note for the others' contacts, which member/reachability.py judges
 like any others.
@@ -15,10 +15,10 @@ from math import inf
 from typing import Iterable, Mapping, Optional
 
 from sundog.core import _note_sections
+from sundog.core._linked_quorum import Standing
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.member import eviction
 from sundog.core.member._gaps import keep_newest
-from sundog.core.member._linked_quorum import Standing
 from sundog.core.member.reachability import Contact, Contacts, find_missed_neighbours
 from sundog.core.messages.effects import Effect, Send, WriteDisk
 from sundog.core.messages.events import ContactsListed, FrameReceived
@@ -216,9 +216,12 @@ class DiskRelay:
         body = event.body
         if event.sender not in self._others or not isinstance(body, (Write, Elected)):
             return False
-        ballot = body.block.mbal if isinstance(body, Write) else body.ballot
-        standing = self._judge(now, self._others[event.sender])
-        return ballot == self._state.following.ballot and standing is not Standing.FULL
+        if isinstance(body, Write):
+            accepted = self._state.voting.blocks.get(event.sender)
+            is_repeated = accepted is not None and accepted.bal == body.block.mbal
+        else:
+            is_repeated = body.ballot == self._state.following.ballot
+        return is_repeated and self._judge(now, self._others[event.sender]) is not Standing.FULL
 
     def _is_fresh(self, now: float, section: NoteSection) -> bool:
         """Return whether the section answers a note that this run has written within the timeout.

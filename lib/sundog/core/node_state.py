@@ -4,6 +4,7 @@ from dataclasses import replace
 from typing import Iterable, Optional
 
 from sundog.config.model import Cluster
+from sundog.core._linked_quorum import LinkedQuorum
 from sundog.core.group.group_agent import GroupAgent
 from sundog.core.lead.leader_state import Leadership
 from sundog.core.lead.link_health import LinkMonitor
@@ -12,7 +13,6 @@ from sundog.core.ledger import incarnation
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member import eviction, join
-from sundog.core.member._linked_quorum import LinkedQuorum
 from sundog.core.member.follower import FollowerState
 from sundog.core.member.lease_shortening import LeaseShortening
 from sundog.core.member.membership import Membership

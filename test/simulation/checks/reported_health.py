@@ -135,6 +135,8 @@ def problems_of(world: "World", leader: "Machine") -> list[Problem]:
             core_evidence.has_quorum(node, now),
             core_evidence.cluster_view(node, now),
             reports,
+            observer=leader.name,
+            relayed_nodes=tuple(node.list_relayed_nodes(now)),
         )
     )
 

@@ -233,7 +233,7 @@ MUTATIONS: tuple[Mutation, ...] = (
         ("if self.roll.distrust or self._acceptor is None or", "if self._acceptor is None or"),
         ("and body.request >= known.known_from:", ":"),
         (
-            "elif lost or (writer.phase == PREPARING and (self._overtaken or is_partner_back)):",
+            "elif lost or (writer.phase == PREPARING and (self._overtaken or is_leader_back)):",
             "elif lost or self._overtaken:",
             "speed: a candidate that the other voters could still elect tries again a turn later, and an owner may be "
             "reset meanwhile",

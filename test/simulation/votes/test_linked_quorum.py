@@ -176,6 +176,16 @@ def test_reboot_of_the_switches_resets_no_host_if_the_port_of_the_leader_fails_f
     assert_unharmed(cut_all(world).run(20))
 
 
+def test_deaf_leader_gets_no_promise_although_it_has_taken_a_higher_ballot():
+    world = cluster(3)
+    leader = world.machines[world.leader()]
+    leader.node.voting._begin_ballot(leader.clock.read())  # noqa: SLF001 (as when it wins a voter back)
+    voter = world.run(12).machines[list_members(world)[0]]
+    promised_at = voter.node.voting.list_contacts().acknowledged_at
+    world.unplug(leader.name, "in").run(3.5)
+    assert voter.node.voting.list_contacts().acknowledged_at < promised_at + 2.1
+
+
 def test_links_are_not_tested_before_every_node_can_answer(monkeypatch):
     monkeypatch.setattr(Feature, "LINKED_QUORUMS", 99)
     world = cluster(3)

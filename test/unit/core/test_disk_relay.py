@@ -8,12 +8,12 @@ from uuid import UUID
 import pytest
 
 from sundog.config.model import Timing
+from sundog.core._linked_quorum import LinkedQuorum
 from sundog.core._note_sections import fill_section
 from sundog.core.disk_relay import DiskRelay
 from sundog.core.lead import ledger_size
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import GroupEntry, Ledger
-from sundog.core.member._linked_quorum import LinkedQuorum
 from sundog.core.messages import frames as bodies
 from sundog.core.messages.effects import Send, WriteDisk
 from sundog.core.messages.events import FrameReceived

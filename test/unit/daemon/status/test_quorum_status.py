@@ -48,12 +48,13 @@ def quorum_reply(
             leader=None,
             ledger=ledger,
             voting=voting,
+            list_other_side=lambda now: [],
             last_heard_by_link=lambda name: {} if name == silent else {"private": 99.0},
         ),
         loop=SimpleNamespace(time=lambda: 100.0),
         rollout=SimpleNamespace(exclusion_reason=outside),
         cluster=Cluster("shop", "", nodes, {}, {}, holders={"disk1": DEVICES["disk1"]}),
-        quorum_devices=SimpleNamespace(registry=SimpleNamespace(devices=DEVICES)),
+        quorum_devices=SimpleNamespace(list_meters=dict, registry=SimpleNamespace(devices=DEVICES)),
         pinger=SimpleNamespace(state=lambda: {"reached": True}, describe_targets=lambda: "10.0.0.254 answers"),
     )
     daemon.node.voting.store_ids.by_voter.pop(silent, None)
