@@ -55,6 +55,7 @@ EXPLORE = ["./pan", "-m1000000", "-w24"]
 WHOLE: list[dict[str, int]] = [
     {**SMALL, "VERSIONS": 1, "CRASHES": 1, "BALLOTS": 2},
     {**SMALL, "VERSIONS": 2, "CRASHES": 0, "BALLOTS": 2},
+    {**SMALL, "VERSIONS": 1, "CRASHES": 0, "BALLOTS": 3, "RESIGNS": 1},
     {"FORCES": 1, "BALLOTS": 2, "CHANGES": 3},
     {"FORCES": 2, "BALLOTS": 1, "CHANGES": 1},
     {"BOOTS": 3},
@@ -82,6 +83,7 @@ DEEP: list[dict[str, int]] = [
 _MOVE = {**SMALL, "VERSIONS": 2, "CRASHES": 0, "BALLOTS": 2}
 _CRASH = {**SMALL, "VERSIONS": 1, "CRASHES": 1, "BALLOTS": 2}
 _SLOW = {**LARGE, "VERSIONS": 1, "CRASHES": 0, "BALLOTS": 2}
+_RESIGNING = {**SMALL, "VERSIONS": 1, "CRASHES": 0, "BALLOTS": 2, "RESIGNS": 1}
 _FORCED = {"FORCES": 1, "BALLOTS": 2, "CHANGES": 3}
 _PROOF = {"BOOTS": 2}
 _LONG = {"ENDINGS": 2}
@@ -122,6 +124,7 @@ GUARDS: dict[str, tuple[str, dict[str, int]]] = {
     "SAME_PROBE": ("claim 121: a sighting counts only while the device shows the same probe", _RUNS),
     "SAME_DEVICE": ("claim 121: a sighting counts only for the device's store ID", _RUNS),
     "PROMISE": ("rule 2: a voter refuses another ballot for A after an acknowledgement", _MOVE),
+    "RESIGNED_BALLOT": ("rule 2: a resignation frees a voter only from a ballot that was given up", _RESIGNING),
     "PROBE_TIME": ("rule 2: authority counts from when the probe left", _SLOW),
     "RESTART_WAIT": ("rule 2: a voter that has just started refuses everybody for A", _CRASH),
     "SEND_TIME": ("rule 3: a lease counts from when the heartbeat left", _SLOW),

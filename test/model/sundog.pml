@@ -30,6 +30,7 @@
 #endif
 #define OLD L                           /* ages stop counting here */
 #define UNSET 15
+#define FREED 3                         /* in place of a voter's last leader */
 
 /* A ledger value: the group belongs to one boot of one node, and is active or stopping. */
 #define NONE 0
@@ -81,7 +82,7 @@ bit lost_tick;                          /* node 1's clock has missed one */
 #ifdef WITHOUT_PROMISE                  /* rule 2: a voter refuses another ballot for A */
 #define LETS_IN(h, i) true
 #else
-#define LETS_IN(h, i) (h_leader[h] == (i) + 1 || h_age[h] >= A)
+#define LETS_IN(h, i) (h_leader[h] == (i) + 1 || h_leader[h] == FREED || h_age[h] >= A)
 #endif
 #ifdef WITHOUT_ORDER                    /* rule 3: only a heartbeat from before that probe is answered with a lease */
 #define LEFT(i, d) (d)
@@ -289,6 +290,17 @@ inline time_of_node(n) {
 #define HOST_FAILS(j) \
     :: d_step { crashes < CRASHES -> daemon_restarts(j); runs[j] = 0; lease[j] = 0; boot[j] = 1 - boot[j] }
 
+/* A leader makes way, and a voter reads that at any later time. */
+#define RESIGN(i) \
+    :: d_step { elected[i] -> idle(i) }
+#define FREE(h, i) \
+    :: d_step { h_leader[h] == (i) + 1 && HAS_GIVEN_UP(i, h) -> h_leader[h] = FREED }
+
+#ifdef WITHOUT_RESIGNED_BALLOT          /* rule 2: a resignation ends only the promise to a ballot that was given up */
+#define HAS_GIVEN_UP(i, h) true
+#else
+#define HAS_GIVEN_UP(i, h) (ballot[i] != h_bal[h])
+#endif
 #define HAS(i, h) (h_bal[h] == ballot[i] && h_version[h] == version[i])
 #define OWN_HAS(i) HAS(i, i)
 #define REBOOTED(v) (boot[OWNER(v)] != BOOT(v))
@@ -318,6 +330,9 @@ end:
     LEARN(0, 3) LEARN(1, 3)
 #endif
     START(0) START(1) END(0) END(1)
+#ifdef RESIGNS
+    RESIGN(0) RESIGN(1) FREE(0, 0) FREE(1, 0) FREE(2, 0) FREE(0, 1) FREE(1, 1) FREE(2, 1)
+#endif
 #if CRASHES
     DAEMON_FAILS(0) DAEMON_FAILS(1) HOST_FAILS(0) HOST_FAILS(1)
     :: d_step { crashes < CRASHES -> crashes++; h_leader[2] = 0; h_age[2] = AT_START }

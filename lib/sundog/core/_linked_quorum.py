@@ -2,7 +2,7 @@
 
 While a link is late, the node asks all others for an answer. Those that give one are its side. A side of two or more
 nodes that is a majority with the quorum devices is a linked quorum. It lets no node outside lead, and gives such a node
-no lease if that node alone has lost its routers. Claims 160 to 167 of docs/developer/timing.md have the argument.
+no lease if that node alone has lost its routers. Claims 160 to 168 of docs/developer/timing.md have the argument.
 Times are seconds on this node's clock.
 """
 

@@ -153,12 +153,13 @@ class DiskRelay:
         return [
             FrameReceived(DISK_LINK_PREFIX + disk, block.writer, *block.note.run, body)
             for block in read
-            if block.note is not None and self._accept_note(now, disk, block.writer, block.note)
+            if block.note is not None and self._accept_note(now, disk, block, block.note)
             for body in self._take_frames(now, block, block.note.run, read)
         ]
 
-    def _accept_note(self, now: float, disk: str, writer: str, note: DiskNote) -> bool:
+    def _accept_note(self, now: float, disk: str, block: Block, note: DiskNote) -> bool:
         """Record a note, and return whether it is the newest of a node whose frames this one may take."""
+        writer = block.writer
         other = self._others.get(writer)
         if other is None or other.last_notes.get(disk) == (note.run, note.written_at):
             return False
@@ -178,6 +179,8 @@ class DiskRelay:
             other.section = _note_sections.read_pair_note(note)
         if self._is_fresh(now, other.section):
             self._linked_quorum.record_note(now, writer, note)
+            if note.is_outside:
+                self._state.voting.handle_resignation(now, (writer, note.run[0]), block)
         if self._judge(now, other) is Standing.ISOLATED:
             return False
         if note.frames or other.section.has_frames:
@@ -415,6 +418,7 @@ class DiskRelay:
             sections=sections if self._has_sections else {},
             side=self._linked_quorum.list_side(now),
             has_quorum=self._linked_quorum.has_quorum(now),
+            is_outside=bool(self._linked_quorum.list_other_side(now)),
             has_network=self._linked_quorum.has_network(now),
         )
         return note if self._has_sections else _note_sections.write_pair_note(note, *sections.values())

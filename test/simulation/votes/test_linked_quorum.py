@@ -7,10 +7,14 @@ import pytest
 from simulation.hardware.network import LinkQuality
 from simulation.votes.test_disk_link import assert_unharmed, cluster, cut_all, list_members
 from simulation.world import World
+from sundog.config.model import Timing
 from sundog.core.ledger._features import Feature
+from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.reachability import Contact
 from sundog.core.messages.events import ContactsListed
+from sundog.core.messages.frames import Block
 from sundog.core.placement.survivor_forecast import ClusterCondition, forecast_outage
+from sundog.core.vote.acceptor import Acceptor
 
 
 def await_failover(world, *names, within_s):
@@ -182,8 +186,28 @@ def test_deaf_leader_gets_no_promise_although_it_has_taken_a_higher_ballot():
     leader.node.voting._begin_ballot(leader.clock.read())  # noqa: SLF001 (as when it wins a voter back)
     voter = world.run(12).machines[list_members(world)[0]]
     promised_at = voter.node.voting.list_contacts().acknowledged_at
-    world.unplug(leader.name, "in").run(3.5)
+    world.unplug(leader.name, "in").run(2.9)
     assert voter.node.voting.list_contacts().acknowledged_at < promised_at + 2.1
+
+
+@pytest.mark.parametrize("seconds", (2.6, 2.9, 3.2, 3.5, 3.8))
+@pytest.mark.parametrize("seed", (1, 4))
+def test_members_whose_links_return_first_are_freed_from_their_promise(seed, seconds):
+    world = cluster(5, seed)
+    leader = world.leader()
+    cut_all(world).run(seconds).wire.heal()
+    assert_unharmed(world.cut(leader).run(12))
+
+
+def test_resignation_ends_only_the_promise_to_that_boot_and_ballot():
+    ballot = (5, "n1/store")
+    voter = Acceptor(0.0, {}, Timing(10.0))
+    voter.write(10.0, ("n1", "boot"), 1, Block("n1", ballot, ballot, Ledger(version=1), 1))
+    assert not voter.end_promise(("n1", "another boot"), ballot)
+    assert not voter.end_promise(("n1", "boot"), (4, "n1/store"))
+    assert voter.free_at(("n2", "boot")) > 14.0
+    assert voter.end_promise(("n1", "boot"), ballot)
+    assert voter.free_at(("n2", "boot")) == voter.acknowledged_at == 10.0
 
 
 def test_links_are_not_tested_before_every_node_can_answer(monkeypatch):

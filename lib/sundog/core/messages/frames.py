@@ -399,6 +399,7 @@ class DiskNote:
     link_ages_s: Mapping[str, float] = field(default_factory=dict, metadata=formats.IN_SEVENTH)  # only 0.6.0 uses it
     side: tuple[str, ...] = field(default=(), metadata=formats.IN_EIGHTH)  # the nodes that answer the writer on a link
     has_quorum: bool = field(default=False, metadata=formats.IN_EIGHTH)  # the writer is in a linked quorum
+    is_outside: bool = field(default=False, metadata=formats.IN_EIGHTH)  # the writer has made way for one
     has_network: bool = field(default=False, metadata=formats.IN_EIGHTH)  # a neighbour answers the writer's pings
 
     @property

@@ -26,6 +26,7 @@ class Acceptor:
         self.store_id = life
         self._timing = leader_time_limits.promise_timing(blocks.values(), timing)
         self._leader: Optional[NodeBoot] = None  # the leader acknowledged last, since this voter started
+        self._has_resigned = False  # that leader has said so
         self.acknowledged_at = now  # time of that acknowledgement; before the first, the voter's start
         # Acknowledged ballots never decrease, so the highest one belongs to the last leader before this start.
         self._ballot_before_start = max((block.bal for block in blocks.values()), default=NO_BALLOT)
@@ -40,7 +41,17 @@ class Acceptor:
         """Return the seconds for which this voter is still bound to another leader."""
         same = writer == self._leader or (self._leader is None and self._is_previous_leader(block.mbal))
         timeout_s = block.timeout_s if block.mbal == block.bal else block.begun_timeout_s
-        return leader_time_limits.refusal_remaining_s(now, same, self._led_at(timeout_s), self._timing.promise_s)
+        return leader_time_limits.refusal_remaining_s(now, same, self._led_at(timeout_s), self._promise_s)
+
+    @property
+    def _promise_s(self) -> float:
+        return 0.0 if self._has_resigned else self._timing.promise_s
+
+    def end_promise(self, writer: NodeBoot, ballot: Ballot) -> bool:
+        """Record that a writer has given up all ballots up to this one. Return whether that ends the promise."""
+        is_ended = writer == self._leader and not self._has_resigned and self.blocks[writer[0]].bal <= ballot
+        self._has_resigned |= is_ended
+        return is_ended
 
     def _led_at(self, timeout_s: float) -> float:
         """Return the time from which a writer with this timeout counts the last leader's leases.
@@ -58,7 +69,7 @@ class Acceptor:
         is_previous_leader = self._leader is None and self._is_previous_leader(
             (0, ballot_owner(writer[0], self.store_id))
         )
-        return self._led_at(timeout_s) + (0.0 if is_previous_leader else self._timing.promise_s)
+        return self._led_at(timeout_s) + (0.0 if is_previous_leader else self._promise_s)
 
     def highest_ballot(self) -> Ballot:
         return self._highest
@@ -105,6 +116,7 @@ class Acceptor:
     def _acknowledge(self, now: float, writer: NodeBoot, request: int, block: Block) -> Blocks:
         if block.mbal == block.bal:
             self._leader = writer
+            self._has_resigned = False
             self.acknowledged_at = now
             if block.timeout_s not in (0.0, self._timing.timeout_s):
                 self._timing = Timing(block.timeout_s)

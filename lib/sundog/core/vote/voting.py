@@ -143,6 +143,11 @@ class Voting:
                 self._yield_to(now, sender)
             self._out.append(Send(sender, answer))
 
+    def handle_resignation(self, now: float, writer: tuple[str, str], block: Block) -> None:
+        """Stop waiting for a leader that has made way, according to this block of it (claim 168)."""
+        if self._acceptor is not None and not block.leads and self._acceptor.end_promise(writer, block.mbal):
+            self.leader_seen_at = now - self._timing.promise_s
+
     def _yield_to(self, now: float, candidate: str) -> None:
         """Wait for a candidate that has our promise, unless that would make the election wait for the WAN."""
         if not self.roll.outranks(candidate):
