@@ -55,7 +55,7 @@ EXPLORE = ["./pan", "-m1000000", "-w24"]
 WHOLE: list[dict[str, int]] = [
     {**SMALL, "VERSIONS": 1, "CRASHES": 1, "BALLOTS": 2},
     {**SMALL, "VERSIONS": 2, "CRASHES": 0, "BALLOTS": 2},
-    {**SMALL, "VERSIONS": 1, "CRASHES": 0, "BALLOTS": 3, "RESIGNS": 1},
+    {**SMALL, "VERSIONS": 1, "CRASHES": 0, "BALLOTS": 2, "RESIGNS": 1},
     {"FORCES": 1, "BALLOTS": 2, "CHANGES": 3},
     {"FORCES": 2, "BALLOTS": 1, "CHANGES": 1},
     {"BOOTS": 3},
@@ -79,6 +79,7 @@ DEEP: list[dict[str, int]] = [
     {**SMALL, "VERSIONS": 2, "CRASHES": 1, "BALLOTS": 2},
     {**SMALL, "VERSIONS": 1, "CRASHES": 1, "BALLOTS": 3},
     {**LARGE, "VERSIONS": 1, "CRASHES": 0, "BALLOTS": 2},
+    {**SMALL, "VERSIONS": 1, "CRASHES": 0, "BALLOTS": 3, "RESIGNS": 1},
 ]
 _MOVE = {**SMALL, "VERSIONS": 2, "CRASHES": 0, "BALLOTS": 2}
 _CRASH = {**SMALL, "VERSIONS": 1, "CRASHES": 1, "BALLOTS": 2}

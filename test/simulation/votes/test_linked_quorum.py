@@ -190,12 +190,12 @@ def test_deaf_leader_gets_no_promise_although_it_has_taken_a_higher_ballot():
     assert voter.node.voting.list_contacts().acknowledged_at < promised_at + 2.1
 
 
-@pytest.mark.parametrize("seconds", (2.6, 2.9, 3.2, 3.5, 3.8))
-@pytest.mark.parametrize("seed", (1, 4))
-def test_members_whose_links_return_first_are_freed_from_their_promise(seed, seconds):
-    world = cluster(5, seed)
+def test_voters_that_have_answered_an_outside_leader_are_freed_from_their_promise():
+    """Two members lack a path to each other, so they see no linked quorum, and keep answering through the disk."""
+    world = cluster(5)
     leader = world.leader()
-    cut_all(world).run(seconds).wire.heal()
+    first, second, *_ = list_members(world)
+    world.cut(first, second).cut(first, list_members(world)[2]).cut(second, list_members(world)[2]).run(12)
     assert_unharmed(world.cut(leader).run(12))
 
 
