@@ -5,6 +5,7 @@ from itertools import product
 import pytest
 
 from simulation.hardware.network import LinkQuality
+from simulation.scenarios import stored_script
 from simulation.votes.test_disk_link import assert_unharmed, cluster, cut_all, list_members
 from simulation.world import World
 from sundog.config.model import Timing
@@ -190,13 +191,11 @@ def test_deaf_leader_gets_no_promise_although_it_has_taken_a_higher_ballot():
     assert voter.node.voting.list_contacts().acknowledged_at < promised_at + 2.1
 
 
-def test_voters_that_have_answered_an_outside_leader_are_freed_from_their_promise():
-    """Two members lack a path to each other, so they see no linked quorum, and keep answering through the disk."""
-    world = cluster(5)
-    leader = world.leader()
-    first, second, *_ = list_members(world)
-    world.cut(first, second).cut(first, list_members(world)[2]).cut(second, list_members(world)[2]).run(12)
-    assert_unharmed(world.cut(leader).run(12))
+@pytest.mark.parametrize(
+    "name", ("voters-without-a-linked-quorum-are-freed", "own-voter-of-an-outside-leader-is-freed")
+)
+def test_promises_to_a_leader_that_has_made_way_cost_no_lease(name):
+    stored_script(name)()
 
 
 def test_resignation_ends_only_the_promise_to_that_boot_and_ballot():

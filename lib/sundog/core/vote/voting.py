@@ -360,6 +360,7 @@ class Voting:
             self.writer.stop()
             for name in self.disks.by_name:
                 self._write_idle_block(now, name)
+        self.handle_resignation(now, self.run, self.writer.next_block(self.leads, beats=False))
 
     def yield_to_owner(self, now: float, owner: str) -> None:  # only for old programs
         self.make_way(now)
