@@ -405,8 +405,12 @@ def _refuse_join(view: LeaderView, ledger: Ledger, node: str, refused: Refused) 
 def _change_voters(
     view: LeaderView, draft: PlanDraft, present: voter_changes.VoterPresence
 ) -> voter_changes.VoterPresence:
+    # A poor disk may end this term before a timeout has passed, so these count as silent at once.
+    since = view.now - view.cluster.timing.timeout_s
+    lost_on_disk = [node for node in view.peers.relayed_nodes if view.peers.last_heard(node) < since]
     present = replace(
         present,
+        silent=present.silent.union(lost_on_disk),
         leaving=frozenset(view.leaving),
         handing_over=vote_handover.nodes_handing_over(view, draft.ledger),
         devices=frozenset(view.cluster.holders),
