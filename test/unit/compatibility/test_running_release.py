@@ -25,7 +25,11 @@ PLUGINS = {
     "sundog.console.app": [],
 }
 #: Gaps in code that no daemon of the latest release can run in that mixture. Give each its reason in a comment.
-NEVER_REACHED: set[str] = set()
+NEVER_REACHED = {
+    # `disk` is a field of a message there, and not a member of any class.
+    "new sundog.config.sections.quorum_devices uses disk, which the old classes lack",
+    "new sundog.config.sections.scsi_fencing uses disk, which the old classes lack",
+}
 
 
 @pytest.fixture(scope="module")
