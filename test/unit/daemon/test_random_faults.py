@@ -22,6 +22,11 @@ def test_cluster_stays_safe_and_recovers(tmp_path, seed):
     Storm(seed).run(tmp_path)
 
 
+@pytest.mark.xfail(raises=AssertionError, strict=True, reason="see docs/known-problems.md")
+def test_node_that_reboots_while_a_stopping_leader_fences_it_is_powered_on(tmp_path):
+    Storm(3).run(tmp_path)
+
+
 @pytest.mark.parametrize("path", list_regressions("faults"), ids=lambda path: path.stem)
 def test_stored_script(tmp_path, path):
     run_as_scripted(load_run(path), tmp_path)
@@ -58,11 +63,11 @@ def test_only_an_injected_order_excuses_a_group_that_is_offline(tmp_path):
 
 
 def test_one_seed_gives_one_trace_in_any_process(tmp_path):
-    storm = Storm(3)
+    storm = Storm(4)
     storm.run(tmp_path)
     hash_seed = "2" if os.environ.get("PYTHONHASHSEED") == "1" else "1"
     environment = {**os.environ, "PYTHONPATH": f"{TOP}/lib:{TOP}/test", "PYTHONHASHSEED": hash_seed}
-    command = [sys.executable, "-m", "virtual.run", "--seed", "3", "--trace"]
+    command = [sys.executable, "-m", "virtual.run", "--seed", "4", "--trace"]
     *trace, _, _ = subprocess.check_output(command, env=environment, text=True).splitlines()
     assert len(trace) > 100
     assert trace == storm.format_trace().splitlines()
