@@ -33,11 +33,11 @@ _ISOLATED = msg(
 
 
 class Standing(Enum):
-    """What this node takes from another through a quorum device."""
+    """Which frames this node accepts from another node through a quorum device."""
 
     FULL = "full"  # all frames
     OUTSIDE = "outside"  # its heartbeats and requests
-    ISOLATED = "isolated"  # nothing
+    ISOLATED = "isolated"  # none
 
 
 class LinkedQuorum:
