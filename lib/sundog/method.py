@@ -24,7 +24,7 @@ from sundog.control.connection import CONTROL, TIMEOUT_MULTIPLIER_FILE, Connecti
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
 from sundog.messages import msg
 from sundog.method_args import build_params, parse_args
-from sundog.method_files import read_released, wait_for_worker
+from sundog.method_files import read_released
 from sundog.system._secret_scope import secrets_of
 from sundog.system.log import log, sanitize
 
@@ -367,5 +367,4 @@ def main(arguments: Sequence[str], control: str = CONTROL) -> int:
 
 if __name__ == "__main__":
     gc.set_threshold(OBJECTS_BETWEEN_COLLECTIONS)
-    wait_for_worker(os.environ.get("SMF_FMRI", ""))
     sys.exit(main(sys.argv[1:]))

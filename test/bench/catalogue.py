@@ -24,10 +24,8 @@ PARTS = {
     "database": Part("failover:measure_database", 5, "a database's failover, beside Pacemaker", quoted_in=README),
     "zone": Part("failover:measure_zone", 5, "a zone's failover", quoted_in=README),
     "address": Part("address:measure_failover", 3, "an address's failover, beside Pacemaker and keepalived"),
-    "database-moves": Part(
-        "switchover:measure_database", 10, "switchovers, with and without the method server", has_intervals=True
-    ),
-    "zone-moves": Part("switchover:measure_zone", 12, "the same for a zone", has_intervals=True),
+    "database-moves": Part("switchover:measure_database", 8, "a database's switchover", has_intervals=True),
+    "zone-moves": Part("switchover:measure_zone", 9, "a zone's switchover", has_intervals=True),
     "floor": Part("plain_script:measure", 4, "a start and a stop, beside a plain script", has_release=False),
     "idle": Part("address:measure_idle", 2, "the CPU of idle daemons, beside Pacemaker"),
     "memory": Part("memory:measure", 2, "the memory of an idle owner", older_releases=(COMMITS[6],)),

@@ -51,7 +51,6 @@ fence:         config net solaris system
 quorum:        config core net
 monitor:       config dns_messages linux net scripts system
 method:        control resource solaris system
-method_server: control method resource system
 peer_requests: config control net resource system
 clusterpro:    config control language procedures resource secret system
 rehearsal:     config core incident resource
@@ -66,14 +65,14 @@ monitord:      config control core monitor resource solaris system
 support:       alert config control core fence incident joining language linux monitor net peer_requests quorum resource
                secret solaris system terminal trial
 daemon:        alert alertd config control core drill failfast fence health incident journal monitor monitord net
-               method_server peer_requests procedures quorum replication resource scripts secret solaris system witness
+               peer_requests procedures quorum replication resource scripts secret solaris system witness
 pacemaker:     alert alertd config control core daemon health incident journal monitord system
 backup:        config control core daemon journal linux net peer_requests quorum resource secret solaris system
 cli:           alertd backup codes config control core health incident joining language monitor monitord net quorum
                linux pacemaker peer_requests procedures
                clusterpro console rehearsal resource scripts secret solaris support system terminal trial
 _compat:       cli config console control core daemon health incident procedures replication resource scripts solaris
-               system
+               method peer_requests system
 """
 LAYERS = {layer: [] for layer in f"{SHARED} {INDEPENDENT}".split()} | {
     layer: imported.split() for layer, imported in re.findall(r"(?m)^(\w+):(.*(?:\n .*)*)", DEPENDENCIES)

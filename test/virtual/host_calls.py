@@ -153,7 +153,6 @@ _REPLACEMENTS = {
     "sundog.daemon.scsi_reservations.register_on_disks": _register_on_disks,
     "sundog.incident._history_gaps.find_overflow_file": lambda var: os.path.normpath(f"{var}/../run/private/history"),
     "sundog.method.load_type": _load_type,
-    "sundog.method_server.starter.is_available": lambda: False,
     "sundog.monitord.loop.AlertdSupervisor": alerts.VirtualSupervisor,
     "sundog.monitord.loop.os": SimpleNamespace(write=_nothing, getppid=_nothing),  # the keepalives for its supervisor
     "sundog.monitord.loop.run_check": _run_check,

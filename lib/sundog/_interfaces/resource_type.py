@@ -357,10 +357,6 @@ class ResourceType(PluginType):
 
     #: The timeouts of the start and stop methods.
     METHOD_TIMEOUTS_S: tuple[int, int] = (600, 600)
-    #: Its methods may run in the method server. method_server/method.sh must list it.
-    USES_METHOD_SERVER: bool = False
-    #: The modules that its methods often import late, and the method server in advance.
-    LATE_IMPORTS: tuple[str, ...] = ()
 
     def get_smf_properties(self, params: Any) -> Mapping[str, Mapping[str, str]]:
         """Return extra properties of the SMF instance, as {"GROUP TYPE": {"PROPERTY": "TYPE: VALUE"}}."""

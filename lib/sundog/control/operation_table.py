@@ -908,7 +908,7 @@ OPERATIONS: dict[str, Operation] = {
         "Between nodes: a standby that has a group's storage asks whether the owner has it too",
     ),
     "expect-failover": Operation(
-        COMMAND, ROOT, {"node": TEXT}, "Between nodes: the leader tells a standby that an owner has fallen silent"
+        COMMAND, ROOT, {"node": TEXT}, "Between nodes: a 0.6.0 leader reports a silent owner. It has no effect"
     ),
     "network-contacts": Operation(
         COMMAND,

@@ -56,7 +56,6 @@ from sundog.daemon.local_node import LocalNode
 from sundog.daemon.maintenance_expiry import MaintenanceExpiry
 from sundog.daemon.methods import method_requests
 from sundog.daemon.methods.host_service_restarts import HostServices
-from sundog.daemon.methods.method_server_control import MethodServerControl
 from sundog.daemon.methods.permits import Permits
 from sundog.daemon.methods.suspensions import Suspensions
 from sundog.daemon.methods.timeout_multipliers import TimeoutMultipliers
@@ -155,7 +154,6 @@ class Daemon(LocalNode):
         self.terminate = terminate
         self.internal_errors = InternalErrors(name, loop.time, journal.log_line)
         self.node_timestamps = NodeTimestamps(cluster.timing.timeout_s, loop.time())
-        self._method_server = MethodServerControl(self)
         self.alerting = LatestReport(lambda: self.cluster.alerts, loop.time)
         self.forecast_lock = asyncio.Lock()  # one thread at a time, so that the loop keeps its share of the CPU
         self.running_forces = 0  # the requests to force quorum that this node is handling, without dry runs
@@ -252,7 +250,7 @@ class Daemon(LocalNode):
         self.event_loop.listener = StepDispatcher(
             self,
             self._effects,
-            self._method_server,
+            None,
             self._unknown_groups,
             history_feed,
             lambda old: propagate_config(self, old),
@@ -287,7 +285,6 @@ class Daemon(LocalNode):
 
     async def close(self) -> None:
         await super().close()
-        self._method_server.close()
         self.host_health.close()
         self.failfast_settings.close()
         await self.rollout.close()
@@ -371,11 +368,10 @@ class Daemon(LocalNode):
 
     async def check_strays_before(self, request: str, group: str) -> str:
         """Have all nodes check for strays if the request lets groups start. Return a note for the operator, or ""."""
-        self._method_server.handle_request(request, group)
         return await self.stray_survey.check_before_request(request, group)
 
-    def expect_failover(self, owner: str) -> None:
-        self._method_server.expect_failover(owner)
+    def expect_failover(self, owner: str) -> None:  # only for old programs
+        """Do nothing, because a failover needs no preparation."""
 
     async def test_fence_devices(self, node: str) -> Answer:
         return {"ok": True, "fence": await self.fencer.test(node)}

@@ -44,7 +44,7 @@ class StepListener(Protocol):
     def handle_idle(self) -> None:
         """React to the state of the core, now that no event is queued."""
 
-    def before_tick(self, now: float) -> None: ...
+    def before_tick(self, now: float) -> None: ...  # only for old programs
 
     def after_tick(self, now: float) -> None: ...
 
@@ -143,7 +143,6 @@ class EventLoop:
         late_s = self._loop.time() - self._tick.when()
         now = self._loop.time()
         self._tick = None
-        self.listener.before_tick(now)
         if (
             late_s > _LATE_FRACTION * self.cluster.timing.timeout_s
             and not self.cluster.single  # a single host has no lease to lose

@@ -13,7 +13,6 @@ from sundog.daemon.drills.controller import DrillController
 from sundog.daemon.effect_handlers import EffectRunner
 from sundog.daemon.groups.requested_restarts import RequestedRestarts
 from sundog.daemon.groups.unknown_groups import UnknownGroups
-from sundog.daemon.methods.method_server_control import MethodServerControl
 from sundog.daemon.methods.permits import Permits
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
@@ -50,7 +49,7 @@ class StepDispatcher:
         self,
         daemon: StepContext,
         effects: EffectRunner,
-        method_server: MethodServerControl,
+        method_server: object,  # only for old programs
         unknown_groups: UnknownGroups,
         history_feed: HistoryFeed,
         follow_config: Callable[[Cluster], None],
@@ -58,7 +57,6 @@ class StepDispatcher:
     ) -> None:
         self._daemon = daemon
         self._effects = effects
-        self._method_server = method_server
         self._unknown_groups = unknown_groups
         self._history_feed = history_feed
         self._follow_config = follow_config
@@ -94,7 +92,6 @@ class StepDispatcher:
         if not daemon.is_shutting_down:
             self._unknown_groups.adopt_revealed(before)
         if daemon.node.ledger is not before:
-            self._method_server.handle_ledger_change(before)
             self._history_feed.record_ledger_change(now, before)
         daemon.history_sync.check_for_changes()
         daemon.drills.abort_on_conflict()
@@ -118,9 +115,8 @@ class StepDispatcher:
             daemon.heartbeat_links.suspend_polling(daemon.cluster.timing.timeout_s)
         daemon.control.notify_watchers((daemon.node.ledger.version, leader))
 
-    def before_tick(self, now: float) -> None:
-        self._method_server.check_silence(now)
-        self._method_server.keep_for_arrivals()
+    def before_tick(self, now: float) -> None:  # only for old programs
+        """Do nothing."""
 
     def after_tick(self, now: float) -> None:
         for handle in self._tick_handlers:

@@ -34,8 +34,6 @@ RECOVERY_ROLE = "support"
 STARTING_TEXT = msg("is being configured")
 STOPPING_TEXT = msg("is being removed")
 IS_CHECKED_ON_NETWORK_CHANGE = IS_CLUSTER_WIDE = STOP_MAY_MISS_STRAYS = True
-USES_METHOD_SERVER = True
-LATE_IMPORTS = ("ipaddress",)
 
 #: Duplicate address detection takes a few seconds, and longer on links with spanning tree (in.ndpd(8), ip(4P)).
 DUPLICATE_DETECTION_TIMEOUT_S = 30.0

@@ -67,12 +67,6 @@ METHOD_TIMEOUTS_S = (2400, 1800)
 RECOVERY_ROLE = "container"
 STARTING_TEXT = msg("is booting")
 STOPPING_TEXT = msg("is shutting down")
-USES_METHOD_SERVER = True
-LATE_IMPORTS = (
-    "sundog.resource.parts._zone.zone_address",
-    "sundog.resource.parts._zone.zone_shutdown_retry",
-    "sundog.solaris.smf",
-)
 
 LOCK_DIR = "/var/run/sundog"
 BRANDS_DIR = "/usr/lib/brand"

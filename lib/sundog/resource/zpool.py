@@ -50,8 +50,6 @@ RECOVERY_ROLE = "storage"
 STARTING_TEXT = msg("is being imported")
 STOPPING_TEXT = msg("is being exported")
 MAY_STORE_PROGRAMS = IS_CLUSTER_WIDE = True
-USES_METHOD_SERVER = True
-LATE_IMPORTS = ("sundog.resource.parts._pool.pool_stale_check", "sundog.replication.shared_pool")
 
 #: An import may wait for the activity check of multihost (25 s a pool and more) and mount a thousand file systems.
 IMPORT_TIMEOUT_S = 1700.0

@@ -11,7 +11,6 @@ def sanitize(text: str) -> str:
 
 
 def write_lines(lines: bytes) -> None:
-    """Write to standard error. A worker of the method server replaces this function, to reach its method's log."""
     os.write(2, lines)
 
 

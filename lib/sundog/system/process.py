@@ -2,7 +2,7 @@
 
 A daemon with threads must not fork on illumos, so its spawner forks for it (system/spawner.py). The process is then
 not a child of the daemon: use `wait`, never os.waitpid. SMF methods and the command line start their processes
-directly, except in a worker of the method server, for which the method's shell starts them.
+directly.
 """
 
 import os
@@ -39,36 +39,17 @@ class ProcessStarter(Protocol):
     def wait(self, pid: int, within_s: float) -> Optional[int]: ...
 
 
-class ShellStarter(ProcessStarter, Protocol):
-    """A starter that cannot be sent descriptors, and that reaps its processes without being asked."""
-
-    def open_pipe(self) -> tuple[int, int]: ...
-
-    def kill_group(self, pid: int) -> None: ...
-
-
-#: Set by spawner.enable, or by `start_through_shell`.
+#: Set by spawner.enable.
 spawner: Optional[ProcessStarter] = None
-_shell: Optional[ShellStarter] = None
-
-
-def start_through_shell(shell: ShellStarter) -> None:
-    """Have `shell` start all further commands of this process (method_server/method_shell.py)."""
-    global spawner, _shell
-    spawner = shell
-    _shell = shell
 
 
 def open_pipe() -> tuple[int, int]:
     """Return the read and write ends of a pipe, one of which may be passed to `start`. Raises OSError."""
-    return os.pipe() if _shell is None else _shell.open_pipe()
+    return os.pipe()
 
 
 def kill_group(pid: int) -> None:
     """Kill the process group of a process for which `wait` has not yet returned a status."""
-    if _shell is not None:
-        _shell.kill_group(pid)
-        return
     try:
         os.killpg(pid, signal.SIGKILL)
     except ProcessLookupError:

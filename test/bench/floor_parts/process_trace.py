@@ -4,7 +4,7 @@ import os
 from dataclasses import dataclass, field
 from typing import Iterator
 
-#: A method's shell runs each command through these.
+#: In 0.6.0, a method's shell runs each command through these.
 WRAPPERS = ("/usr/bin/setpgrp ", "/usr/bin/env -i ")
 
 

@@ -122,7 +122,7 @@ async def handle_network_change(call: ClientCall) -> Answer:
 
 
 async def expect_failover(call: ClientCall, node: str) -> Answer:
-    call.daemon.expect_failover(node)
+    """Acknowledge the notice of a 0.6.0 leader."""
     return {"ok": True}
 
 

@@ -7,15 +7,15 @@ import stat
 import time
 from typing import Collection
 
+from sundog._compat.method_server.files import DIRECTORY, FAILED, REQUESTS, TURNED_OFF
 from sundog.directories import make_directory
-from sundog.method_files import DIRECTORY, FAILED, REQUESTS, TURNED_OFF
 from sundog.system import process
 from sundog.system.run import ENVIRONMENT
 
 #: The server gets a process contract of its own. SMF signals the coordinator's whole contract, and does not start the
 #: next coordinator until that is empty.
 CTRUN = "/usr/bin/ctrun"
-COMMAND = (CTRUN, "-l", "none", "/usr/lib/sundog/python", "-S", "-m", "sundog.method_server.main")
+COMMAND = (CTRUN, "-l", "none", "/usr/lib/sundog/python", "-S", "-m", "sundog._compat.method_server.main")
 #: The methods need these to use a server.
 SHELL_TOOLS = ("/usr/bin/mkfifo", "/usr/bin/setpgrp")
 

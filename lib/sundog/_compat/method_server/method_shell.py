@@ -10,9 +10,9 @@ import threading
 import time
 from typing import Mapping, Optional, Sequence
 
+from sundog._compat.method_server.files import FAILED
 from sundog.json_lines import LineBuffer
 from sundog.messages import msg
-from sundog.method_files import FAILED
 from sundog.system import process
 
 #: ksh93 reports a command that a signal has killed as this plus the signal's number.

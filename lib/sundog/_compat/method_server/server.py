@@ -9,9 +9,10 @@ import sys
 import time
 from typing import NoReturn, Optional, Sequence
 
+from sundog._compat.method_server.files import REQUESTS
+from sundog._compat.method_server.served_types import SERVED_TYPES
 from sundog._interfaces.resource_type import load_type_or_defaults
 from sundog.json_lines import LineBuffer
-from sundog.method_files import REQUESTS
 from sundog.system.log import log
 
 #: The server accepts methods for this long after the last one has ended.
@@ -44,11 +45,12 @@ class MethodServer:
     def import_types(self, type_names: Sequence[str], started_at: float) -> None:
         """Import what the methods need. `started_at` is a time of day before this process read its first module."""
         from sundog import method
-        from sundog.method_server import worker  # noqa: F401
+        from sundog._compat.method_server import worker  # noqa: F401
 
         method.make_default_host()
         for name in type_names:
-            for module_name in load_type_or_defaults(name).LATE_IMPORTS:
+            load_type_or_defaults(name)
+            for module_name in SERVED_TYPES.get(name, ()):
                 __import__(module_name)
         paths = (vars(module).get("__file__") for name, module in sys.modules.items() if name.startswith("sundog"))
         self._versions = {path: read_version(path) for path in paths if path}
@@ -102,7 +104,7 @@ class MethodServer:
                     self._start_worker(f"{self._directory}/method.{int(number)}")
 
     def _start_worker(self, fifos: str) -> None:
-        from sundog.method_server.method_shell import open_without_waiting
+        from sundog._compat.method_server.method_shell import open_without_waiting
 
         with contextlib.ExitStack() as cleanup:
 
@@ -132,7 +134,7 @@ class MethodServer:
 
     def _become_worker(self, call: int, orders: int, events: int) -> NoReturn:
         try:
-            from sundog.method_server.worker import serve_method
+            from sundog._compat.method_server.worker import serve_method
 
             # A method must find the FIFO without a reader when the server has died.
             for descriptor in self._requests, *self._workers:
@@ -147,7 +149,7 @@ class MethodServer:
 
     def _end_worker(self, call: int) -> None:
         """Kill the worker of a method that has ended. One that a signal has stopped would not exit by itself."""
-        from sundog.method_server.method_shell import command_fifo_prefix
+        from sundog._compat.method_server.method_shell import command_fifo_prefix
 
         pid = self._workers.pop(call)
         self._poll.unregister(call)

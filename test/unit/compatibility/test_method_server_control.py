@@ -7,11 +7,11 @@ from unittest.mock import AsyncMock
 import pytest
 
 from sundog import resource
+from sundog._compat.method_server import starter
+from sundog._compat.method_server.control import MethodServerControl
 from sundog.config.load import parse
 from sundog.core.ledger.ledger import ONLINE, STARTING, STOPPING, GroupEntry
-from sundog.daemon.methods.method_server_control import MethodServerControl
 from sundog.daemon.timestamps.node_state_times import NodeTimestamps
-from sundog.method_server import starter
 
 CONFIGURATION = """
 cluster: c

@@ -1,4 +1,4 @@
-"""The real method script, under dash and ksh93, with a real method server whose pool type runs the test's code."""
+"""The method script of 0.6.0, under dash and ksh93, with a real method server whose pool type runs the test's code."""
 
 import contextlib
 import os
@@ -13,20 +13,18 @@ from typing import Callable, Iterator
 
 import pytest
 
-from sundog import method_files, resource
-from sundog._interfaces.resource_type import load_type_or_defaults
-from sundog.method_server import starter
+from sundog._compat.method_server import files, starter
+from unit.compatibility.releases import COMMITS
 from unit.test_method import Coordinator, coordinator  # noqa: F401
 
-TOP = Path(__file__).parents[2]
+TOP = Path(__file__).parents[3]
 CLIENT = "lib/sundog/method_server/method.sh"
-SCRIPT = (TOP / CLIENT).read_text(encoding="utf-8")
 FMRI = "svc:/system/sundog/resource/zpool:web,data"
 ARGUMENTS = ["zpool", "start", "group=web", "resource=data", "pool=tank"]
 OWN_INTERPRETER = 42
 SERVER = """
 import os, sys, time
-from sundog.method_server import main, server
+from sundog._compat.method_server import main, server
 from sundog.resource import zpool
 place, control, idle_s, started_at = sys.argv[1:]
 def start(host, params, permit):
@@ -83,10 +81,11 @@ class Site:
         self.write_script(patience_s=600)
 
     def write_script(self, patience_s: float) -> None:
-        for name, text in ("method", (TOP / "smf/sundog-resource").read_text(encoding="utf-8")), ("client", SCRIPT):
+        for name, path in ("method", "smf/sundog-resource"), ("client", CLIENT):
+            text = subprocess.check_output(["git", "show", f"{COMMITS[7]}:{path}"], cwd=TOP, encoding="utf-8")
             for installed, here in (
-                (method_files.DIRECTORY, self.directory),
-                (method_files.TURNED_OFF, self.place / "off"),
+                (files.DIRECTORY, self.directory),
+                (files.TURNED_OFF, self.place / "off"),
                 (f"/usr/lib/sundog/{CLIENT}", self.place / "client"),
                 ("/usr/bin/setpgrp", "/usr/bin/setsid"),
                 ("/usr/lib/sundog/python", self.place / "python"),
@@ -250,7 +249,7 @@ def test_a_retry_waits_for_the_previous_worker(site: Site) -> None:
     first = site.start_method(WAITING_COMMAND)
     site.read_pid("command")
     served = site.start_method("import os; assert os.path.exists(f'{place}/continued')")
-    program = f"from sundog.method_files import *; wait_for_worker({FMRI!r}, {str(site.directory)!r})"
+    program = f"from sundog._compat.method_server.files import *; wait_for_worker({FMRI!r}, {str(site.directory)!r})"
     unserved = subprocess.Popen([sys.executable, "-c", program], env={"PYTHONPATH": str(TOP / "lib")})
     until(lambda: count_waiters() == 2)
     (site.place / "go").touch()
@@ -295,7 +294,9 @@ def test_an_operator_can_turn_a_running_server_off(site: Site) -> None:
 
 
 def test_a_shell_whose_call_is_incomplete_starts_its_own_interpreter(site: Site) -> None:
-    (site.place / "settings.py").write_text("from sundog.method_server import worker; worker.CALL_TIMEOUT_S = 0.05")
+    (site.place / "settings.py").write_text(
+        "from sundog._compat.method_server import worker; worker.CALL_TIMEOUT_S = 0.05"
+    )
     client = site.place / "client"
     client.write_text(client.read_text().replace(r"%s\000", "%s"))
     site.start_server()
@@ -303,7 +304,9 @@ def test_a_shell_whose_call_is_incomplete_starts_its_own_interpreter(site: Site)
 
 
 def test_the_retry_avoids_the_server_if_the_shell_starts_no_command(site: Site) -> None:
-    (site.place / "settings.py").write_text("from sundog.method_server import method_shell as m; m.SLOW_START_S = 0")
+    (site.place / "settings.py").write_text(
+        "from sundog._compat.method_server import method_shell as m; m.SLOW_START_S = 0"
+    )
     client = site.place / "client"
     client.write_text(client.read_text().replace('"run "*', '"lost "*'))
     site.start_server()
@@ -314,7 +317,7 @@ def test_the_retry_avoids_the_server_if_the_shell_starts_no_command(site: Site) 
 
 
 def test_a_file_in_place_of_the_fifo_is_no_server(tmp_path: Path) -> None:
-    (tmp_path / method_files.REQUESTS).touch()
+    (tmp_path / files.REQUESTS).touch()
     assert not starter.keep_running(1, str(tmp_path))
 
 
@@ -378,14 +381,6 @@ def test_an_idle_server_exits(site: Site) -> None:
     assert site.start_server(idle_s=0.1).wait(60) == 0
     assert site.run_method()[0] == OWN_INTERPRETER
     assert not list(site.directory.iterdir())
-
-
-def test_the_script_offers_exactly_the_served_types() -> None:
-    served = {"group", *(name for name in resource.names() if load_type_or_defaults(name).USES_METHOD_SERVER)}
-    for method in "start", "stop":
-        assert {name for name in ("group", *resource.names()) if f'"{name} {method}"' in SCRIPT} == served
-    assert not any(load_type_or_defaults(name).IN_CONTRACT for name in served - {"group"})
-    assert f"$directory/{method_files.REQUESTS}\n" in SCRIPT
 
 
 def test_threads_of_a_method_run_commands_at_the_same_time(site: Site) -> None:

@@ -8,7 +8,8 @@ import os
 from functools import partial
 from typing import Collection, Iterable, Protocol
 
-from sundog._interfaces.resource_type import load_type_or_defaults
+from sundog._compat.method_server import starter
+from sundog._compat.method_server.served_types import SERVED_TYPES
 from sundog.config.model import Group
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, STARTING, STOPPING, Ledger
@@ -17,7 +18,6 @@ from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.tasks import in_thread
 from sundog.daemon.timestamps.node_state_times import NodeTimestamps
 from sundog.errors import SundogError
-from sundog.method_server import starter
 from sundog.peer_requests import PeerClient
 
 #: How long the server waits for the first method of a start or stop.
@@ -139,9 +139,4 @@ class MethodServerControl:
 
 def list_served_types(groups: Iterable[Group]) -> list[str]:
     """Return the type of each resource of these groups whose methods the server runs."""
-    return [
-        resource.type
-        for group in groups
-        for resource in group.resources
-        if load_type_or_defaults(resource.type).USES_METHOD_SERVER
-    ]
+    return [resource.type for group in groups for resource in group.resources if resource.type in SERVED_TYPES]

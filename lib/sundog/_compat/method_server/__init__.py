@@ -1,10 +1,10 @@
-"""The method server, which spares SMF methods the start of Python and their imports.
+"""The method server of 0.6.0 and earlier, which spared SMF methods the start of Python and their imports.
 
-The coordinator starts the server when it expects a start or stop, and the server exits when it is idle. For each method
-it forks a worker. The worker runs method.py, but starts no process: the method's shell (method.sh) runs each
-command for it. docs/developer/design-notes.md says why that is safe.
+A coordinator of those releases starts the server when it expects a start or stop, and the server exits when it is idle.
+For each method it forks a worker. The worker runs method.py, but starts no process, because it is outside the method's
+process contract. The method's shell runs each command for it. Only the method script of those releases is such a shell.
 
-The server reads lines from the FIFO method_files.REQUESTS: "stay SECONDS" and "leave" from the coordinator, and
+The server reads lines from the FIFO files.REQUESTS: "stay SECONDS" and "leave" from the coordinator, and
 "method PID" from a shell that has created three FIFOs:
 
 * method.PID.call, which only the shell itself has open. It carries the number of fields, the FMRI and the method's

@@ -1,4 +1,4 @@
-"""Entry point of the method server: python -S -m sundog.method_server.main STARTED_AT SECONDS TYPE…
+"""Entry point of the method server: python -S -m sundog._compat.method_server.main STARTED_AT SECONDS TYPE…
 
 STARTED_AT is the time of day at which the caller began to start it. It waits at least SECONDS for a method. Its
 standard input is the FIFO of requests.
@@ -9,9 +9,9 @@ import os
 import sys
 from typing import Sequence
 
+from sundog._compat.method_server.files import DIRECTORY
+from sundog._compat.method_server.server import MethodServer
 from sundog.control.connection import CONTROL
-from sundog.method_files import DIRECTORY
-from sundog.method_server.server import MethodServer
 
 
 def main(arguments: Sequence[str], directory: str = DIRECTORY, control: str = CONTROL) -> int:

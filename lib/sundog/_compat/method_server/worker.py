@@ -6,11 +6,11 @@ import threading
 from typing import NoReturn
 
 from sundog import method
-from sundog._interfaces.resource_type import load_type_or_defaults
-from sundog.errors import SundogError
-from sundog.method_files import lock_instance
-from sundog.method_server.method_shell import MethodShell
-from sundog.system import log, process
+from sundog._compat.method_server.files import lock_instance
+from sundog._compat.method_server.method_shell import MethodShell
+from sundog._compat.method_server.served_types import SERVED_TYPES
+from sundog._compat.method_server.shell_starter import start_through_shell
+from sundog.system import log
 
 #: A shell that has not sent its whole call after this long starts its own interpreter.
 CALL_TIMEOUT_S = 15.0
@@ -29,17 +29,14 @@ def serve_method(directory: str, control: str, call: int, orders: int, events: i
         return
     lock_instance(fmri, directory, os.O_CREAT)  # held until this process exits
     os.environ["SMF_FMRI"] = fmri
-    process.start_through_shell(shell)
+    start_through_shell(shell)
     vars(log)["write_lines"] = shell.write_log
     shell.send(b"accepted")
     shell.send(b"exit %d" % method.main(arguments, control))
 
 
 def is_served(type_name: str) -> bool:
-    try:
-        return type_name == "group" or load_type_or_defaults(type_name).USES_METHOD_SERVER
-    except SundogError:
-        return False
+    return type_name == "group" or type_name in SERVED_TYPES
 
 
 def read_call(call: int) -> list[str]:
