@@ -17,13 +17,15 @@ from functools import partial
 from typing import Callable, TypeVar
 
 from sundog import runtime
-from sundog.config.install import PRIVATE_MODE, write_synced
+from sundog.config.install import PRIVATE_MODE
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.messages import msg
 
 PIECE_COUNT = 4
 PIECE_BYTES = 1 << 20
+#: A piece is written in blocks of this size, because malloc(3C) would keep the memory of a whole piece.
+_BLOCK_BYTES = 32 << 10
 DISK_FULL_ERRNOS = (errno.ENOSPC, errno.EDQUOT)
 _REFILL_INTERVAL_S = 60.0
 #: The oldest piece is rewritten at the start, and then once in this many refills.
@@ -90,9 +92,7 @@ class DiskReserve:
             free = os.statvfs(self._directory)
             if free.f_bavail * free.f_frsize < 2 * PIECE_COUNT * PIECE_BYTES:
                 return
-            write_synced(
-                path, runtime.current().random_bytes(PIECE_BYTES), PRIVATE_MODE
-            )  # ZFS would compress zeros to nothing
+            _write_piece(path)
 
     async def keep_filled(self) -> None:
         """Refill the reserve periodically until the daemon ends."""
@@ -101,6 +101,15 @@ class DiskReserve:
             with suppress(OSError, SundogError):
                 await in_thread(loop, partial(self.fill, renews=count % _REFILLS_PER_RENEWAL == 0))
             await asyncio.sleep(_REFILL_INTERVAL_S)
+
+
+def _write_piece(path: str) -> None:
+    """Write random bytes, because ZFS would compress zeros to nothing."""
+    with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, PRIVATE_MODE), "wb") as file:
+        for _ in range(PIECE_BYTES // _BLOCK_BYTES):
+            file.write(runtime.current().random_bytes(_BLOCK_BYTES))
+        file.flush()
+        os.fsync(file.fileno())
 
 
 def _written_at(path: str) -> float:
