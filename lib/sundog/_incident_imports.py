@@ -15,8 +15,8 @@ from sundog.errors import SundogError
 #: For the text of an error: shortening it, masking its secrets, and reporting a defect.
 _ERRORS = "._html_escape .message_cuts base64 string traceback urllib.parse"
 _MOUNTS = ".solaris.storage._mount_entries"
-COORDINATOR = f"""{_ERRORS} {_MOUNTS} .resource.parts._zone.zone_file .solaris._contract_status .solaris.zone.brands
-    .system.run_as_user .linux.system_mounts .resource._callers.start_ratings"""
+COORDINATOR = f"""{_ERRORS} {_MOUNTS} .solaris._contract_status .system.run_as_user .linux.system_mounts
+    .resource._callers.start_ratings .solaris.storage.fuser .solaris.zone.zones"""
 MONITORD = f"""{_ERRORS} {_MOUNTS} .solaris._contract_status .solaris.smf .solaris.zone.services .system.run_as_user
     ipaddress shlex"""
 ALERTD = f"{_ERRORS} .codes.remedies encodings.idna"
@@ -32,8 +32,8 @@ _POOL = ".monitor.parts.reserved_space .resource.parts._pool.pool_nfs_check .res
 #: By resource type, for its health check. The coordinator runs that too, to find a stray resource.
 CHECKS = {
     "apache": f"{_APPLICATION} .resource.parts.application.survey.apache",
-    "exec": ".resource.parts.exec_in_zone .resource.parts.exec_legacy .resource.parts.pidfile",
-    "floating-ip": ".resource.parts._zone.zone_address .solaris.net.address_conflicts .solaris.zone.services",
+    "exec": ".resource.parts.exec_legacy .resource.parts.exec_program_checks .resource.parts.pidfile",
+    "floating-ip": ".solaris.net.address_conflicts",
     "hostname": ".dns_messages .resource.parts.tsig_key",
     "mysql": f"{_APPLICATION} {_SQL} .monitor.mysql .resource.parts.application.survey.mysql",
     "nginx": f"{_APPLICATION} .resource.parts.application.survey.nginx fnmatch",
@@ -44,16 +44,22 @@ CHECKS = {
     "zone": ".solaris.net._link_states .solaris.net.ipadm",
     "zpool": _POOL,
 }
-_HOLDERS = ".resource.parts._forced_unmount .resource.parts._storage_holders .resource.parts.stop_blockers"
+#: By resource type, in addition to the other tables, if a resource has the key `zone`.
+IN_ZONE = {
+    "exec": ".resource.parts.exec_in_zone",
+    "floating-ip": ".resource.parts._zone.zone_address .solaris.zone.services",
+}
+_HOLDERS = """.replication.drill_site .resource.parts._forced_unmount .resource.parts._storage_holders
+    .resource.parts.stop_blockers"""
 #: By resource type, for the operations that only the coordinator calls, such as those of a forced stop.
 STOPS = {
     "dataset": _HOLDERS,
-    "exec": ".solaris.zone.service_control",
     "filesystem": _HOLDERS,
     "floating-ip": ".solaris.net._link_states",
     "iscsi-target": ".solaris.net.dead_connections",
     "nas": _HOLDERS,
     "ocf": ".resource.parts.application.supervisor .resource.parts.ocf.start_stop",
+    "vnic": ".resource.parts._zone.zone_file",
     "zfs-replica": _HOLDERS,
     "zone": f"""{_HOLDERS} .resource.parts._zone.zone_shutdown_retry .solaris.net._link_states .solaris.net.ipadm
         .solaris.zone.services""",

@@ -17,10 +17,11 @@ LIB = str(Path(__file__).parents[2] / "lib")
 #: For the modules of each process, the large modules that it must not load.
 UNWANTED = {
     "sundog.failfast.main": "typing re threading enum collections sundog.kinds",
-    "sundog.monitord.main": "typing re threading socket",
+    "sundog.monitord.main": "typing re threading socket enum collections",
     "sundog.monitord.loop sundog.resource.exec sundog.resource.floating_ip sundog.monitor.tcp": (
         "_hashlib ssl yaml asyncio subprocess dataclasses inspect sundog.config.model"
     ),
+    "sundog.resource._account_checks sundog.core.group.readiness": "dataclasses inspect",
     "sundog.resource.parts.exec_legacy": "_hashlib",
     "sundog.resource.parts.exec_program_checks": (
         "sundog.resource.parts.stop_blockers sundog.solaris.zone sundog.solaris.storage.zpool"
@@ -52,6 +53,67 @@ def test_process_does_not_load_what_it_does_not_use(modules):
     )
     assert set(modules.split()) <= set(loaded)
     assert set(UNWANTED[modules].split()) & set(loaded) == set()
+
+
+#: Prints the modules of a coordinator with the configuration FIRST, and at the moment when SECOND gets its units.
+APPLY = """
+from types import SimpleNamespace as Stub
+from sundog import resource
+from sundog.config.load import parse
+from sundog.daemon import main, operations
+from sundog.daemon.config.rollout import ConfigRollout
+def read(text):
+    return parse(text, name="cluster.yaml", types=resource.parameters(), files={"web.cfg": ZONE_FILE})
+operations.load_handlers()
+first = read(FIRST)
+main.load_incident_modules(first)
+print(",".join(sys.modules))
+installer = Stub(install_files=lambda *arguments: True)
+rollout = Stub(cluster=first, _installer=installer, define_units=lambda new: print(",".join(sys.modules)))
+ConfigRollout._install(rollout, None, read(SECOND), 2, None)
+"""
+PLAIN_CLUSTER = """
+cluster: shop
+key_file: /etc/sundog/key
+nodes: {n1: {addresses: [10.0.0.1]}, n2: {addresses: [10.0.0.2]}, n3: {addresses: [10.0.0.3]}}
+links: {public: {type: lan, network: 10.0.0.0/24}}
+groups:
+  web:
+    nodes: [n1, n2, n3]
+    resources:
+      server: {type: exec, start: /opt/server &}
+      ip: {type: floating-ip, address: 10.0.0.100/24}
+"""
+POOL = "      pool: {type: zpool, pool: tank}\n"
+ZONE = "      web: {type: zone, zone: web, config: web.cfg, needs: [pool]}\n"
+ZONE_FILE = "create -b\nset zonepath=/tank/web\nset brand=sparse\nset ip-type=exclusive\n"
+EXEC_IN_ZONE = "sundog.resource.parts.exec_in_zone"
+ADDRESS_IN_ZONE = "sundog.resource.parts._zone.zone_address"
+
+
+@pytest.mark.parametrize(
+    "added, modules",
+    [
+        (POOL, {"sundog.replication.drill_site", "sundog.replication.model", "sundog.resource.parts.stop_blockers"}),
+        (POOL + ZONE, {EXEC_IN_ZONE, ADDRESS_IN_ZONE, "sundog.resource.parts._zone.zone_file"}),
+    ],
+    ids=["pool", "zone"],
+)
+def test_coordinator_loads_a_feature_with_the_first_configuration_that_uses_it(added, modules):
+    texts = f"FIRST = {PLAIN_CLUSTER!r}; SECOND = {PLAIN_CLUSTER + added!r}; ZONE_FILE = {ZONE_FILE!r}"
+    before, after = (set(line.split(",")) for line in run_python(texts + APPLY))
+    assert modules & before == set()
+    assert modules - after == set()
+
+
+@pytest.mark.parametrize("type_name, module", [("exec", EXEC_IN_ZONE), ("floating-ip", ADDRESS_IN_ZONE)])
+def test_monitord_loads_the_code_for_zones_with_the_first_check_in_a_zone(type_name, module):
+    program = f"""from sundog.monitord import loop
+loop._load_incident_modules()
+for params in ({{}}, {{"zone": "web"}}):
+    loop._load_check_modules(loop.CheckSpec({type_name!r}, params, 1.0, 1.0, ()))
+    print({module!r} in sys.modules)"""
+    assert run_python(program) == ["False", "True"]
 
 
 def test_spawner_is_imported_and_so_runs_from_byte_code():

@@ -26,6 +26,7 @@ SKIPPED = {
     "loads a driver when it is configured": "_open_library _open_with_pyserial create_client require_kazoo",
     "each check that needs it calls it, and so the first": """_get_shared_context _read_unit_state build_command
         create_pinned_context encrypt lacking run_in_background""",
+    "only a zone has such a file, and its type has these modules": "_has_smf",
     "the spawner takes its place": "start_as",
     "the daemons that call it have its module": "create_pool create_queue run_loop utc_now",
 }
@@ -35,6 +36,7 @@ import json, os, sys
 from types import SimpleNamespace as Config
 sys.path.insert(0, sys.argv[1])
 import {module} as daemon
+keys = {keys}
 {at_start}
 print(json.dumps(list(sys.modules)), flush=True)
 for module in sys.argv[2:]:
@@ -62,13 +64,14 @@ DAEMONS = {
     "coordinator": Daemon(
         Name("sundog.daemon.main", "run_coordinator"),
         "daemon.load_incident_modules(Config(groups={}, fence=True))",
-        "daemon.load_incident_modules(Config(groups={'': Config(resources=[Config(type=name)])}, fence=True))",
+        "resources = [Config(type=name, params=Config(**keys))]; "
+        "daemon.load_incident_modules(Config(groups={'': Config(resources=resources)}, fence=True))",
         {RESOURCES: STOP_HOOKS, FENCES: "make_device"},
     ),
     "monitord": Daemon(
         Name("sundog.monitord.loop", "CheckLoop"),
         "daemon._load_incident_modules()",
-        "daemon._incident_imports.load_for_types(daemon._incident_imports.CHECKS, [name])",
+        "daemon._load_check_modules(Config(type=name, params=keys))",
         {RESOURCES: CHECK_HOOKS},
     ),
     "alertd": Daemon(
@@ -88,15 +91,25 @@ def run_python(program: str, *arguments: str) -> str:
     return subprocess.check_output([sys.executable, "-I", "-c", program, str(LIB), *arguments], text=True)
 
 
-@pytest.mark.parametrize("name", DAEMONS)
-def test_daemon_has_loaded_every_late_import_that_an_incident_can_reach(name: str) -> None:
+def is_only_for_zones(module: str, importer: Name) -> bool:
+    """The calls are followed without their conditions, so the names must tell what only the key `zone` reaches."""
+    return "zone" in module or "zone" in importer.module
+
+
+@pytest.mark.parametrize(
+    "name, has_zone", [*((name, True) for name in DAEMONS), ("coordinator", False), ("monitord", False)]
+)
+def test_daemon_has_loaded_every_late_import_that_an_incident_can_reach(name: str, has_zone: bool) -> None:
     daemon = DAEMONS[name]
     types = {
         family.module(type_name).__name__: hooks.split()
         for family, hooks in daemon.hooks.items()
         for type_name in family.names()
     }
-    program = PROGRAM.format(module=daemon.entry.module, at_start=daemon.at_start, with_type=daemon.with_type)
+    keys = {"zone": "web"} if has_zone else {}
+    program = PROGRAM.format(
+        module=daemon.entry.module, keys=keys, at_start=daemon.at_start, with_type=daemon.with_type
+    )
     loaded = [set(json.loads(line)) for line in run_python(program, *types).splitlines()]
     roots = [[daemon.entry], *([Name(module, hook) for hook in hooks] for module, hooks in types.items())]
     assert len(loaded) == len(roots)
@@ -105,7 +118,7 @@ def test_daemon_has_loaded_every_late_import_that_an_incident_can_reach(name: st
         f"{names[0].module} needs {module}, in {importer.module}:{importer.member}"
         for names, modules in zip(roots, loaded)
         for module, importer in find_late_imports(names, skipped).items()
-        if module not in modules
+        if module not in modules and (has_zone or not is_only_for_zones(module, importer))
     ]
     assert not missing, "add these to lib/sundog/_incident_imports.py:\n" + "\n".join(missing)
 

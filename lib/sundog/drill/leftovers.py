@@ -1,12 +1,12 @@
 """Finds and removes what a drill has left after a crash."""
 
 import contextlib
-import os
 import time
 
 from sundog import polling
 from sundog.errors import SundogError
 from sundog.replication import drill_site
+from sundog.replication._drill_markers import list_marked_datasets
 from sundog.replication.drill_site import DrillSite
 from sundog.solaris.storage import zfs
 from sundog.system.log import log
@@ -16,16 +16,13 @@ from sundog.system.run import run
 WAIT_S = 60.0
 
 
-def exist() -> bool:
+def exist() -> bool:  # only for old programs
     """Return whether a drill is running or may have left something. This runs no command."""
     return bool(_list_sites())
 
 
 def _list_sites() -> list[DrillSite]:
-    try:
-        return [DrillSite(name.replace("+", "/")) for name in sorted(os.listdir(drill_site.MARKERS))]
-    except OSError:
-        return []
+    return [DrillSite(dataset) for dataset in list_marked_datasets(drill_site.MARKERS)]
 
 
 def _read_group(site: DrillSite) -> str:

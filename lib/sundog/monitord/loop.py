@@ -14,7 +14,7 @@ from sundog.messages import msg
 from sundog.monitor.parts.connection_pool import GroupConnectionPools
 from sundog.monitord import coordinator_client, result_history, route_events
 from sundog.monitord.alertd_supervisor import AlertdSupervisor
-from sundog.monitord.check_order import CheckOrder
+from sundog.monitord.check_order import CheckOrder, CheckSpec
 from sundog.monitord.command_cache import CommandCache
 from sundog.monitord.cpu_starvation import StarvationDetector
 from sundog.monitord.health_state import GOOD, INSPECT, UNKNOWN, ProbeResult
@@ -52,6 +52,12 @@ def read_installed_version() -> str:
 def _load_incident_modules() -> None:
     platforms.current().load_parts(("commands", "host_activity", "processes"))
     _incident_imports.load(_incident_imports.MONITORD)
+
+
+def _load_check_modules(spec: CheckSpec) -> None:
+    _incident_imports.load_for_types(_incident_imports.CHECKS, [spec.type])
+    if "zone" in spec.params:
+        _incident_imports.load_for_types(_incident_imports.IN_ZONE, [spec.type])
 
 
 class CheckLoop:
@@ -188,7 +194,7 @@ class CheckLoop:
 
     def _run_check(self, order: CheckOrder) -> None:
         if not order.spec.is_monitor:
-            _incident_imports.load_for_types(_incident_imports.CHECKS, [order.spec.type])
+            _load_check_modules(order.spec)
         outcome = run_check(self._cache, order, self._connection_pools.of(order.group))
         self._events.put(lambda now: self._handle_outcome(order, outcome, now))
         self._keep_runner.run_after_check(order, outcome)

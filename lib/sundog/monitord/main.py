@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import os
 import select
-import signal
 import sys
 import time
 
@@ -45,6 +44,8 @@ SILENT_TIMES = 3
 #: No new worker is started while this many killed workers hang in the kernel.
 MAX_HUNG_WORKERS = 4
 RESTART_DELAY_S = 3.0
+#: POSIX fixes this number. The module `signal` would load `enum` and `collections` into the supervisor.
+_SIGKILL = 9
 
 
 def log_line(text: str) -> None:
@@ -76,7 +77,7 @@ def supervise() -> int:
         while wait_for_keepalive(read_end):
             pass
         os.close(read_end)
-        os.kill(pid, signal.SIGKILL)
+        os.kill(pid, _SIGKILL)
         hung.append(pid)
         time.sleep(RESTART_DELAY_S)
         hung = reap_workers(hung)

@@ -3,7 +3,7 @@
 import zlib
 from typing import Sequence
 
-from sundog.replication.planning.record import ACCEPT_DAMAGE_PROPERTY, HEAD_PROPERTY, is_standby_head
+from sundog.replication._store_properties import ACCEPT_DAMAGE_PROPERTY, HEAD_PROPERTY, is_standby_head
 from sundog.replication.store import store_name
 from sundog.solaris.storage import data_errors, zfs
 from sundog.solaris.storage._listing import read_listing

@@ -15,6 +15,7 @@ from sundog import directories, polling
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.platforms.processes import is_process_alive, send_signal
+from sundog.replication._drill_markers import MARKERS as MARKERS
 from sundog.replication.model import PlanStep, PoolView, PromoteClone, Rename
 from sundog.replication.planning.names import is_within
 from sundog.replication.store import drill_name
@@ -25,8 +26,6 @@ from sundog.system.lock import exclusive_lock, is_locked
 from sundog.system.log import log
 from sundog.system.run import run
 
-#: Has a file for each dataset that may have a drill's clones. It contains the group's name.
-MARKERS = "/var/sundog/drills"
 #: The servers' users must be able to enter this directory.
 MOUNTS = "/var/sundog-drill"
 LOCKS = os.path.join(directories.RUN, directories.PRIVATE, "drills")

@@ -9,7 +9,8 @@ import pytest
 from sundog.core.group.readiness import ERROR, FAILS_EVERYWHERE, SWITCHOVER, WARNING, Finding
 from sundog.core.ledger import formats
 from sundog.core.ledger._features import Feature
-from sundog.core.ledger._node_readiness import StartFacts, decode_readiness, encode_start_facts, limit_start_causes
+from sundog.core.ledger._node_readiness import decode_readiness, encode_start_facts, limit_start_causes
+from sundog.core.ledger._start_facts import StartFacts
 from sundog.errors import SundogError
 from virtual.defects.estate import EVERYWHERE, REPAIR, SHAPES, ZONES, play
 from virtual.defects.sequence import DefectSequence

@@ -5,7 +5,7 @@ resource/_callers/preflight.py finds those of the resources, and daemon/_readine
 
 from typing import Any, Collection, Iterable, Mapping, NamedTuple
 
-from sundog.core.ledger._node_readiness import StartFacts
+from sundog.core.ledger._start_facts import StartFacts
 from sundog.messages import join, msg
 
 #: Severities.

@@ -8,9 +8,10 @@ The same entries travel in `Findings.unfit` and in the report for a site's takeo
 """
 
 from dataclasses import replace
-from typing import Collection, Container, Iterable, Iterator, Mapping, NamedTuple, Optional
+from typing import Collection, Container, Iterable, Iterator, Mapping, Optional
 
 from sundog.core.cause.truncation import MAX_REASON_LENGTH, truncate_with_remedy
+from sundog.core.ledger._start_facts import StartFacts
 from sundog.records import dataclass
 
 FORMAT_KEY = "/format"
@@ -29,23 +30,6 @@ _VERSION_KEYS = {FORMAT_KEY, RELEASE_KEY}
 
 #: The encoded form.
 Entries = Mapping[str, str]
-
-
-class StartFacts(NamedTuple):
-    """What a node knows about the next start of a group: causes by resource (core/placement/_start_outlook.py)."""
-
-    fails_here: Mapping[str, str] = {}
-    fails_everywhere: Mapping[str, str] = {}
-    doubts: Mapping[str, str] = {}  # these decide nothing, so heartbeats omit them
-    down: Collection[str] = ()  # on the owner: the applications that have failed, or are off on request
-
-    def about(self, resources: Container[str]) -> "StartFacts":
-        """Return the facts without the findings about other resources."""
-        here, everywhere, doubts = (
-            {name: cause for name, cause in causes.items() if name in resources}
-            for causes in (self.fails_here, self.fails_everywhere, self.doubts)
-        )
-        return StartFacts(here, everywhere, doubts, self.down)
 
 
 NO_FACTS = StartFacts()

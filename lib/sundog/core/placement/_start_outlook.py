@@ -8,7 +8,7 @@ needs its own resources, and every critical one, because the group does not stay
 from typing import Collection, Mapping, NamedTuple, Optional
 
 from sundog.config.model import Group
-from sundog.core.ledger._node_readiness import StartFacts
+from sundog.core.ledger._start_facts import StartFacts
 from sundog.messages import join, msg
 
 YES = "yes"

@@ -21,9 +21,9 @@ from sundog.core.ledger._node_readiness import (
     NO_FACTS,
     NO_OBJECTIONS,
     NodeReadiness,
-    StartFacts,
     decode_by_node,
 )
+from sundog.core.ledger._start_facts import StartFacts
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_drain, find_suspension
 from sundog.core.placement import _start_outlook, cut_off_nodes, manual_standbys, pool_ties

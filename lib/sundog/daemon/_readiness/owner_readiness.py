@@ -16,8 +16,9 @@ from sundog.core.cause import codes
 from sundog.core.group import permits, readiness
 from sundog.core.group.readiness import Finding
 from sundog.core.group.service_verdict import FAILED, Verdict
-from sundog.core.ledger._node_readiness import NO_FACTS, StartFacts
+from sundog.core.ledger._node_readiness import NO_FACTS
 from sundog.core.ledger._patch_run import find_running
+from sundog.core.ledger._start_facts import StartFacts
 from sundog.core.ledger.ledger import NEW_ENTRY
 from sundog.core.placement import _start_outlook
 from sundog.daemon.config.rollout import ConfigRollout

@@ -23,10 +23,13 @@ from sundog.messages import msg
 
 def load_incident_modules(cluster: Cluster) -> None:
     """Load what the coordinator needs to check, stop and fence with this configuration. This reads the root disk."""
-    type_names = {resource.type for group in cluster.groups.values() for resource in group.resources}
+    resources = [resource for group in cluster.groups.values() for resource in group.resources]
+    type_names = {resource.type for resource in resources}
     _incident_imports.load(_incident_imports.COORDINATOR)
     _incident_imports.load_for_types(_incident_imports.CHECKS, type_names)
     _incident_imports.load_for_types(_incident_imports.STOPS, type_names)
+    if any(getattr(resource.params, "zone", None) for resource in resources):
+        _incident_imports.load_for_types(_incident_imports.IN_ZONE, type_names)
     if cluster.fence:
         _incident_imports.load(_incident_imports.FENCING)
 

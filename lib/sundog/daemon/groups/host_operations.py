@@ -16,11 +16,11 @@ from sundog.daemon.groups._stop import stop_blockers
 from sundog.daemon.groups._stop.stop_forces import LocalStopForces, raising_sundog_errors
 from sundog.daemon.groups.execution import GroupHost
 from sundog.daemon.groups.readiness_queries import Identities
-from sundog.drill import leftovers
 from sundog.errors import SundogError
 from sundog.kinds import Activity
 from sundog.messages import msg
 from sundog.platforms.addresses import NextHop
+from sundog.replication._drill_markers import list_marked_datasets
 from sundog.resource._callers import activity_checks
 from sundog.resource._callers.check_kinds import CheckKind
 from sundog.resource._callers.lost_links import find_links_down
@@ -153,7 +153,7 @@ class LocalHostOperations(LocalStopForces, HostOperations):
         return self._run_cancellable
 
     def has_drill_leftovers(self) -> bool:
-        return leftovers.exist()
+        return bool(list_marked_datasets())
 
     def hostid(self) -> str:
         return self.platform.host_control.read_hostid(self.host.run)

@@ -18,6 +18,9 @@ from typing import Any, Collection, Mapping, NamedTuple, Optional
 
 from sundog.messages import msg
 from sundog.records import dataclass
+from sundog.replication._store_properties import ACCEPT_DAMAGE_PROPERTY as ACCEPT_DAMAGE_PROPERTY
+from sundog.replication._store_properties import HEAD_PROPERTY as HEAD_PROPERTY
+from sundog.replication._store_properties import is_standby_head as is_standby_head
 from sundog.replication._user_hold import UserHold
 from sundog.replication.manifest_codec import decode_round
 from sundog.replication.model import (
@@ -35,11 +38,8 @@ from sundog.replication.planning.properties import PROTECTIONS
 from sundog.replication.store import store_name
 
 VERSION = 1
-HEAD_PROPERTY = "sundog:record"
 #: On a source's store; see space_reserve.py. Unlike `reservation`, it is not used up by kept trees.
 RESERVE_PROPERTY = "refreservation"
-#: An operator sets this on a standby's store to let the group use the copy despite data errors.
-ACCEPT_DAMAGE_PROPERTY = "sundog:accept-damage"
 #: Older versions of ZFS limit a value to 1,024 characters.
 PART_LENGTH = 1000
 INLINE_LENGTH = 700
@@ -97,14 +97,6 @@ def has_foreign_store(view: PoolView) -> bool:
 
 def release_reserve(view: PoolView) -> list[PlanStep]:
     return [ClearProperty(view.store.root, RESERVE_PROPERTY)] if RESERVE_PROPERTY in store_properties(view) else []
-
-
-def is_standby_head(head: str) -> bool:
-    """Tell whether a value of `HEAD_PROPERTY` is that of a standby."""
-    try:
-        return json.loads(head)[1] is False
-    except (ValueError, TypeError, LookupError):
-        return False
 
 
 def read_record(view: PoolView) -> Optional[CompletionRecord]:
