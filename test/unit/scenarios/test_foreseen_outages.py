@@ -74,6 +74,18 @@ def test_option_accepts_the_outage(tmp_path, line, place):
     play(tmp_path, scene)
 
 
+def test_drain_that_accepts_an_outage_pauses_after_an_aborted_stop(tmp_path):
+    async def scene(estate):
+        estate.plant("n2", *SHOP)
+        estate.cluster["n1"].resource("hosting", "data").stop_error = "it is busy"
+        await estate.run("node drain n1 --reason x --accept-outage --no-wait")
+        await asyncio.sleep(60)
+        assert estate.cluster.is_online("hosting", "n1")
+        assert [method for method, _ in estate.cluster["n1"].resource("hosting", "wiki").runs].count("stop") == 1
+
+    play(tmp_path, scene)
+
+
 def test_consent_ends_with_its_move(tmp_path):
     async def scene(estate):
         await estate.run("group move hosting --accept-outage")

@@ -52,7 +52,6 @@ from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import formats
 from sundog.core.ledger._features import Feature, is_newest, supports
 from sundog.core.ledger._node_readiness import (
-    NO_FACTS,
     NO_OBJECTIONS,
     NodeReadiness,
 )
@@ -74,7 +73,6 @@ from sundog.core.placement import (
     standby_forecast,
     state_transitions,
 )
-from sundog.core.placement._start_outlook import list_outages
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
 from sundog.core.vote import ping_tie_breaker, site_votes, voter_changes, voters
@@ -527,14 +525,14 @@ def _is_unready(view: LeaderView, ledger: Ledger, name: str, target: Optional[st
     entries = {tied_name: ledger.groups.get(tied_name, NEW_ENTRY) for tied_name in tied}
     moving = [tied_name for tied_name, entry in entries.items() if entry.state != OFFLINE and entry.owner == owner]
     of_target = peer.beat.unfit
-    owner_beat = view.peers.peers[owner or ""].beat
-    owner_facts = owner_beat.unfit.starts if owner_beat else {}
+    nodes = node_availability(view, ledger)
+    # The owner's reports about the other groups may be still to come.
+    stopping = [tied_name for tied_name in moving if entries[tied_name].state == STOPPING]
+    aborted = ledger.with_groups({tied_name: replace(entries[tied_name], state=ONLINE) for tied_name in stopping})
     return any(
         tied_name in of_target.objections
         or tied_name in of_target.switchover_reasons
-        or list_outages(
-            groups[tied_name], of_target.starts.get(tied_name, NO_FACTS), owner_facts.get(tied_name, NO_FACTS)
-        )
+        or constraints.outage_objection(groups[tied_name], target or "", nodes, aborted)
         for tied_name in moving
     )
 
