@@ -28,7 +28,7 @@ MUTANTS = (
         _TESTS + "test_unit_that_is_enabled_at_boot_is_no_request_to_start",
     ),
     Mutant("daemon/groups/_stop/group_stop", "or bool(track.starts.suspended)", "", _HALTED + "[forced move]"),
-    Mutant("daemon/_resource_stops", "self._record_halts(recordable))", "asyncio.sleep(0, True))", _HALTED + "[move]"),
+    Mutant("daemon/_resource_stops", "elif await self._record_halt(unit):", "else:", _HALTED + "[move]"),
     Mutant(
         "daemon/_resource_stops",
         "await in_thread(daemon.loop, self._host.manager.is_coordinator_disabled)",

@@ -5,6 +5,7 @@ for a unit wins, and is repeated until a leader has answered it. The unit counts
 """
 
 import asyncio
+import math
 from contextlib import suppress
 from functools import partial
 from typing import Collection, Optional, Protocol
@@ -76,35 +77,38 @@ class ResourceStops:
 
         Return why a stop that `is_planned` must not begin, or "".
         """
-        unrecorded = msg("the stop of a resource, or the state of a suspended one, is not in the ledger yet")
         recordable = self._list_recordable([group])
-        others = [unit for unit in self._list_suspended([group]) if unit not in recordable] if is_planned else []
-        obstacle = unrecorded if recordable or others else ""
+        suspended = self._list_suspended([group]) if is_planned else recordable
+        obstacles = {unit: _describe_unknown(unit) for unit in suspended}
+
+        async def examine(unit: Unit) -> None:
+            if unit not in recordable:
+                with suppress(SundogError):
+                    obstacles[unit] = await self._describe_down(unit)
+            elif await self._record_halt(unit):
+                del obstacles[unit]
 
         async def record() -> None:
-            nonlocal obstacle
-            commands = self._daemon.group_runner.examine_commands()
-            _, is_known = await asyncio.gather(commands, self._record_halts(recordable))
-            if is_known:
-                obstacle = await self._describe_down(others)
+            await asyncio.gather(self._daemon.group_runner.examine_commands(), *map(examine, suspended))
             while any(unit.group == group for unit in self._commands):
                 await asyncio.sleep(_POLL_S)
 
         with suppress(asyncio.TimeoutError, SundogError):
             await wait_for(record(), host_speed.scale(_RECORD_S))
-        return obstacle or (unrecorded if any(unit.group == group for unit in self._commands) else "")
+        if any(unit.group == group for unit in self._commands):
+            return msg("the stop or start of a resource is not in the ledger yet")
+        return next(filter(None, obstacles.values()), "")
 
-    async def _describe_down(self, units: Collection[Unit]) -> str:
-        """Name a suspended resource that is down, and that the group's next start could not leave off."""
-        for unit in units:
-            group = self._daemon.group_runner.snapshots.latest[unit.group].group
-            if (await self.observe(group, unit.resource)).is_down:
-                return msg(
-                    "{name} is down during its suspension, and the group cannot start without it; start it, or end "
-                    "the suspension",
-                    name=unit.resource,
-                )
-        return ""
+    async def _describe_down(self, unit: Unit) -> str:
+        """Return the obstacle if a suspended resource is down, which the group's next start could not leave off."""
+        group = self._daemon.group_runner.snapshots.latest[unit.group].group
+        if not (await self.observe(group, unit.resource)).is_down:
+            return ""
+        return msg(
+            "{name} is down during its suspension, and the group cannot start without it; start it, or end "
+            "the suspension",
+            name=unit.resource,
+        )
 
     async def observe(self, group: Group, name: str) -> Observation:
         """Observe a resource of a group that is active here. Raises SundogError.
@@ -188,15 +192,22 @@ class ResourceStops:
     # ---- suspended resources
 
     async def _watch_suspended(self) -> None:
+        """Check each resource by itself, because a zone can make the check of a resource in it hang."""
         daemon = self._daemon
-        due_at: dict[Unit, float] = {}  # an operator's probe runs no more often than for the health check
+        due_at: dict[Unit, float] = {}
+
+        async def check(unit: Unit, next_at: float) -> None:
+            await self._record_halt(unit)
+            due_at[unit] = next_at
+
         while daemon.node.ledger.maintenance:
             await sleep_aligned(host_speed.scale(_HALT_CHECK_INTERVAL_S))
             now = daemon.loop.time()
-            suspended = self._list_recordable(daemon.group_runner.active())
-            due = {unit: resource for unit, resource in suspended.items() if now >= due_at.get(unit, now)}
-            due_at.update({unit: now + item.watch.every_s for unit, item in due.items() if probe_command(item)})
-            await self._record_halts(due)
+            for unit, resource in self._list_recordable(daemon.group_runner.active()).items():
+                if now >= due_at.get(unit, now):
+                    due_at[unit] = math.inf
+                    # An operator's probe runs no more often than for the health check.
+                    daemon.start_task(check(unit, now + (resource.watch.every_s if probe_command(resource) else 0)))
         self._is_watching = False
 
     def _list_suspended(self, groups: Collection[str]) -> dict[Unit, Resource]:
@@ -222,11 +233,8 @@ class ResourceStops:
             if find_refusal(snapshots[unit.group].group, resource.name, True, self._daemon.node.ledger) is None
         }
 
-    async def _record_halts(self, units: Collection[Unit]) -> bool:
-        """Record which of these suspended resources are down. Return False if one is unknown, or has no record."""
-        return all(await asyncio.gather(*map(self._record_halt, units)))
-
     async def _record_halt(self, unit: Unit) -> bool:
+        """Record whether a suspended resource is down. Return False if that is unknown, or has no record."""
         daemon = self._daemon
         epoch = self._find_entry(unit.group).epoch
         with suppress(SundogError):
@@ -242,6 +250,13 @@ class ResourceStops:
                 await self._send(unit.group, unit.resource, is_down, record)
             return True
         return False
+
+
+def _describe_unknown(unit: Unit) -> str:
+    return msg(
+        "the suspended resource {name} could not be checked; try again, or end its suspension",
+        name=unit.resource,
+    )
 
 
 def _read_time() -> int:

@@ -19,6 +19,7 @@ from unit.scenarios.test_resource_stops import (
     start_mail,
     stop_mail,
 )
+from virtual import threads
 from virtual.host_operations import InMemoryHost
 
 pytestmark = pytest.mark.slow
@@ -143,9 +144,29 @@ def test_planned_move_waits_until_the_state_of_a_suspended_zone_is_known(tmp_pat
         with monkeypatch.context() as patch:
             patch.setattr(InMemoryHost, "observe", fail_on_owner)
             await halt_suspended_mail(n1)
-            await run(n1, "group move web", 1)
+            assert "the suspended resource mail" in (await run(n1, "group move web", 1)).err
         await run(n1, "group move web")
         assert list_active(n2) == REST
+
+    play(tmp_path, scene)
+
+
+def test_check_that_hangs_for_one_suspended_resource_delays_no_record_of_another(tmp_path, monkeypatch):
+    async def scene(cluster, n1, n2):
+        def hang_for_shop(host, group, resource, evidence):
+            if resource.name == "shop":
+                threads.sleep(60)
+            return observe(host, group, resource, evidence)
+
+        observe = InMemoryHost.observe
+        monkeypatch.setattr(InMemoryHost, "observe", hang_for_shop)
+        await run(n1, "resource suspend shop --for 1h --reason debugging")
+        await sleep(2)
+        await halt_suspended_mail(n1)
+        await sleep(2)
+        n1.power_off()
+        await cluster.until(lambda: list_active(n2) == REST, 30)
+        await sleep(5)
 
     play(tmp_path, scene)
 
