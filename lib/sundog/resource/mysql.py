@@ -24,10 +24,10 @@ from sundog.errors import ConfigProblem
 from sundog.messages import msg
 from sundog.platforms._ratings import NextStart, rate
 from sundog.resource.parts.application._configuration import MAX_FACTS, read_for_start
-from sundog.resource.parts.application._mysql_wrappers import end_wrappers
+from sundog.resource.parts.application._mysql_wrappers import end_wrappers, find_ancestors
 from sundog.resource.parts.application.facts import ServerFacts, ServerPath
 from sundog.resource.parts.application.hooks import ApplicationHooks
-from sundog.resource.parts.application.processes import ServerProcess, list_processes, with_descendants
+from sundog.resource.parts.application.processes import ServerProcess, list_processes
 from sundog.resource.parts.application.server import (
     START_QUERY_S,
     Application,
@@ -231,12 +231,9 @@ class MySQLServer(Application):
     def _list_idle_wrappers(self, everything: Sequence[ServerProcess]) -> list[ServerProcess]:
         """Return each mysqld_safe without a server. One that has hardly run may not be in its data directory yet."""
         wrappers = {process.pid: process for process in everything if _is_wrapper(process)}
-        return [
-            top
-            for top in wrappers.values()
-            if top.parent not in wrappers
-            and not any(child.name in self.PROGRAMS and child.cpu_s for child in with_descendants([top], everything))
-        ]
+        servers = [process for process in everything if process.name in self.PROGRAMS and process.cpu_s]
+        busy = find_ancestors(servers, everything)
+        return [top for top in wrappers.values() if top.parent not in wrappers and top.pid not in busy]
 
     def end_idle_supervisors(self, setup: Optional[ServerSetup]) -> None:
         everything = list_processes(self.shell)

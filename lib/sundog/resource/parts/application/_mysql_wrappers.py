@@ -17,6 +17,7 @@ from sundog.resource.parts.application.processes import (
     with_descendants,
 )
 from sundog.resource.parts.application.server import Application, ServerSetup
+from sundog.system._untrusted import Listing
 from sundog.system.log import log
 
 _PRINT_ARGUMENTS = r"""pargs -a "$1" 2>/dev/null || tr '\000' '\n' </proc/"$1"/cmdline"""
@@ -27,12 +28,24 @@ _OPTION_FILE_ARGUMENTS = ("--no-defaults", "--defaults-file=", "--defaults-extra
 OptionReader = Callable[[ServerSetup, Sequence[str]], Mapping[str, str]]
 
 
+def find_ancestors(processes: Sequence[ServerProcess], everything: Sequence[ServerProcess]) -> set[int]:
+    """Return the pids of these processes, and of all from which they descend."""
+    parents = {process.pid: process.parent for process in everything}
+    found: set[int] = set()
+    for process in processes:
+        pid = process.pid
+        while pid in parents and pid not in found:
+            found.add(pid)
+            pid = parents[pid]
+    return found
+
+
 def end_wrappers(
     server: Application, setup: Optional[ServerSetup], wrappers: Sequence[ServerProcess], read_options: OptionReader
 ) -> None:
     """Kill those of the wrappers that serve this data. The script ignores every milder signal."""
     shell = server.shell
-    for wrapper in wrappers:
+    for wrapper in _select_able(server, setup, wrappers):
         try:
             if not _serves_data(server, setup, wrapper, read_options):
                 continue
@@ -48,19 +61,29 @@ def end_wrappers(
             send_signal(shell, "KILL", [wrapper])
 
 
+def _select_able(
+    server: Application, setup: Optional[ServerSetup], wrappers: Sequence[ServerProcess]
+) -> list[ServerProcess]:
+    """Leave out the wrappers of other zones, and of users who cannot open the data.
+
+    Any user of any zone can run thousands of processes of that name, so no command is run for each.
+    """
+    uids = ("0",) if setup is None else ("0", str(setup.user.uid))
+    try:
+        rows = server.shell.run(Listing(["/usr/bin/ps", "-e", "-o", "pid=", "-o", "uid="])).out
+        pids = {row[1] for row in re.finditer(r"(?m)^ *([0-9]+) +([0-9]+)$", rows) if row[2] in uids}
+        owned = [wrapper for wrapper in wrappers if str(wrapper.pid) in pids]
+        return select_in_directory(server.shell, owned, "root", "/")
+    except SundogError as error:
+        log(f"sundog: cannot tell which processes may start {server.title} again: {error}")
+        return []
+
+
 def _serves_data(
     server: Application, setup: Optional[ServerSetup], wrapper: ServerProcess, read_options: OptionReader
 ) -> bool:
-    """Return whether the wrapper would start a server on this data. Raises SundogError.
-
-    One in another zone would not, and nor would that of a user who cannot open the data.
-    """
+    """Return whether the wrapper would start a server on this data. Raises SundogError."""
     shell = server.shell
-    uid = shell.run(["/usr/bin/ps", "-o", "uid=", "-p", str(wrapper.pid)]).out.strip()
-    if uid != "0" and (setup is None or uid != str(setup.user.uid)):
-        return False
-    if not select_in_directory(shell, [wrapper], "root", "/"):
-        return False
     data = _find_data(server, setup, wrapper, read_options)
     if not data:
         return False
