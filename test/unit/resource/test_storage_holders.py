@@ -179,6 +179,25 @@ def test_line_break_in_a_zones_mount_point_proves_no_user_of_the_hosts_path(sign
     assert zone.list_holders(here, WIKI) == []
 
 
+def test_zone_cannot_fail_the_search_with_countless_mounts(tmp_path):
+    """Their paths are longer than the arguments of a command may be."""
+    root = tmp_path / "root"
+    own = "".join(f"swap - {root}/{'a' * 200}/{'b' * 200}/{number} tmpfs - no zone=wiki\n" for number in range(16000))
+    here, script = make_host(
+        f"swap - {root}/tmp tmpfs - no zone=wiki\n{own}/usr - {root}/usr lofs - no ro\n",
+        zoneadm_list=(0, f"2:wiki:running:{tmp_path}:u:sparse:shared\n", ""),
+    )
+
+    def run_with_limit(argv, **options):
+        if argv[0] == fuser.FUSER:
+            run(["/bin/true", *argv[1:]], **options)
+        return script(argv, **options)
+
+    here.run = run_with_limit
+    assert zone.list_holders(here, WIKI) == []
+    assert {f"{root}/tmp", f"{root}/usr"} <= list_searched_paths(script)
+
+
 def test_path_with_a_link_proves_no_user(tmp_path, monkeypatch):
     (tmp_path / "real/usr").mkdir(parents=True)
     (tmp_path / "link").symlink_to("real")

@@ -32,6 +32,8 @@ HALT_RETRY_PERIOD_S = 20.0
 HALT_RETRY_INTERVAL_S = 0.1
 HALT_TIMEOUT_S = 120.0
 EXIT_TIMEOUT_S = 5.0
+#: A zone can make any number of mounts. A search that fails would keep its neighbours from moving.
+_MAX_OWN_MOUNTS = 100
 #: A halt unmounts these by force, and a search of them could wait for their server.
 _REMOTE_KINDS = ("nfs", "smbfs", "autofs")
 #: Takes a directory and a command. A working directory stays the same when its path is replaced by a link.
@@ -49,7 +51,9 @@ os.execv(sys.argv[2], sys.argv[2:])
 def list_mountpoints(host: Host, zonepath: str) -> list[str]:
     """Return the mount points at or below a zonepath whose users can block a halt or a detach. Raises SundogError."""
     mounts = [mount for mount in mnttab.list_mounts(host.run) if mount.kind not in _REMOTE_KINDS]
-    places = dict.fromkeys(mount.place for mount in mounts if is_below(mount.place, zonepath))
+    mounts = [mount for mount in mounts if is_below(mount.place, zonepath)]
+    omitted = set([mount for mount in mounts if mount.in_zone][_MAX_OWN_MOUNTS:])
+    places = dict.fromkeys(mount.place for mount in mounts if mount not in omitted)
     return [place for place in places if not _has_link(place, f"{zonepath}/root")]
 
 
