@@ -228,6 +228,19 @@ def test_resource_without_proof_leaves_its_zone_only_when_that_halts(play):
     play(scene)
 
 
+def test_unproven_stop_in_a_zone_keeps_no_group_on_its_host(play):
+    async def scene(cluster, owner):
+        owner.resource("web", "store").stop_error = "the zone's administrator has broken it"
+        assert "confirm-stop" in (await owner.sundog("resource", "stop", "web.store")).err
+        await asyncio.sleep(3)
+        assert "stop-unproven" not in [problem["code"] for problem in (await owner.status())["problems"]]
+        owner.disable()
+        await cluster.until(lambda: cluster.is_online("web", "n2"), 60)
+        assert not owner.resets
+
+    play(scene)
+
+
 @pytest.mark.parametrize("command", ["move", "restart", "apply"])
 def test_command_for_a_blocked_group_fails_at_once_and_names_the_way_out(play, tmp_path, command):
     async def scene(cluster, owner):

@@ -34,6 +34,7 @@ from sundog.daemon.groups._stop.group_stop import GroupStop
 from sundog.daemon.groups._stop.layered_stop import RETRY_PERIOD_S, StopResult
 from sundog.daemon.groups._stop.stop_checks import StopChecker
 from sundog.daemon.groups._stop.stop_forces import StopForces
+from sundog.daemon.groups._stop.stop_ladder import is_in_zone_of
 from sundog.daemon.groups.external_stops import active_dependents
 from sundog.daemon.groups.host_service_watch import HostServiceWatch
 from sundog.daemon.groups.readiness_queries import ReadinessQueries
@@ -96,6 +97,12 @@ _REQUESTED_STOPS = codes.PLANNED | {RECONFIGURED}
 def _order_shutdown(track: GroupStateMachine) -> Deactivate:
     reason = msg("the coordinator is stopped on this node")
     return Deactivate(track.group.name, track.epoch, reason, cause=codes.Cause(codes.SHUTDOWN))
+
+
+def _list_missing_proofs(track: GroupStateMachine) -> tuple[str, ...]:
+    """Return the unproven resources that keep the group on this host. One in a zone ends with the group's stop."""
+    resources = filter(None, map(track.group.find_resource, sorted(track.unproven)))
+    return tuple(resource.name for resource in resources if not is_in_zone_of(resource, track.group.resources))
 
 
 class GroupHost(StopForces, ReadinessQueries):
@@ -649,7 +656,7 @@ class GroupRunner:
 
     def carry_out(self, track: GroupStateMachine, actions: list[GroupAction]) -> None:
         self.snapshots.publish(track.group.name)
-        unproven = tuple(sorted(track.unproven))
+        unproven = _list_missing_proofs(track)
         if unproven != self._reported_unproven.get(track.group.name, ()):
             self._reported_unproven[track.group.name] = unproven
             self.submit(ProofsMissing(track.group.name, unproven))

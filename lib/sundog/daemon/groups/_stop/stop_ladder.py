@@ -77,6 +77,12 @@ def find_zone(resource: Resource) -> str:
     return (getattr(resource.params, "zone", None) or "") if has_processes(resource) else ""
 
 
+def is_in_zone_of(resource: Resource, resources: Collection[Resource]) -> bool:
+    """Return whether the resource runs in a zone that is among `resources`, whose halt proves its stop."""
+    zone = find_zone(resource)
+    return bool(zone) and any(zone in sibling.exclusive_names("zone") for sibling in resources)
+
+
 def _describe_unproven(resource: Resource, group: str, error: str) -> StopResult:
     reason = msg(
         "the stop of {name} is unproven; if nothing of it is left, run 'sundog resource confirm-stop {group}.{name}' "
@@ -248,5 +254,4 @@ class StopLadder:
         )
 
     def _ends_with_zone(self, resource: Resource) -> bool:
-        zone = find_zone(resource)
-        return bool(zone) and any(zone in sibling.exclusive_names("zone") for sibling in self._resources.values())
+        return is_in_zone_of(resource, self._resources.values())
