@@ -17,6 +17,10 @@ if TYPE_CHECKING:
     from sundog.control.replies.status import ClusterStatus
 
 
+#: A command that also works without a coordinator should not wait twice for one that hangs.
+_LOOK_UP_S = 5.0
+
+
 class ProtectedZone(NamedTuple):
     name: str
     group: str
@@ -98,7 +102,7 @@ def suggesting_zones(session: ProcedureSession, names: Sequence[str]) -> Iterato
         if not names or error.code not in (Failed.code, "unknown-group"):
             raise
         with suppress(SundogError):
-            status = session.control.status()
+            status = session.ask(_LOOK_UP_S, op="status")["status"]
             zones = fetch_zones(session, status)
             unknown = [name for name in names if name not in status["groups"] and not find_zone(name, zones)]
             if unknown:
@@ -122,7 +126,7 @@ def find_unless_group(session: ProcedureSession, status: ClusterStatus, wanted: 
 def look_up(session: ProcedureSession, wanted: str) -> Optional[ZoneInStatus]:
     """Like `find_unless_group`, for a command that also works without a coordinator, which then knows no zone."""
     try:
-        status = session.control.status()
+        status = session.ask(_LOOK_UP_S, op="status")["status"]
     except SundogError:
         return None
     zone = find_unless_group(session, status, wanted)

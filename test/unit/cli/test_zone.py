@@ -284,3 +284,15 @@ def test_standby_joins_a_group_that_exists(cluster, add, sundog, line, check, co
     expected = [(first["source"].replace("[n2, n1]", "[n2, n1, n3]"), False)]
     assert [(change["source"], change["stop"]) for change in changes(cluster)[1:]] == expected * is_added
     assert "[n2, n1]" in first["source"]
+
+
+@pytest.mark.parametrize("line", ["log --group web", "explain web", "timeline web"])
+def test_search_for_a_zone_adds_little_to_the_wait_for_a_coordinator_that_hangs(sundog, monkeypatch, line):  # noqa: F811
+    waits = []
+
+    def hang(control, **request):
+        waits.append(control.answer_s)
+        raise client.NoDaemon("it did not answer")
+
+    monkeypatch.setattr(client.Control, "ask", hang)
+    assert sundog(*line.split())[0] and waits.count(client.REPLY_TIMEOUT_S) == 1
