@@ -14,8 +14,6 @@ import contextlib
 import hashlib
 import json
 import os
-import socket
-import struct
 from typing import Any, Callable, Iterable, Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster
@@ -28,6 +26,7 @@ from sundog.control.operation_table import OPERATIONS, READ
 from sundog.errors import SundogError
 from sundog.json_types import Answer
 from sundog.messages import msg, strerror
+from sundog.net._abortive_close import discard_if_abandoned
 from sundog.net.key_files import load_key
 from sundog.net.tcp import _path_health, node_tls
 from sundog.system.async_wait import wait_for
@@ -341,10 +340,11 @@ async def exchange(
             connection = await wait_for(_connect_first(peer_name, addresses, key), connect_timeout_s)
         stream, writer = connection
         try:
-            await write_with_ids(stream, request)
-            reply = await read(stream)
+            with discard_if_abandoned(writer.get_extra_info("socket")):
+                await write_with_ids(stream, request)
+                reply = await read(stream)
         except BaseException:
-            _abort(writer)
+            writer.transport.abort()
             raise
         if idle:
             idle.keep(connection)
@@ -356,13 +356,6 @@ async def exchange(
         return await wait_for(send_and_receive(), min(within_s, MAX_TIMEOUT_S))
     except CONNECTION_ERRORS as error:
         raise _no_answer(peer_name, _describe_error(error)) from error
-
-
-def _abort(writer: asyncio.StreamWriter) -> None:
-    """After an ordinary close, TCP would deliver the request when the network returns, possibly after a newer one."""
-    with contextlib.suppress(OSError):  # the connection has ended already
-        writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-    writer.transport.abort()
 
 
 def _no_answer(node: str, reason: str) -> Unreachable:

@@ -12,6 +12,7 @@ from http.client import HTTPConnection, HTTPMessage, HTTPResponse
 from typing import Any, Mapping, NamedTuple, Union
 
 from sundog.messages import msg
+from sundog.net._abortive_close import discard_if_abandoned
 from sundog.polling import time_left
 
 #: The room for headers, interim replies and the framing of chunks.
@@ -79,9 +80,11 @@ def request(
             connection.timeout = socket_timeout_s(deadline)
             connection.connect()
         connection.sock.settimeout(socket_timeout_s(deadline))
-        connection.request(method, path, body, dict(headers))
         reader = BoundedReader(connection.sock, deadline, max_bytes + _MAX_OVERHEAD_BYTES)
-        with read_head(reader, method) as response:
+        with discard_if_abandoned(connection.sock):
+            connection.request(method, path, body, dict(headers))
+            response = read_head(reader, method)
+        with response:
             data = response.read(max_bytes + 1)
             is_too_large = len(data) > max_bytes
             missing_bytes = 0 if is_too_large else response.length or 0

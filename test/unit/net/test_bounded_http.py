@@ -55,3 +55,19 @@ def test_reply_that_trickles_in_ends_at_the_deadline():
 def test_endless_interim_replies_end_at_the_size_limit():
     with pytest.raises(bounded_http.ReplyTooLarge):
         fetch(repeat(b"HTTP/1.1 102 Processing\r\nPadding: " + b"x" * 50000 + b"\r\n\r\n"))
+
+
+def test_request_that_has_timed_out_does_not_arrive_later():
+    """A fence device would power off a host that has rejoined meanwhile. Here a full window delays the request."""
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        connection = HTTPConnection(*listener.getsockname())
+        connection.connect()
+        connection.sock.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1 << 20)
+        with listener.accept()[0] as server:
+            with pytest.raises(socket.timeout):
+                deadline = time.monotonic() + 0.2
+                bounded_http.request(connection, "POST", "/", {}, b"x" * 150_000, deadline=deadline, max_bytes=4)
+            with pytest.raises(ConnectionResetError):
+                while server.recv(1 << 16):
+                    pass

@@ -23,6 +23,21 @@ def _make_refusal(request: Answer, reason: str) -> Answer:
     return message_codec.attach(reply) if message_codec.KEY in request else reply
 
 
+async def _forward_while_connected(peers: peer_requests.PeerClient, request: Answer, sender: TlsStream) -> Answer:
+    """Return a third node's reply. Give the request up, and raise ConnectionError, if its sender does so."""
+    forwarding = asyncio.ensure_future(peers.forward(request))
+    closing = asyncio.ensure_future(sender.readexactly(1))  # a sender writes nothing before it has its reply
+    try:
+        await asyncio.wait([forwarding, closing], return_when=asyncio.FIRST_COMPLETED)
+        if not forwarding.done():
+            raise ConnectionAbortedError
+        return forwarding.result()
+    finally:
+        forwarding.cancel()
+        closing.cancel()
+        await asyncio.gather(forwarding, closing, return_exceptions=True)
+
+
 class PeerRelay:
     """Serves requests from other nodes. `path` is the control socket, and `peers` forwards those for a third node."""
 
@@ -46,7 +61,7 @@ class PeerRelay:
                 elif refusal := self._refusal_reason(request):
                     reply = _make_refusal(request, refusal)
                 elif peer_requests.FORWARD_KEY in request and self._peers is not None:
-                    reply = await self._peers.forward(request)
+                    reply = await _forward_while_connected(self._peers, request, connection)
                     write = peer_requests.write_with_ids
                 else:
                     reply = await wait_for(self._forward(request), peer_requests.MAX_TIMEOUT_S)

@@ -7,12 +7,12 @@ During a key rotation, a proof made with either key is accepted.
 import contextlib
 import socket
 import ssl
-import struct
 import sys
 import time
 from functools import lru_cache
 
 from sundog.messages import msg
+from sundog.net._abortive_close import set_abortive_close
 from sundog.net.tcp.certificate import TemporaryCertificate, unverified_client_context
 from sundog.net.tcp.key_proofs import SIZE, build_challenge, build_proof, is_tls_offered, is_valid_proof
 from sundog.replication.transport.channel import ChannelBroken, describe_socket_error
@@ -22,7 +22,6 @@ CONNECT_TIMEOUT_S = 3.0
 HANDSHAKE_TIMEOUT_S = 5.0
 #: The most that illumos allows by default (the TCP property max_buf).
 _BUFFER_BYTES = 1 << 20
-_RESET_AT_CLOSE = struct.pack("ii", 1, 0)
 _REQUEST = b"replication request"
 _SERVER = b"replication server"
 _CLIENT = b"replication client"
@@ -46,8 +45,7 @@ def connect(address: str, port: int, key: bytes) -> ssl.SSLSocket:
         certificate = secured.getpeercert(binary_form=True) or b""
         _require(is_valid_proof(_read_proof(secured), key, _SERVER, challenge, certificate))
         secured.sendall(build_proof(key, _CLIENT, challenge, certificate))
-        # After an ordinary close, TCP would deliver a request when the network returns, possibly after a newer one.
-        secured.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _RESET_AT_CLOSE)
+        set_abortive_close(secured)
         return secured
     except OSError as error:
         connection.close()
