@@ -1,6 +1,7 @@
 """Runs or removes a drill. The coordinator of the standby starts this module as a child process.
 
-Usage: python -m sundog.drill.main run GROUP --timeout SECONDS --space BYTES [--kept NAME] [--hold] | clean [GROUP]
+Usage: python -m sundog.drill.main run GROUP --timeout SECONDS --space BYTES [--kept NAME] [--hold] [--stopped NAME]...
+       python -m sundog.drill.main clean [GROUP]
 
 `run` prints events (events.py), and aborts at SIGTERM or at the end of its standard input.
 """
@@ -20,9 +21,11 @@ from sundog.errors import SundogError
 from sundog.messages import msg, text_of
 
 
-def run_drill(name: str, timeout_s: float, space: int, kept: str = "", hold: bool = False) -> bool:
+def run_drill(
+    name: str, timeout_s: float, space: int, kept: str = "", hold: bool = False, stopped: Sequence[str] = ()
+) -> bool:
     reporter = DrillReporter(sys.stdout.fileno())
-    supervisor = DrillSupervisor(reporter, timeout_s, space, kept, hold)
+    supervisor = DrillSupervisor(reporter, timeout_s, space, kept, hold, stopped)
     try:
         cluster = load(os.path.join(install.DIRECTORY, install.FILE), resource.parameters())
         group = cluster.at_node(os.uname().nodename.split(".")[0]).groups.get(name)
@@ -44,6 +47,7 @@ def main(arguments: Sequence[str]) -> int:
     run.add_argument("--space", type=int, required=True)
     run.add_argument("--kept", default="")
     run.add_argument("--hold", action="store_true")
+    run.add_argument("--stopped", action="append", default=[])
     commands.add_parser("clean").add_argument("group", nargs="?", default="")
     options = parser.parse_args(arguments)
     os.environ.pop("SMF_FMRI", None)  # a resource type would take the coordinator's processes for its own
@@ -51,7 +55,8 @@ def main(arguments: Sequence[str]) -> int:
     os.chdir("/")
     if options.command == "clean":
         return 0 if leftovers.clean(options.group) else 1
-    return 0 if run_drill(options.group, options.timeout, options.space, options.kept, options.hold) else 1
+    has_passed = run_drill(options.group, options.timeout, options.space, options.kept, options.hold, options.stopped)
+    return 0 if has_passed else 1
 
 
 if __name__ == "__main__":

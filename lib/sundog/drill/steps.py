@@ -3,14 +3,14 @@
 import os
 import time
 from graphlib import TopologicalSorter
-from typing import Any, Callable, Union
+from typing import Any, Callable, Collection, Union
 
 from sundog._interfaces.resource_type import load_type, load_type_or_defaults
 from sundog.config.model import Group, ReplicaSpec, Resource
 from sundog.config.site_values import address_variables
 from sundog.drill import clones, zone_copy
 from sundog.drill.databases import ClonedMySQL, ClonedPostgreSQL
-from sundog.drill.events import FAILED, PASSED, SKIPPED, DrillReporter, NotTried
+from sundog.drill.events import ABORTED, FAILED, PASSED, SKIPPED, DrillReporter, NotTried
 from sundog.drill.network import without_network
 from sundog.drill.paths import ClonePaths
 from sundog.drill.survey import SERVER_TYPES, find_faults
@@ -57,7 +57,9 @@ class DrillSteps:
         space: int,
         kept: str = "",
         hold: bool = False,
+        stopped: Collection[str] = (),
     ) -> None:
+        self._stopped = stopped
         self._kept = kept
         self._hold = hold
         self._reporter = reporter
@@ -77,7 +79,7 @@ class DrillSteps:
         untried = [
             msg("{name} could not be tried: {why}", name=name, why=why)
             for name, why in reporter.skip_reasons.items()
-            if name in essential
+            if name in essential and name not in self._stopped
         ]
         if reporter.failures or untried:
             reporter.send(event="end", outcome=FAILED, text=(reporter.failures or untried)[0])
@@ -88,7 +90,9 @@ class DrillSteps:
                 event="end", outcome=PASSED, text=msg("tried {passed} on the clone", passed=", ".join(passed))
             )
         else:
-            reporter.send(event="end", outcome=FAILED, text=msg("the clone mounts, but nothing could be tried"))
+            # The standby is not at fault if an operator has stopped the resources that could have been tried.
+            outcome = ABORTED if self._stopped else FAILED
+            reporter.send(event="end", outcome=outcome, text=msg("the clone mounts, but nothing could be tried"))
 
     def _report_access(self) -> None:
         """Say where an operator finds the files and servers of a drill that is held."""
@@ -124,7 +128,9 @@ class DrillSteps:
             failures = len(self._reporter.failures)
             missing = sorted(failed.intersection(resource.needs))
             untried = sorted(databases.intersection(resource.needs).difference(passed))
-            if missing:
+            if name in self._stopped:
+                self._skip(resource, msg("it is stopped on request"))
+            elif missing:
                 self._skip(resource, msg("it depends on the failed {missing}", missing=", ".join(missing)))
             elif untried and _role(resource) == "command":
                 # Without the clone's socket, a client would use its default, which may be a server in production.

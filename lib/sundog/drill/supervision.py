@@ -9,7 +9,7 @@ import signal
 import threading
 import time
 import traceback
-from typing import Any, NoReturn, Optional
+from typing import Any, Collection, NoReturn, Optional
 
 from sundog.atomic_files import sync_directory
 from sundog.config.install import write_synced
@@ -35,8 +35,15 @@ DrillEnding = tuple[str, str]
 
 class DrillSupervisor:
     def __init__(
-        self, reporter: DrillReporter, timeout_s: float, space: int, kept: str = "", hold: bool = False
+        self,
+        reporter: DrillReporter,
+        timeout_s: float,
+        space: int,
+        kept: str = "",
+        hold: bool = False,
+        stopped: Collection[str] = (),
     ) -> None:
+        self._stopped = stopped
         self._kept = kept
         self._hold = hold
         self._reporter = reporter
@@ -81,10 +88,9 @@ class DrillSupervisor:
         worker = os.fork()
         if not worker:
             os.close(lifeline_end)
-            _work(
-                DrillSteps(DrillReporter(events_end), group, replica, site, self._space, self._kept, self._hold),
-                lifeline,
-            )
+            reporter = DrillReporter(events_end)
+            steps = DrillSteps(reporter, group, replica, site, self._space, self._kept, self._hold, self._stopped)
+            _work(steps, lifeline)
         os.close(events_end)
         has_ended = threading.Event()
         try:

@@ -23,11 +23,11 @@ def run_drill(tmp_path, monkeypatch):
     monkeypatch.setattr(clones, "clone_last_round", lambda *_: ["/shop"])
     monkeypatch.setattr(DrillSteps, "_run_command", lambda *_: "")
 
-    def run(*resources):
+    def run(*resources, **options):
         group = SimpleNamespace(name="shop", resources=resources, monitors=())
         with open(tmp_path / "events", "w") as file:
             reporter = DrillReporter(file.fileno())
-            DrillSteps(reporter, group, SimpleNamespace(resource="data"), DrillSite("tank/shop"), 1).run()
+            DrillSteps(reporter, group, SimpleNamespace(resource="data"), DrillSite("tank/shop"), 1, **options).run()
         events = map(json.loads, (tmp_path / "events").read_text().splitlines())
         return {event.get("resource", "end"): event.get("outcome") for event in events}
 
@@ -52,6 +52,13 @@ def test_command_does_not_run_without_its_database(run_drill, tmp_path, type_nam
 def test_drill_that_leaves_a_database_out_does_not_pass(run_drill):
     outcomes = run_drill(make_resource("db", "oracle"), make_resource("app", "exec"))
     assert (outcomes["db"], outcomes["app"], outcomes["end"]) == ("skipped", "passed", "failed")
+
+
+def test_resource_that_is_off_on_request_is_left_out_and_fails_no_drill(run_drill):
+    resources = make_resource("db", "oracle"), make_resource("job", "exec"), make_resource("app", "exec")
+    outcomes = run_drill(*resources, stopped=["db", "job"])
+    assert outcomes == {"data": "passed", "db": "skipped", "job": "skipped", "app": "passed", "end": "passed"}
+    assert run_drill(*resources, stopped=["db", "job", "app"])["end"] == "aborted"
 
 
 def test_server_whose_clients_cannot_work_fails_the_drill(monkeypatch):

@@ -15,6 +15,7 @@ from sundog.control.replies.replicas import ReplicaInfo
 from sundog.core.lead.maintenance import VERSION_REFUSAL
 from sundog.core.ledger import maintenance
 from sundog.core.ledger._features import Feature, supports
+from sundog.core.ledger._resource_stops import find_stop_origins
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.drills.child import run_drill_program
@@ -102,7 +103,11 @@ class DrillController:
         self.running = drill
         self.latest[group.name] = drill
         settings = group.drill or DrillSettings()
-        self._daemon.start_task(self._try_kept(drill, settings, hold) if kept else self._carry_out(drill, settings))
+        self._daemon.start_task(
+            self._try_kept(drill, settings, hold)
+            if kept
+            else self._carry_out(drill, settings, self._list_stopped(group))
+        )
         return drill
 
     def abort(self, group: str, reason: str) -> bool:
@@ -153,7 +158,11 @@ class DrillController:
             return msg("the source of group {group} has just changed", group=drill.group)
         return ""
 
-    async def _carry_out(self, drill: DrillProgress, settings: DrillSettings) -> None:
+    def _list_stopped(self, group: Group) -> list[str]:
+        """Return the resources that a failover would leave off."""
+        return list(find_stop_origins(group, self._daemon.node.ledger.groups[group.name].stop_records))
+
+    async def _carry_out(self, drill: DrillProgress, settings: DrillSettings, stopped: list[str]) -> None:
         group = drill.group
         self._daemon.log(
             "DRILL-STARTED",
@@ -164,7 +173,7 @@ class DrillController:
         # Stored first, so that a drill that brings the host down is not repeated after each boot.
         self.stored.began[group] = runtime.current().time()
         await self.stored.save()
-        await self._run_program(drill, settings)
+        await self._run_program(drill, settings, *(f"--stopped={name}" for name in stopped))
         if drill.outcome != ABORTED:
             self.stored.results[group] = drill.as_result()
         self._log_end(drill)

@@ -111,6 +111,17 @@ def test_failure_degrades_health_until_a_drill_passes(tmp_path, program):
     play(tmp_path, scene)
 
 
+def test_drill_leaves_out_what_a_failover_would_leave_off(tmp_path, program):
+    async def scene(cluster):
+        added = "      db: {type: task, start: /opt/db}\n      web: {type: task, start: /opt/web, needs: [db]}\n"
+        assert (await cluster["n2"].ask(op="apply", source=cluster["n2"].run.node.cluster.source + added))["ok"]
+        assert (await cluster["n2"].sundog("resource", "stop", "shop.db", "--yes")).status == 0
+        assert (await cluster["n1"].sundog("drill", "shop")).status == 0
+        assert program.runs[-1][1].endswith(" --stopped=db --stopped=web")
+
+    play(tmp_path, scene)
+
+
 def test_missing_verdict_is_a_failure_that_survives_an_abort_and_a_restart(tmp_path, program):
     async def scene(cluster):
         program.outcome = None
