@@ -11,7 +11,7 @@ from sundog.solaris import rbac
 from sundog.system.run import Run
 
 PROFILES = ("Sundog Observation", "Sundog Operation", "Sundog Configuration")
-_AUTHORISATION = re.compile(r"solaris\.(?:sundog\.[a-z*]+|smf\.manage\.sundog(?:/[\w*-]+)?|zone\.manage/[\w.-]+)")
+_AUTHORISATION = re.compile(r"solaris\.(?:sundog\.[a-z*]+|smf\.manage\.sundog(?:/[\w*-]+)?|sundog\.zone/[\w.-]+)")
 
 
 def is_valid(rights: UserRights) -> bool:

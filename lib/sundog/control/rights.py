@@ -35,6 +35,9 @@ AUTHORISATIONS = {
 #: The rights to a whole cluster. Each includes those before it.
 LEVELS = ("", READ, MANAGE, CONFIGURE)
 ZONE_ADMINISTRATION = "solaris.zone.manage"
+#: `sundog allow` grants this one instead. zonecfg copies each `solaris.zone.*/ZONE` into the zone's configuration,
+#: which then counts as edited, and revokes it at a `delete` (libzonecfg.c, zonecfg_update_userauths).
+ZONE_DELEGATION = "solaris.sundog.zone"
 #: The console's account. Besides root, only this account may send requests on behalf of another user.
 CONSOLE_USER = "sundogui"
 MAX_NAME_LENGTH = 200
@@ -123,8 +126,13 @@ def group_authorisations(group: str, zones: Sequence[str]) -> list[str]:
         manage,
         AUTHORISATIONS[CONFIGURE],
         f"{manage}/{group}",
-        *([f"{ZONE_ADMINISTRATION}/{zones[0]}"] if len(zones) == 1 else []),
+        *(list_zone_authorisations(zones[0]) if len(zones) == 1 else []),
     ]
+
+
+def list_zone_authorisations(zone: str) -> list[str]:
+    """Return the authorisations that each make a user the administrator of the zone."""
+    return [f"{ZONE_DELEGATION}/{zone}", f"{ZONE_ADMINISTRATION}/{zone}"]
 
 
 def has_authorisation(held: Iterable[str], required: str) -> bool:
@@ -163,7 +171,7 @@ def derive_rights(held: Sequence[str], zones: Mapping[str, Sequence[str]]) -> Ri
         (group, zone)
         for group in zones.keys() - groups
         for zone in zones[group]
-        if has_authorisation(held, f"{ZONE_ADMINISTRATION}/{zone}")
+        if any(has_authorisation(held, authorisation) for authorisation in list_zone_authorisations(zone))
     )
     return Rights(has_authorisation(held, AUTHORISATIONS[READ]), groups=groups, zones=own_zones)
 

@@ -125,7 +125,7 @@ def remove(site):
     site.run("n1", " && ".join(re.findall(r"(?m)^    (.*)", said)))
     assert list_configured(site, "n1") == {WWW.name, "wiki"}
     assert "tank/zones/git" not in site.run("n1", "zfs list -H -o name")
-    site.run("n1", "sundog allow ann --zone git --remove && ! grep zone.manage /etc/user_attr")
+    site.run("n1", "sundog allow ann --zone git --remove && ! grep sundog.zone /etc/user_attr")
 
 
 def add_third_node(site):

@@ -1,6 +1,7 @@
 """`sundog allow` delegates single zones."""
 
 import json
+from fnmatch import fnmatch
 
 import pytest
 
@@ -13,7 +14,7 @@ from unit.cli.test_commands import coordinator, sundog  # noqa: F401  (fixtures)
 from unit.control.test_rights import HOSTING, shop  # noqa: F401  (fixture)
 from unit.coordinator import group, status
 
-WIKI = "solaris.zone.manage/wiki"
+WIKI = "solaris.sundog.zone/wiki"
 
 
 class Peers:
@@ -49,6 +50,18 @@ def test_zone_is_delegated_and_revoked_on_all_nodes(shop, allow):  # noqa: F811
     reply = allow(zones=["wiki"])
     assert reply["hosts"]["n1"]["rights"]["zones"] == {"web": ["wiki"]} and WIKI in shop.held["guest"]
     assert (reply["hosts"]["n2"]["error"], shop.peers.requests[0]["zones"]) == ("", ["wiki"])
+    assert "zones" not in allow(zones=["wiki"], remove=True)["hosts"]["n1"]["rights"]
+
+
+def test_delegation_outlasts_the_deletion_of_the_zones_configuration(shop, allow):  # noqa: F811
+    """zonecfg takes each `solaris.zone.*/ZONE` for an `admin` of the zone, and `delete` revokes it (libzonecfg.c)."""
+    allow(zones=["wiki"])
+    shop.held["guest"] = [name for name in shop.held["guest"] if not fnmatch(name, "solaris.zone.*/wiki")]
+    assert allow()["hosts"]["n1"]["rights"]["zones"] == {"web": ["wiki"]}
+
+
+def test_right_that_zonecfg_has_granted_is_revoked_too(shop, allow):  # noqa: F811
+    shop.held["guest"] = ["solaris.zone.manage/wiki"]
     assert "zones" not in allow(zones=["wiki"], remove=True)["hosts"]["n1"]["rights"]
 
 
@@ -99,6 +112,6 @@ def test_failed_query_is_not_called_a_change(coordinator, sundog):  # noqa: F811
 
 
 def test_backup_keeps_a_delegation_but_no_other_right_to_zones(monkeypatch):
-    granted = {"ann": ([WIKI, "solaris.zone.manage", "solaris.zone.manage/*", "solaris.zone.login/wiki"], [])}
+    granted = {"ann": ([WIKI, "solaris.zone.manage", "solaris.zone.manage/wiki", "solaris.sundog.zone/*"], [])}
     monkeypatch.setattr(type(platforms.current().accounts), "list_granted", lambda self: granted)
     assert [rights.authorisations for rights in user_attr_rights.read_rights()] == [(WIKI,)]

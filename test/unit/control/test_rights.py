@@ -43,6 +43,8 @@ ALL_ZONES = ANN._replace(zones=frozenset({("pair", "a"), ("pair", "b")}))
         ("solaris.sundog.read", Rights(True)),
         ("solaris.smf.manage.sundog/web", ANN),
         ("solaris.zone.manage/web1", ANN),
+        ("solaris.sundog.zone/web1", ANN),
+        ("solaris.sundog.zone/a", Rights(zones=frozenset({("pair", "a")}))),
         ("solaris.zone.*/web1", Rights()),
         ("solaris.zone.manage/*", ALL_ZONES),
         ("solaris.zone.manage/web*", ANN),

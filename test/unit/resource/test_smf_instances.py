@@ -153,7 +153,8 @@ def test_only_properties_that_differ_are_written() -> None:
 
 
 def test_authorisation_for_all_zones_is_accepted_by_svcadm() -> None:
-    assert '"solaris.zone.manage/web1" "solaris.zone.manage"' in "".join(section(cluster_batch(cluster(), set()), ZONE))
+    names = '"solaris.sundog.zone/web1" "solaris.zone.manage/web1" "solaris.sundog.zone" "solaris.zone.manage"'
+    assert names in "".join(section(cluster_batch(cluster(), set()), ZONE))
 
 
 def test_authorisation_for_one_group_cannot_stop_or_move_related_groups() -> None:

@@ -6,7 +6,7 @@ from functools import partial
 from typing import Callable, Optional, TypeVar
 
 from sundog import platforms, runtime
-from sundog.control.rights import ZONE_ADMINISTRATION, derive_rights
+from sundog.control.rights import derive_rights, list_zone_authorisations
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.operations._zone_edits import find_zone
@@ -79,7 +79,7 @@ async def list_administrators(call: ClientCall, group: str, zone: str, here: boo
     for user, (held, _) in sorted(granted.items()):
         rights = derive_rights(held, zones)
         if group in rights.groups or (group, zone) in rights.zones:
-            local.append({"user": user, "is_delegated": f"{ZONE_ADMINISTRATION}/{zone}" in held})
+            local.append({"user": user, "is_delegated": any(name in held for name in list_zone_authorisations(zone))})
     hosts = {node: reply["hosts"][node] for node, reply in replies.items() if reply["ok"]}
     missing = {node: reply["error"] for node, reply in replies.items() if not reply["ok"]}
     return {"ok": True, "hosts": dict(sorted({**hosts, daemon.name: local}.items())), "missing": missing}

@@ -4,7 +4,7 @@ from functools import partial
 
 from sundog import platforms
 from sundog.control.operation_table import BadRequest
-from sundog.control.rights import ZONE_ADMINISTRATION
+from sundog.control.rights import list_zone_authorisations
 from sundog.daemon.config_changes import past_versions_and_durations
 from sundog.daemon.config_changes.node_checks import CHECK_TIMEOUT_S, limit_check_time
 from sundog.daemon.operations import Answer, ClientCall
@@ -56,7 +56,7 @@ def _describe_administrators(zones: list[str]) -> list[str]:
         text.format(user=user, zone=zone, command=f"sundog allow {user} --zone {zone} --remove")
         for user, (authorisations, _) in platforms.current().accounts.list_granted().items()
         for zone in zones
-        if f"{ZONE_ADMINISTRATION}/{zone}" in authorisations
+        if any(name in authorisations for name in list_zone_authorisations(zone))
     ]
 
 

@@ -5,7 +5,7 @@ from typing import Sequence
 
 from sundog import platforms
 from sundog.control.operation_table import MANAGE, BadRequest
-from sundog.control.rights import AUTHORISATIONS, ZONE_ADMINISTRATION
+from sundog.control.rights import AUTHORISATIONS, ZONE_DELEGATION, list_zone_authorisations
 from sundog.daemon.operations import Answer, SharedCall
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.daemon.tasks import in_thread
@@ -49,7 +49,8 @@ async def change_rights(
             msg("there is no protected zone {zone}", zone=clean(unknown[0], 80)), msg("see 'sundog zone list'")
         )
     names = [*(AUTHORISATIONS[item] for item in rights), *(f"{AUTHORISATIONS[MANAGE]}/{item}" for item in groups)]
-    names += [f"{ZONE_ADMINISTRATION}/{zone}" for zone in zones]
+    for zone in zones:
+        names += list_zone_authorisations(zone) if remove else [f"{ZONE_DELEGATION}/{zone}"]
     if names:
         listed = ", ".join(map(platforms.current().accounts.name_right, names))
         action = msg("take from {user} {rights}") if remove else msg("give {user} {rights}")
