@@ -203,15 +203,9 @@ def probe(host: Host, params: Params) -> State:
         return State(Condition.UNKNOWN, msg("{device} does not respond", device=params.device))
     if not result.ok:
         return unreadable_state(params)
-    mount = mount_operations.find_mount(host, params.mountpoint)
-    is_intended = "ro" in (params.options or "").split(",") or params.fstype in _READ_ONLY_TYPES
-    if mount is not None and mount.is_read_only and not is_intended:
-        text = msg(
-            "{device} is mounted read-only; remount it for writing, or if that is intended, add ro to options",
-            device=params.device,
-        )
-        return state.as_unavailable("read-only", text)
-    return state
+    if params.fstype in _READ_ONLY_TYPES:
+        return state
+    return mount_operations.check_writable(host, state, params.mountpoint, params.options)
 
 
 def run_secondary_check(host: Host, params: Params) -> State:

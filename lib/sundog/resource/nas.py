@@ -96,7 +96,10 @@ def _list_mounts(host: Host, params: Params) -> list[mnttab.Mount]:
 
 
 def probe(host: Host, params: Params) -> State:
-    return mount_operations.check_mount(host, params.source, params.mountpoint)
+    state = mount_operations.check_mount(host, params.source, params.mountpoint)
+    if state.condition is not Condition.ONLINE:
+        return state
+    return mount_operations.check_writable(host, state, params.mountpoint, params.options)
 
 
 def run_secondary_check(host: Host, params: Params) -> State:
@@ -149,8 +152,11 @@ def force_unmount(host: Host, params: Params) -> Iterator[str]:
 
 
 def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
-    """Detect whether the export is mounted on its mount point here. Any host may mount it elsewhere."""
-    if not _list_mounts(host, params):
+    """Detect whether the export is mounted on its mount point here. Any host may mount it elsewhere.
+
+    A mount that is read-only against the options is no copy of the resource. It only keeps this host from being ready.
+    """
+    if all(mount_operations.is_wrongly_read_only(mount, params.options) for mount in _list_mounts(host, params)):
         return None
     return Activity(
         msg("{source} is mounted on {place}", source=params.source, place=params.mountpoint),

@@ -163,6 +163,18 @@ def test_file_system_that_is_read_only_against_its_options_is_unavailable() -> N
     assert (state.condition, state.unavailable and state.unavailable.code) == (Condition.ONLINE, "read-only")
 
 
+@pytest.mark.parametrize("options, is_intended", [(None, False), ("hard,ro", True)])
+def test_export_that_is_read_only_against_its_options_is_unavailable_and_not_adopted(
+    options: Any, is_intended: bool
+) -> None:
+    here, _ = host(mount=(0, "filer:/export/db - /far nfs - no ro\n", ""), df=(0, DF[1].format(50), ""))
+    params = nas_params()._replace(options=options)
+    state = nas.probe(here, params)
+    assert state.condition is Condition.ONLINE
+    assert (state.unavailable and state.unavailable.code) == (None if is_intended else "read-only")
+    assert (nas.find_activity(here, params, {}) is not None) == is_intended
+
+
 def test_missing_disk_is_detected_although_ufs_responds_from_memory() -> None:
     for dd, first, second in (
         (NOTHING, Condition.ONLINE, Condition.UNKNOWN),

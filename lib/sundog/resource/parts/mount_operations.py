@@ -224,6 +224,23 @@ def check_mount(host: Host, source: str, mountpoint: str) -> State:
     return state
 
 
+def is_wrongly_read_only(mount: mnttab.Mount, options: Optional[str]) -> bool:
+    """Return whether the mount is read-only although the resource's options do not ask for that."""
+    return mount.is_read_only and "ro" not in (options or "").split(",")
+
+
+def check_writable(host: Host, state: State, mountpoint: str, options: Optional[str]) -> State:
+    """Return the state of a mounted resource, as unavailable if it is read-only against its options."""
+    current = find_mount(host, mountpoint)
+    if current is None or not is_wrongly_read_only(current, options):
+        return state
+    text = msg(
+        "{device} is mounted read-only; remount it for writing, or if that is intended, add ro to options",
+        device=current.source,
+    )
+    return state.as_unavailable("read-only", text)
+
+
 def mountpoint_problems(host: Host, source: str, mountpoint: str) -> list[Problem]:
     """Check on a standby that the mount point is free and contains no symbolic link."""
     current = find_mount(host, mountpoint)
