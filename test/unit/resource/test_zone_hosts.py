@@ -360,3 +360,16 @@ def test_without_svcs_z_single_user_mode_is_detected(file: Path) -> None:
     )
     assert zone.probe(here, ZONE).condition is Condition.FAILED
     assert zone.probe(here, ZONE).condition is Condition.ONLINE
+
+
+def test_name_with_a_template_token_of_solaris_is_not_looked_for_on_the_host() -> None:
+    text = "".join(
+        f"add {kind}\nset {setting}\nend\n"
+        for kind, setting in (
+            ("net", "physical=net%{id}"),
+            ("net", "physical=vnic0"),
+            ("device", "match=/dev/lofi/%{id}"),
+            ("device", "match=/dev/term/a"),
+        )
+    )
+    assert (zone_file.links(text), zone_file.host_paths(text)) == (["vnic0"], ["/dev/term/a"])

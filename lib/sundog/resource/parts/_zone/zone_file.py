@@ -20,6 +20,8 @@ from sundog.text import shorten
 
 #: The brands of OmniOS that run a virtual machine. A running daemon of 0.5.0 would not find this name in brands.py.
 VIRTUAL_MACHINE_BRANDS = ("bhyve", "kvm", "emu")
+#: Solaris replaces tokens such as %{id} in some properties, so the host has no object of the written name.
+_TOKEN = "%{"
 #: The templates that imply a brand: NAME or OMNINAME on OmniOS, and those of Solaris. All have ip-type=exclusive.
 BRAND_TEMPLATES = {
     **{form.format(name): name for name in BRANDS for form in ("{}", "OMNI{}", "SYS{}", "SYS{}-minimal")},
@@ -323,7 +325,10 @@ def _list_given_paths(text: str) -> list[str]:
     return [
         path
         for path in candidates
-        if path.startswith("/") and not path.startswith("/dev/zvol/") and not set(path) & set("*?[")
+        if path.startswith("/")
+        and not path.startswith("/dev/zvol/")
+        and not set(path) & set("*?[")
+        and _TOKEN not in path
     ]
 
 
@@ -344,7 +349,7 @@ def links(text: str) -> list[str]:
         for kind, properties in zone_resources(text)
         if kind in ("net", "anet")
     ]
-    return [name for name in names if name and name != "auto"]
+    return [name for name in names if name and name != "auto" and _TOKEN not in name]
 
 
 def has_automatic_link(text: str) -> bool:
