@@ -165,11 +165,10 @@ def find_activity(run: Run, name: str) -> Optional[Activity]:
         return None
     is_enabled = is_started_at_boot(unit)
     remedy = f"systemctl disable --now {name}" if is_enabled else f"systemctl stop {name}"
-    return Activity(
-        msg("service {name} is {state}", name=name, state=unit["ActiveState"]),
-        remedy,
-        adoptable=not is_enabled,
-    )
+    what = msg("service {name} is {state}", name=name, state=unit["ActiveState"])
+    if is_enabled:
+        what = msg("{what}, and is not adopted because it would start at a boot", what=what)
+    return Activity(what, remedy, adoptable=not is_enabled)
 
 
 def preflight(run: Run, name: str) -> list[Problem]:

@@ -532,11 +532,10 @@ def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Optio
     if not (instance.state in RUNNING_STATES or instance.moving):
         return _find_leftovers(host, params)
     is_persistent = smf.read_property(host.run, params.service, "general/enabled", current=True) == "true"
-    return Activity(
-        msg("service {service} is {state}", service=params.service, state=instance.state),
-        f"svcadm disable {params.service}",
-        adoptable=not is_persistent,
-    )
+    what = msg("service {service} is {state}", service=params.service, state=instance.state)
+    if is_persistent:
+        what = msg("{what}, and is not adopted because it would start at a boot", what=what)
+    return Activity(what, f"svcadm disable {params.service}", adoptable=not is_persistent)
 
 
 def _find_leftovers(host: Host, params: Params) -> Optional[Activity]:

@@ -121,6 +121,14 @@ def test_service_is_adoptable_unless_persistently_enabled(state, lasting, expect
     assert detect_activity("service", {"fmri": PAGE}, **answers) == expected
 
 
+@pytest.mark.parametrize("lasting", ["false", "true"])
+def test_report_of_a_service_says_why_it_is_not_adopted(lasting):
+    module = resource.module("service")
+    scripted, _ = host(svcs=(0, f"online - {PAGE}\n", ""), svcprop=(0, lasting, ""))
+    activity = module.find_activity(scripted, build_params(module.Params, {"fmri": PAGE}), KNOWN)
+    assert ("would start at a boot" in activity.what) == (not activity.adoptable)
+
+
 def test_servers_that_shares_leave_running_are_not_strays():
     from sundog.resource import iscsi_target, nfs_share, smb_share
 
