@@ -36,6 +36,13 @@ def test_a_subject_that_is_cut_is_whole_in_the_body():
     assert assert_fits_a_screen(incident_message("shop", incident, 0)._replace(headline=headline)).startswith(headline)
 
 
+def test_a_subject_that_is_cut_is_not_repeated_if_the_body_begins_with_it():
+    (incident,) = build_incidents([lost(0)], BEGAN + 10)
+    headline = "db is down; " * 12 + "db may have lost writes"
+    message = incident_message("shop", incident, 0)._replace(headline=headline, text=f"{headline}\n\nTo do: wait")
+    assert assert_fits_a_screen(message).count(headline) == 1
+
+
 def read_subject(message):
     mail = message_from_bytes(mime.compose(message, "sundog@n1", ["ops@example.com"]), policy=policy.default)
     return str(mail["Subject"])

@@ -22,7 +22,7 @@ _LONGEST_LINE = 900
 
 def compose(message: Message, sender: str, recipients: Sequence[str]) -> bytes:
     """Return the mail in ASCII, with CRLF at the end of each line."""
-    if len(message.subject) > _SUBJECT_CHARACTERS:
+    if len(message.subject) > _SUBJECT_CHARACTERS and not message.text.startswith(message.headline):
         message = message._replace(text=f"{message.headline}\n\n{message.text}")
     mail = EmailMessage(policy=SMTP)
     # A server may refuse 8-bit text that was not announced (RFC 6152), and very long lines.
