@@ -86,6 +86,17 @@ def test_drain_that_accepts_an_outage_pauses_after_an_aborted_stop(tmp_path):
     play(tmp_path, scene)
 
 
+def test_option_accepts_the_outage_of_a_restart_while_versions_are_mixed(tmp_path, monkeypatch):
+    async def scene(estate):
+        estate.plant("n1", *SHOP)
+        serving = estate.list_serving()
+        await estate.run("group restart hosting --accept-outage")
+        await estate.cluster.until(lambda: serving - estate.list_serving() == {SHOP}, 20)
+
+    monkeypatch.setattr(Feature, "START_FACTS", formats.NEWEST + 1)
+    play(tmp_path, scene)
+
+
 def test_consent_ends_with_its_move(tmp_path):
     async def scene(estate):
         await estate.run("group move hosting --accept-outage")

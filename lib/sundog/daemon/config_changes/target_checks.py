@@ -178,7 +178,7 @@ class TargetChecker:
         if entry.cause.code == codes.RESTART_REQUESTED and not entry.cause.node:
             names = [resource.name for resource in group.resources]
             refusal = await daemon.readiness.of_owner.find_restart_refusal(
-                group, names, entry.accepts_outage, reuses_recent=True
+                group, names, constraints.is_outage_accepted(entry, daemon.node.ledger), reuses_recent=True
             )
             return "" if refusal is None else refusal.what
         target = entry.target
