@@ -30,7 +30,7 @@ def list_deferrable_zones(plan: ChangePlan) -> list[str]:
         node = owner(plan.ledger, name)
         if node not in plan.new.groups[name].nodes:
             continue
-        spared = set(resources_to_stop(plan.old, plan.new, name, node))
+        spared = set(plan.resources.list_stopped(name)).intersection(resources_to_stop(plan.old, plan.new, name, node))
         spared.difference_update(resources_to_stop(plan.old, deferred, name, node))
         zones += [
             f"{name}.{resource.name}"

@@ -73,7 +73,8 @@ class ConfigChange:
     ) -> None:
         self.daemon = daemon
         self.plan = plan
-        stop = stop or bool(plan.resources.kept) and not plan.resources.stopped
+        # Resources that keep running, or are off on request, need no consent.
+        stop = stop or bool(plan.resources.kept or plan.resources_to_stop) and not plan.resources.stopped
         self._may_stop = stop
         #: The added resources that were running before the change, as GROUP.RESOURCE.
         self.adopted: list[str] = []

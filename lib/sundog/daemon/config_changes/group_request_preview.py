@@ -22,7 +22,7 @@ from sundog.core.placement.forecast import run_forecast
 from sundog.core.placement.group_placement import NodeConditions, conditions_from_ledger, is_ready_verdict, place_group
 from sundog.core.placement.node_load import LoadIndex
 from sundog.daemon.config_changes import past_versions_and_durations
-from sundog.daemon.config_changes.impact import owner
+from sundog.daemon.config_changes.impact import list_wanted_resources, owner
 from sundog.daemon.config_changes.past_versions_and_durations import PastVersionContext
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups._stop.stop_checks import CHECK_TIMEOUT_S, StopChecker, describe_unchecked
@@ -86,13 +86,12 @@ async def preview_request(
     times = await past_versions_and_durations.group_durations(daemon, [group.name, *others])
     blockers = await blockers_by_group(daemon, cluster, ledger, stopping)
     return {
-        **_describe_move(group, source, target, times[group.name], blockers),
+        **_describe_move(group, ledger, target, times[group.name], blockers),
         "request": request,
         "refusal": refusal,
         "needs_consent": outcome.code == codes.OUTAGE_FORESEEN,
         "others": [
-            _describe_move(cluster.groups[name], owner(ledger, name), owner(after, name), times[name], blockers)
-            for name in others
+            _describe_move(cluster.groups[name], ledger, owner(after, name), times[name], blockers) for name in others
         ],
     }
 
@@ -153,10 +152,10 @@ async def preview_drain(daemon: PreviewContext, node: str, nodes: NodeConditions
     blockers = await blockers_by_group(daemon, cluster, ledger, targets)
     outages = maintenance.list_drain_outages(cluster, nodes, ledger, node)
     return [
-        _describe_move(cluster.groups[name], node, target, times[name], blockers) for name, target in targets.items()
+        _describe_move(cluster.groups[name], ledger, target, times[name], blockers) for name, target in targets.items()
     ] + [
         {
-            **_describe_move(cluster.groups[name], node, node, GroupDurations(), blockers),
+            **_describe_move(cluster.groups[name], ledger, node, GroupDurations(), blockers),
             "refusal": outages.get(name, reason),
             "needs_consent": name in outages,
         }
@@ -190,11 +189,14 @@ def _explain_stay(group: Group, nodes: NodeConditions, ledger: Ledger) -> str:
 
 
 def _describe_move(
-    group: Group, source: Optional[str], target: Optional[str], times: GroupDurations, blockers: dict[str, list[str]]
+    group: Group, ledger: Ledger, target: Optional[str], times: GroupDurations, blockers: dict[str, list[str]]
 ) -> PreviewFields:
+    source = owner(ledger, group.name)
     stops = source not in (None, target)
     starts = target not in (None, source)
-    order = list(TopologicalSorter({resource.name: resource.needs for resource in group.resources}).static_order())
+    wanted = list_wanted_resources(ledger, group)
+    needs = {resource.name: resource.needs for resource in group.resources if resource.name in wanted}
+    order = list(TopologicalSorter(needs).static_order())
     return {
         "group": group.name,
         "from": source,

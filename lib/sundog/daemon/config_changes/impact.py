@@ -49,6 +49,13 @@ def owner(ledger: Ledger, group: str) -> Optional[str]:
     return None if entry.state == OFFLINE else entry.owner
 
 
+def list_wanted_resources(ledger: Ledger, group: Group) -> tuple[str, ...]:
+    """Return the group's resources, except those that are off on request."""
+    return tuple(
+        resource.name for resource in ledger.groups.get(group.name, NEW_ENTRY).without_stopped(group).resources
+    )
+
+
 def groups_to_stop(change: ConfigDiff, ledger: Ledger, extended: Collection[str]) -> list[str]:
     """Return the groups that must be offline for the change, and are not."""
     return [name for name in change.removed + change.changed if name not in extended and owner(ledger, name)]
@@ -142,7 +149,7 @@ def forecast_impacts(
                     node,
                     reason,
                     durations.away_s,
-                    *(tuple(item.name for item in cluster.groups[name].resources) for cluster in (old, new)),
+                    *(list_wanted_resources(ledger, cluster.groups[name]) for cluster in (old, new)),
                 )
             reason += (
                 msg("; it cannot start on {node} again", node=node)
@@ -164,7 +171,7 @@ def forecast_impacts(
         if to and not node and (reason or not owner(unchanged, name)):
             return ImpactForecast(name, START, None, to, reason or msg("{to} can run it now", to=to), durations.start_s)
         if name in extended and name in change.partial:
-            return _partial_restart(old, new, name, node, reason, durations)
+            return _partial_restart(old, new, name, node, reason, durations, ledger)
         return ImpactForecast(name, EXTEND if name in extended else KEEP, node, node, reason)
 
     results = (item for item in map(impact, {**old.groups, **new.groups}) if item.why)
@@ -172,12 +179,15 @@ def forecast_impacts(
 
 
 def _partial_restart(
-    old: Cluster, new: Cluster, name: str, node: Optional[str], reason: str, durations: GroupDurations
+    old: Cluster, new: Cluster, name: str, node: Optional[str], reason: str, durations: GroupDurations, ledger: Ledger
 ) -> ImpactForecast:
     """Only whole groups are measured, so the estimate includes the resources that keep running."""
-    stops = tuple(resources_to_stop(old, new, name, node))
-    keeps = tuple(resource.name for resource in old.groups[name].resources if resource.name not in stops)
-    starts = tuple(resource.name for resource in new.groups[name].resources if resource.name not in keeps)
+    running = list_wanted_resources(ledger, old.groups[name])
+    stops = tuple(resource for resource in resources_to_stop(old, new, name, node) if resource in running)
+    if not stops:
+        return ImpactForecast(name, EXTEND, node, node, reason)
+    keeps = tuple(resource for resource in running if resource not in stops)
+    starts = tuple(resource for resource in list_wanted_resources(ledger, new.groups[name]) if resource not in keeps)
     return ImpactForecast(name, RESTART, node, node, reason, durations.away_s, stops, starts, keeps)
 
 

@@ -185,8 +185,9 @@ def _evaluate(
         for name in diff.partial
         if name in live_groups
     }
-    whole = {name: [resource.name for resource in old.groups[name].resources] for name in groups}
-    outcome = select_kept(old, new, keep, {**whole, **resources})
+    running = {name: impact.list_wanted_resources(ledger, old.groups[name]) for name in (*groups, *resources)}
+    parts = {name: [resource for resource in names if resource in running[name]] for name, names in resources.items()}
+    outcome = select_kept(old, new, keep, {**running, **parts})
     # A suspension forbids only real stops.
     stopping = {name: outcome.list_stopped(name) for name in resources} if outcome.kept else resources
     stopping_groups = [name for name in groups if not outcome.kept or outcome.list_stopped(name)]
