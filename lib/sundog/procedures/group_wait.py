@@ -27,7 +27,7 @@ from sundog.terminal.formatting import describe_progress, describe_service_cause
 from sundog.terminal.vocabulary import word
 
 if TYPE_CHECKING:
-    from sundog.control.replies.groups import GroupStatus
+    from sundog.control.replies.groups import GroupStatus, ServiceStatus
     from sundog.control.replies.status import ClusterStatus
 
 QUIET_S = 1.0  # after this long without a change, check whether the request can still succeed
@@ -213,7 +213,7 @@ def wait_for_first_checks(
 
 
 def _describe_pending(statuses: Mapping[str, GroupStatus], groups: Collection[str]) -> list[str]:
-    services = {name: status["service"] for name, status in statuses.items() if name in groups and "service" in status}
+    services = {name: _find_starting(status) for name, status in statuses.items() if name in groups}
     return [
         msg(
             "group {name} is {state} ({why})",
@@ -222,5 +222,11 @@ def _describe_pending(statuses: Mapping[str, GroupStatus], groups: Collection[st
             why=describe_service_cause(service),
         )
         for name, service in services.items()
-        if service["code"] in _STARTING
+        if service is not None
     ]
+
+
+def _find_starting(group: GroupStatus) -> Optional[ServiceStatus]:
+    """Return the state of the group, or else of an application, that is starting. A failed neighbour would hide it."""
+    services = [group["service"], *group.get("applications", {}).values()] if "service" in group else []
+    return next((service for service in services if service["code"] in _STARTING), None)

@@ -7,8 +7,9 @@ import pytest
 from sundog import resource
 from sundog.core.ledger import formats
 from sundog.core.ledger._features import Feature
-from sundog.monitord.health_state import BAD, ProbeResult
+from sundog.monitord.health_state import BAD, GOOD, ProbeResult
 from sundog.units import STOPPED, UnitStatus
+from virtual import threads
 from virtual.cluster import run_cluster
 from virtual.effects.rules import EffectInvariants
 from virtual.resources import ZoneWithoutFile
@@ -164,6 +165,62 @@ def test_resource_stays_off_through_a_failover_and_changes(tmp_path):
         assert list_active(n2) == sorted([*ALL, "spam"])
 
     play(tmp_path, scene, SOURCE.replace("type: zone, zone: ", "type: exec, start: /opt/"))
+
+
+def test_previews_announce_no_stop_or_start_of_a_resource_that_is_off(tmp_path):
+    file = tmp_path / "new.yaml"
+
+    async def forecast(machine, source):
+        file.write_text(source)
+        change = (await run(machine, f"diff {file} --json")).json()
+        (group,) = change["groups"]
+        return change["interrupts"], sorted(group["stops"]), sorted(group["starts"]), sorted(group["keeps"])
+
+    async def scene(cluster, n1, n2):
+        await stop_mail(n1)
+        (move,) = (await run(n2, "group move web --dry-run --json")).json()["groups"]
+        assert sorted(move["stops"]) == sorted(move["starts"]) == REST
+        assert await forecast(n2, cluster.source.replace("pool: tank", "pool: other")) == (True, REST, REST, [])
+        source = cluster.source.replace("/opt/mail", "/opt/mail 2")
+        both = source.replace("/opt/shop", "/opt/shop 2")
+        assert await forecast(n2, both) == (True, ["shop"], ["shop"], ["data"])
+        assert "--yes" in (await run(n2, f"apply {file}", 1)).err
+        assert await forecast(n2, source) == (False, [], [], [])
+        await run(n2, f"apply {file}")
+        assert list_active(n1) == REST and n1.run.node.cluster.source == source
+        await start_mail(n2)
+        assert list_active(n1) == ALL
+
+    play(tmp_path, scene, SOURCE.replace("type: zone, zone: ", "type: exec, start: /opt/"))
+
+
+@pytest.mark.parametrize("neighbour", ["serves", "has failed", "is off"])
+@pytest.mark.parametrize("verb", ["start", "restart"])
+def test_start_of_a_zone_returns_after_its_first_health_check(tmp_path, verb, neighbour):
+    async def scene(cluster, n1, n2):
+        passed_at = []
+
+        def check_slowly():
+            threads.sleep(2)
+            passed_at.append(cluster.scheduler.now)
+            return ProbeResult(GOOD)
+
+        if neighbour == "has failed":
+            n1.check_results["web.shop"] = ProbeResult(BAD, "it is down")
+            n1.resource("web", "shop").start_error = "no such directory"
+            await cluster.until(lambda: n1.resource("web", "shop").runs[1:], 90)
+        elif neighbour == "is off":
+            await run(n1, "resource stop web.shop")
+        n1.check_results["web.mail"] = check_slowly
+        for machine in n1, n2:
+            if verb == "start":
+                await run(machine, "zone stop mail --yes")
+            await sleep(5)
+            began_at = cluster.scheduler.now
+            await run(machine, f"zone {verb} mail")
+            assert passed_at and passed_at[-1] >= began_at + 2
+
+    play(tmp_path, scene, SOURCE.replace("zone: shop,", "zone: shop, critical: false,"))
 
 
 def test_permit_is_refused_to_a_unit_that_was_enabled_without_a_coordinator(tmp_path):

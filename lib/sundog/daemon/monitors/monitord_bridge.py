@@ -205,6 +205,9 @@ class HealthTracker:
             self.end_checks(group)
         elif group in self._online and snapshot.is_checked:
             self._update_pauses(snapshot)
+            if not self._is_known(snapshot.checked_group):
+                # A resource that has joined the group must not count as serving until the core's next step.
+                self._loop.call_soon(self._update_online_groups)
 
     def _update_pauses(self, snapshot: GroupSnapshot) -> None:
         online = self._online[snapshot.group.name]
