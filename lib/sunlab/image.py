@@ -233,6 +233,7 @@ def _add_door_client(image: Path) -> None:
 def add_platform(platform: str, layer: Path) -> None:
     """Add the files that are specific to `platform` to a node's own layer."""
     (layer / "etc/sunlab-platform").write_text(f"{platform}\n")
+    (layer / "etc/os-release").write_text(PLATFORMS[platform].os_release)
     (layer / UNDOCUMENTED_DUMP_FILE.lstrip("/")).write_text(f"{PLATFORMS[platform].undocumented_dump}\n")
     family = platform.rstrip("0123456789.")
     for path, name in PLATFORM_COMMANDS.get(family, {}).items():

@@ -18,6 +18,8 @@ class Platform:
 
     name = "illumos"
     version = "omnios-r151054-sunlab"  # uname -v
+    # The lines of /etc/os-release that name the release. Only this file has the patch level of OmniOS.
+    os_release = 'NAME="OmniOS"\nID=omnios\nVERSION=r151054ad\nVERSION_ID=r151054ad\nBUILD_ID=151054.30.2025.11.26\n'
     starts = 5  # svc.startd: this many starts within `starts_within_s` count as restarting too quickly
     starts_within_s = 2400.0  # a mean interval under 10 minutes; only SmartOS is more tolerant
     child_count = 5  # failed exits of a child service, at more than one a second, after which restarts wait 1 s
@@ -73,6 +75,7 @@ class Platform:
 class Solaris(Platform):
     name = "solaris11.4"
     version = "11.4.42.111.0"
+    os_release = 'NAME="Oracle Solaris"\nID=solaris\nVERSION=11.4\nVERSION_ID=11.4\n'
     starts = child_count = 10
     starts_within_s = 9.0  # a mean interval under 1 s for the last ten starts
     exits = {97: "degraded", 101: "disable", 102: "nodaemon"}

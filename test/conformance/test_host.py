@@ -28,6 +28,15 @@ def test_illumos_version_does_not_begin_with_11_4(host: Target) -> None:
     assert not host.do("uname -v").startswith("11.4")
 
 
+@illumos
+@row("HOST-RELEASE-01", "omnios-build, build/release/build.sh")
+def test_only_os_release_has_the_patch_level_of_omnios(host: Target) -> None:
+    kernel = re.fullmatch(r"omnios-(r\d{6})-\w+\n", host.do("uname -v"))
+    if kernel is None:
+        pytest.skip("this host runs no stable release of OmniOS")
+    assert re.search(rf"^VERSION_ID={kernel[1]}[a-z]*$", host.do("cat /etc/os-release"), re.MULTILINE)
+
+
 @both
 @row("HOST-HOSTID-01", "hostid(1)")
 def test_the_hostid_is_eight_hexadecimal_digits(host: Target) -> None:

@@ -10,7 +10,7 @@ from sundog.errors import SundogError
 from sundog.messages import msg, strerror
 from sundog.resource import RESOURCES
 from sundog.solaris.host import Host
-from sundog.support.host import command_checks, system_checks
+from sundog.support.host import _omnios_release, command_checks, system_checks
 from sundog.system.run import CommandFailed, CommandMissing
 
 AS_ASSUMED = "as assumed"
@@ -91,6 +91,17 @@ REQUIREMENTS: tuple[HostRequirement, ...] = (
         system_checks.check_version,
         msg("test all operations of your groups before you rely on this release"),
         must=False,
+    ),
+    HostRequirement(
+        msg("ZFS intent log"),
+        msg("r151054ad, r151056d, r151058 or later on OmniOS"),
+        "cat /etc/os-release",
+        _omnios_release.check_intent_log_fix,
+        with_orderly_reboot(
+            msg("an earlier ZFS can damage files when it imports a pool after a crash, as in a failover: update OmniOS")
+        ),
+        must=False,
+        types=POOL,
     ),
     HostRequirement(
         msg("processor"),
