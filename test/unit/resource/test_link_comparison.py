@@ -139,6 +139,13 @@ def test_missing_link_is_reported_with_the_command_that_creates_it(owner, comman
     assert [(problem.code, problem.remedy) for problem in compare(owner, SWAPPED)] == [("link-missing", command)]
 
 
+@pytest.mark.parametrize(("id_setting", "missing"), [("set id=1;", []), ("set id=2;", ["net2"]), ("", [])])
+def test_token_id_of_solaris_stands_for_the_id_of_the_interface(id_setting, missing):
+    text = f"create -b\nset ip-type=exclusive\nadd net; set physical=net%{{id}}; {id_setting} end\n"
+    problems = list(zone_requirements.missing_link_problems(make_host(BARE), "mail", ZoneFile.links(text)))
+    assert [problem.remedy.split()[-1] for problem in problems] == missing
+
+
 def test_lower_link_of_a_vnic_that_the_brand_or_the_group_creates_is_compared():
     text = ZONE % "set global-nic=net0;"
     assert judge(compare(TWO_PORTS, SWAPPED, text)) == [UNFIT]

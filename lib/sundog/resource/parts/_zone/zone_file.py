@@ -299,11 +299,20 @@ def zone_resources(text: str) -> Iterator[tuple[str, dict[str, str]]]:
             name, _, value = rest.partition("=")
             properties[name.strip()] = _unquote(value.strip())
         elif command == "end" and kind:
-            yield kind, properties
+            yield kind, _expand_link_template(properties)
             kind = ""
             properties = {}
         elif command == "cancel":
             kind = ""
+
+
+def _expand_link_template(properties: dict[str, str]) -> dict[str, str]:
+    """Replace the token %{id} of Solaris in `physical`. Without `id`, zonecfg chooses one: the link is unknown."""
+    if "%{id}" not in properties.get("physical", ""):
+        return properties
+    if "id" in properties:
+        return {**properties, "physical": properties["physical"].replace("%{id}", properties["id"])}
+    return {name: value for name, value in properties.items() if name != "physical"}
 
 
 def host_paths(text: str) -> list[str]:
