@@ -1,13 +1,15 @@
 """The lab's suite of claims (test/lab/claims) leaves out no resource type and no claim."""
 
 import dataclasses
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
 
 from lab.claims.cases import CASES, Claim
 from lab.claims.subject import NotApplicable, Subject
-from lab.claims.subjects import SUBJECTS
+from lab.claims.subjects.catalogue import SUBJECTS
 from sundog import resource
 
 TYPES = sorted(path.stem.replace("_", "-") for path in Path(resource.__file__).parent.glob("[a-z]*.py"))
@@ -44,3 +46,9 @@ def test_a_description_cannot_omit_what_a_case_needs() -> None:
     fields = dataclasses.fields(Subject)
     required = {field.name for field in fields if field.default is field.default_factory is dataclasses.MISSING}
     assert {case.needs for case in CASES if case.needs} <= required
+
+
+def test_script_for_real_hosts_needs_only_the_standard_library() -> None:
+    script = Path(__file__).parents[1] / "real-claims"
+    listed = subprocess.check_output([sys.executable, "-E", "-S", script, "--list", "exec"], text=True)
+    assert {line.split()[0] for line in listed.splitlines()} == {"exec-server", "exec-oneshot"}

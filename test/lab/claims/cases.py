@@ -7,15 +7,19 @@ Several subjects go through a case side by side. A case that is a generator wait
 yields a function, that is called once for all of them, with the cluster.
 """
 
+from __future__ import annotations
+
 from dataclasses import dataclass, replace
 from enum import Enum
-from typing import Any, Callable, Iterator, Optional
+from typing import TYPE_CHECKING, Any, Callable, Iterator, Optional
 
-from lab.claims.cluster import Cluster
 from lab.claims.group_operator import Operator
-from lab.claims.subject import FAIL, NODES, RESOURCE, Change, NotApplicable, Subject
+from lab.claims.subject import FAIL, RESOURCE, Change, NotApplicable, Subject
 
-Steps = Iterator[Optional[Callable[[Cluster], None]]]
+if TYPE_CHECKING:
+    from lab.claims.cluster import Cluster
+
+Steps = Iterator[Optional[Callable[["Cluster"], None]]]
 #: Every node looks for strays every 10 s.
 STRAY_FOUND_S = 60
 
@@ -84,11 +88,11 @@ def stop_or_be_refused(operator: Operator) -> bool:
 
 
 def await_trusted_probe(operator: Operator) -> None:
-    """An operator's probe finds strays only after it has failed on a standby while it succeeded on the owner."""
+    """An operator's probe finds strays only after it has failed where the resource was stopped."""
 
     def is_trusted() -> bool:
         facts = operator.cluster.run(operator.owner, "cat /var/sundog/probe-trust").stdout
-        return "local" in facts.partition(f'"{operator.resource}/')[2].partition("]")[0]
+        return operator.cluster.probe_trust_fact in facts.partition(f'"{operator.resource}/')[2].partition("]")[0]
 
     if operator.subject.type in ("exec", "ocf"):
         operator.until("the probe is trusted", is_trusted)
@@ -129,7 +133,7 @@ def stop_group_or_confirm(operator: Operator) -> None:
         if operator.is_unproven():
             confirm_stop(operator)
     operator.take_offline()
-    for node in NODES:
+    for node in operator.cluster.nodes:
         operator.expect_stopped(node, "with the group offline")
 
 
@@ -167,7 +171,7 @@ def second_start_adds_no_copy(operator: Operator) -> None:
         else:
             operator.expect_one_copy(operator.await_healthy(), "after a start beside the operator's copy")
         operator.take_offline()
-        for node in NODES:
+        for node in operator.cluster.nodes:
             operator.expect_stopped(node, "with the group offline")
 
 
@@ -211,7 +215,7 @@ def stray_is_reported_and_not_doubled(operator: Operator) -> None:
     node = operator.standby
 
     def export_unless_adopted() -> None:
-        if operator.status().get("owner") != node:
+        if not operator.is_placed_on(node):
             operator.must(node, f"zpool export {operator.group}")
 
     if operator.subject.has_pool_resource:
@@ -284,7 +288,7 @@ def stop_in_suspension_lasts_through_move(operator: Operator) -> None:
     if operator.try_move(operator.standby):
         expect_off_after_move(operator)
     else:
-        for node in NODES:
+        for node in operator.cluster.nodes:
             operator.expect_nothing(node, "after the refused move of a stopped resource")
 
 
@@ -365,13 +369,17 @@ def namesake_is_not_chosen_at_boot(operator: Operator) -> Steps:
 
 @case(Claim.BLOCKERS, needs="blockers")
 def blocker_is_named_before_move(operator: Operator) -> None:
+    expect_blockers_prevent(operator, f"group move {operator.group} --node {operator.standby}")
+
+
+def expect_blockers_prevent(operator: Operator, command: str) -> None:
     instances = f"$(svcs -Ho fmri 'sundog/group:{operator.group}' '*:{operator.group},*')"
     read_times = f"svcprop -p restarter/state_timestamp {instances}"
     times = operator.must(operator.owner, read_times)
     for name, change in operator.subject.blockers.items():
         word = operator.change(operator.owner, change)
-        result = operator.attempt(f"group move {operator.group} --node {operator.standby}")
-        assert operator.must(operator.owner, read_times) == times, f"the move has stopped something despite the {name}"
-        assert result.returncode and word in result.stdout, f"the move has not named the {name}, {word}"
-        operator.expect_untouched(f"after a move that the {name} has prevented")
+        result = operator.attempt(command)
+        assert operator.must(operator.owner, read_times) == times, f"something has stopped despite the {name}"
+        assert result.returncode and word in result.stdout, f"the command has not named the {name}, {word}"
+        operator.expect_untouched(f"after a command that the {name} has prevented")
         operator.must(operator.owner, change.undo)

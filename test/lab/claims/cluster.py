@@ -5,24 +5,22 @@ import os
 import shlex
 import subprocess
 import tempfile
-import threading
-import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
-from typing import Any, Callable, Iterator, Sequence
+from typing import Any, Callable, Iterator, Optional, Sequence
 from unittest import mock
 
+from lab.claims.hosts import PATIENCE_S, Hosts
 from lab.claims.observer import HostView, Watcher
-from lab.claims.subject import DATA, NODES, RUN, Fault, Subject
+from lab.claims.subject import DATA, NODES, RUN, Subject
 from lab.example_hosts import install_cluster
 from lab.site import Site
 from source_tree import extract_release
+from sundog.errors import SundogError
 from sunlab import image
-from sunlab.lab import Lab
+from sunlab.lab import Lab, LabError
 
-#: The limit of every wait. Several groups move at once, on a machine that may be busy.
-PATIENCE_S = 180.0
 TIMEOUT_S = 15
 QUORUM_DISK = "c0t5d0s6"
 ADDRESSES = {"n1": "10.0.0.1", "n2": "10.0.0.2"}
@@ -37,51 +35,48 @@ options {{ directory "{folder}"; listen-on {{ {server}; }}; listen-on-v6 {{ none
 controls {{ }};
 zone "{domain}" {{ type primary; file "zone"; update-policy {{ grant claims zonesub ANY; }}; }};
 """
-_WRAPPER = """#!/bin/sh
-real={real}
-for fault in {faults}.*.fault; do [ ! -f "$fault" ] || . "$fault"; done
-exec "$real" "$@"
-"""
 
 
-class Cluster(Site):
+class Cluster(Site, Hosts):
+    probe_trust_fact = "local"
+
     def __init__(self, lab: Lab, subjects: Sequence[Subject], watcher: Watcher) -> None:
-        super().__init__(lab, NODES)
+        Site.__init__(self, lab, NODES)
+        Hosts.__init__(self)
         self.subjects = subjects
         self.watcher = watcher
         self._boots = lab.init_pids()
-        self._status_lock = threading.Lock()
-        self._statuses: dict[str, tuple[float, dict[str, Any]]] = {}
 
-    def run(self, where: str, line: str, *arguments: str) -> "subprocess.CompletedProcess[str]":
-        """Run a shell command on a node or client. Its errors are part of its output."""
-        argv = ["/bin/sh", "-c", f"exec 2>&1; cd /; {line}", "sh", *arguments]
-        return self.lab.exec(where, argv, check=False, timeout=2 * PATIENCE_S)
+    def execute(self, where: str, argv: list[str], text: Optional[str] = None) -> "subprocess.CompletedProcess[str]":
+        return self.lab.exec(where, argv, input=text, check=False, timeout=2 * PATIENCE_S)
 
-    def must(self, where: str, line: str) -> str:
-        result = self.run(where, line)
-        assert result.returncode == 0, f"{where}# {line}\n{result.stdout}exit status {result.returncode}"
-        return result.stdout.strip()
+    def read_file(self, node: str, path: str) -> str:
+        return self.lab.path(node, path).read_text()
 
-    def write(self, node: str, path: str, text: str, mode: str = "755") -> None:
-        line = (
-            f"mkdir -p {os.path.dirname(path)} && cat > {path}.new && chmod {mode} {path}.new && mv {path}.new {path}"
-        )
-        self.lab.exec(node, ["/bin/sh", "-c", line], input=text, timeout=PATIENCE_S)
+    def was_hit(self, node: str, subject: Subject) -> bool:
+        return HostView(self.lab.pid(node)).has_file(f"{RUN.removeprefix('/var')}/{subject.name}.hit")
 
-    def read_status(self, node: str) -> dict[str, Any]:
-        """Return a status that was requested after this call began. Threads that ask at the same time share it."""
-        called_at = time.monotonic()
-        with self._status_lock:
-            if self._statuses.get(node, (0.0, {}))[0] < called_at:
-                self._statuses[node] = (time.monotonic(), self.status(node))
-            return self._statuses[node][1]
+    def observe(self, node: str, subject: Subject) -> list[str]:
+        return subject.find_traces(HostView(self.lab.pid(node)))
+
+    def take_double_runs(self, group: str) -> list[str]:
+        return self.watcher.take_double_runs(group)
+
+    def is_ready(self, node: str, group: str) -> bool:
+        with suppress(LabError, SundogError):
+            explanation = self.control(node).explain(group)
+            verdicts = {row["node"]: row["verdict"] for row in explanation["candidates"]}
+            return bool(explanation["seen_by"]) and verdicts[node] in ("fits", "chosen")
+        return False
+
+    def use(self, node: str, subject: Subject) -> bool:
+        where = "client" if subject.use.is_on_client else node
+        return self.run(where, subject.use.line, ADDRESSES[node]).returncode == 0
 
     # ---- the hosts' power
 
     @property
     def live_nodes(self) -> list[str]:
-        """The nodes whose power the suite has not cut."""
         return sorted(self._boots)
 
     def list_reset_nodes(self) -> list[str]:
@@ -93,7 +88,6 @@ class Cluster(Site):
         self.lab.kill(node)
 
     def power_on(self) -> None:
-        """Boot the nodes whose power was cut, and wait until all are members."""
         for node in set(NODES) - set(self._boots):
             self.lab.boot(node)
             self.lab.wait_booted(node, PATIENCE_S)
@@ -102,27 +96,12 @@ class Cluster(Site):
         for node in NODES:
             self.until(f"{node} is a member", lambda node=node: self.status(node).get("lease_s"), PATIENCE_S)
 
-    # ---- faults of programs
-
-    def arm(self, node: str, subject: Subject, fault: Fault) -> None:
-        hit = f"{RUN}/{subject.name}.hit"
-        self.must(node, f"rm -f {hit}")
-        text = f'hit() {{ [ -e {hit} ] || : > {hit}; }}\ncase "$*" in {fault.arguments}) {fault.action} ;; esac\n'
-        self.write(node, f"{_name_faults(fault.program)}.{subject.name}.fault", text)
-
-    def disarm(self, node: str, subject: Subject) -> None:
-        self.must(node, f"rm -f {RUN}/*.{subject.name}.fault")
-
-    def was_hit(self, node: str, subject: Subject) -> bool:
-        return HostView(self.lab.pid(node)).has_file(f"{RUN.removeprefix('/var')}/{subject.name}.hit")
-
-    def _wrap(self, node: str, program: str, real: str) -> None:
-        if not real:
-            real = f"/opt/claims/real{program}"
-            self.must(node, f"mkdir -p {os.path.dirname(real)} && cp -p {program} {real}")
-        self.write(node, program, _WRAPPER.format(real=real, faults=_name_faults(program)))
-
     # ---- the first start
+
+    def _copy_program(self, node: str, program: str) -> str:
+        real = f"/opt/claims/real{program}"
+        self.must(node, f"mkdir -p {os.path.dirname(real)} && cp -p {program} {real}")
+        return real
 
     def _prepare_host(self, node: str) -> None:
         self.lab.wait_booted(node, PATIENCE_S)
@@ -132,7 +111,7 @@ class Cluster(Site):
                 self.write(node, path, text)
             self.must(node, subject.install or ":")
         for program, real in {fault.program: fault.real for each in self.subjects for fault in each.faults}.items():
-            self._wrap(node, program, real)
+            self.wrap(node, program, real or self._copy_program(node, program))
 
     def _create_data(self, subject: Subject) -> None:
         name = subject.name
@@ -152,11 +131,6 @@ class Cluster(Site):
         self.power_on()
 
 
-def _name_faults(program: str) -> str:
-    """Return the beginning of the paths of the files that hold a program's faults."""
-    return f"{RUN}/{program[1:].replace('/', '_')}"
-
-
 def _build_configuration(subjects: Sequence[Subject]) -> dict[str, Any]:
     stems = [NETWORKS[name] for name in ("public", "private", "clients")]
     return {
@@ -166,7 +140,9 @@ def _build_configuration(subjects: Sequence[Subject]) -> dict[str, Any]:
         "networks": {"clients": f"{NETWORKS['clients']}.0/24"},
         "links": {name: {"type": "lan", "network": f"{NETWORKS[name]}.0/24"} for name in ("public", "private")},
         "quorum": {"holders": {"disk1": {"type": "disk", "device": f"/dev/rdsk/{QUORUM_DISK}"}}},
-        "groups": {subject.name: subject.build_group() for subject in subjects},
+        "groups": {
+            subject.name: {"nodes": list(NODES), "resources": subject.build_resources()} for subject in subjects
+        },
     }
 
 

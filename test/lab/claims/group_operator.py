@@ -9,12 +9,8 @@ import time
 from contextlib import ExitStack, suppress
 from typing import Any, Callable
 
-from lab.claims.cluster import ADDRESSES, PATIENCE_S, Cluster
-from lab.claims.observer import HostView
-from lab.claims.subject import NODES, RESOURCE, Change, Fault, Subject
-from lab.journals import JOURNAL
-from sundog.errors import SundogError
-from sunlab.lab import LabError
+from lab.claims.hosts import JOURNAL, PATIENCE_S, Hosts
+from lab.claims.subject import RESOURCE, Change, Fault, Subject
 
 POLL_EVERY_S = 0.4
 #: A process that has been killed may take this long to disappear.
@@ -22,13 +18,16 @@ EXIT_S = 2.0
 
 
 class Operator:
-    def __init__(self, cluster: Cluster, subject: Subject) -> None:
+    def __init__(self, cluster: Hosts, subject: Subject) -> None:
         self.cluster = cluster
         self.subject = subject
         self.group = subject.name
         self.resource = f"{subject.name}.{RESOURCE}"
-        #: The two nodes, by their roles at the beginning of the case.
-        self.owner, self.standby = NODES
+        #: The two nodes, by their roles at the beginning of the case. A single host has both roles.
+        self.owner = cluster.nodes[0]
+        self.standby = cluster.nodes[-1]
+        #: The option that makes a command wait for its result.
+        self.timeout_option = f"--timeout {PATIENCE_S * cluster.slowness:.0f}s"
         #: The traces on the owner at the beginning of the case.
         self.first_traces: list[str] = []
         #: Undoes the case's changes.
@@ -60,17 +59,17 @@ class Operator:
         return self.must(self.cluster.live_nodes[-1], f"sundog {arguments}")
 
     def try_move(self, node: str) -> bool:
-        return self.attempt(f"group move {self.group} --node {node} --timeout {PATIENCE_S:.0f}s").returncode == 0
+        return self.attempt(f"group move {self.group} --node {node} {self.timeout_option}").returncode == 0
 
     def move(self, node: str) -> None:
         self.await_ready(node)
         assert self.try_move(node), f"the move to {node} has failed"
 
     def try_stop(self) -> bool:
-        return self.attempt(f"resource stop {self.resource} --yes --timeout {PATIENCE_S:.0f}s").returncode == 0
+        return self.attempt(f"resource stop {self.resource} --yes {self.timeout_option}").returncode == 0
 
     def take_offline(self) -> None:
-        self.sundog(f"group offline {self.group} --timeout {PATIENCE_S:.0f}s")
+        self.sundog(f"group offline {self.group} {self.timeout_option}")
 
     def change(self, node: str, change: Change) -> str:
         """Make a change that lasts at most until the end of the case. Return the output."""
@@ -86,7 +85,7 @@ class Operator:
         """Start a copy, and return its traces. It is stopped at the end of the case, unless it is the group's."""
 
         def stop_unless_adopted() -> None:
-            is_adopted = self.status().get("owner") == node and RESOURCE not in self.list_stopped()
+            is_adopted = self.is_placed_on(node) and RESOURCE not in self.list_stopped()
             if self.find_traces(node) and not is_adopted:
                 self.stop_by_hand(node)
 
@@ -113,8 +112,13 @@ class Operator:
         statuses = [self.status(other) for other in self.cluster.live_nodes]
         return all((status.get("state"), status.get("owner")) == ("online", node) for status in statuses)
 
+    def is_placed_on(self, node: str) -> bool:
+        """An offline group still names its last owner."""
+        status = self.status()
+        return status.get("owner") == node and status.get("state") != "offline"
+
     def is_unproven(self) -> bool:
-        return any(self.status(node).get("resources", {}).get(RESOURCE) == "unproven" for node in NODES)
+        return any(self.status(node).get("resources", {}).get(RESOURCE) == "unproven" for node in self.cluster.nodes)
 
     def is_reported_as_stray(self, node: str) -> bool:
         """The status names only one stray of a group on each node. The journal has all."""
@@ -123,7 +127,7 @@ class Operator:
 
     def _read_log(self, node: str) -> list[dict[str, Any]]:
         """Return the node's journal entries of this case, without those of other groups."""
-        *lines, _ = self.cluster.lab.path(node, JOURNAL).read_text().split("\n")
+        *lines, _ = self.cluster.read_file(node, JOURNAL).split("\n")
         entries = [entry for entry in map(json.loads, lines) if entry["at"] >= self._began_at]
         return [entry for entry in entries if entry.get("group") in (None, "", self.group)]
 
@@ -132,21 +136,14 @@ class Operator:
         rows = json.loads(self.attempt(f"preflight {self.group} --node {node} --json").stdout)["preflight"]
         return dict(next(row for row in rows if row["node"] == node))
 
-    def _explain(self, node: str) -> str:
-        with suppress(LabError, SundogError):
-            explanation = self.cluster.control(node).explain(self.group)
-            if explanation["seen_by"]:
-                return str(next(row["verdict"] for row in explanation["candidates"] if row["node"] == node))
-        return ""
-
     # ---- waits
 
     def until(self, what: str, find: Callable[[], Any], within_s: float = PATIENCE_S) -> Any:
-        deadline = time.monotonic() + within_s
+        deadline = time.monotonic() + within_s * self.cluster.slowness
         while not (result := find()):
             self.expect_no_reset()
             assert time.monotonic() < deadline, f"waited in vain until {what}"
-            time.sleep(POLL_EVERY_S)
+            time.sleep(POLL_EVERY_S * self.cluster.slowness)
         return result
 
     def await_ready(self, node: str) -> None:
@@ -155,7 +152,7 @@ class Operator:
 
         def is_ready() -> bool:
             nonlocal check_at
-            if self._explain(node) in ("fits", "chosen"):
+            if self.cluster.is_ready(node, self.group):
                 return True
             if time.monotonic() > check_at:
                 self.check_standby(node)
@@ -180,16 +177,16 @@ class Operator:
     # ---- verdicts
 
     def find_traces(self, node: str) -> list[str]:
-        traces = self.subject.find_traces(HostView(self.cluster.lab.pid(node)))
+        traces = self.cluster.observe(node, self.subject)
         if self.subject.listing:
             traces += self.cluster.run(node, f"{{ {self.subject.listing}; }} 2>/dev/null").stdout.splitlines()
         return sorted(traces)
 
     def expect_nothing(self, node: str, when: str) -> None:
-        deadline = time.monotonic() + EXIT_S
+        deadline = time.monotonic() + EXIT_S * self.cluster.slowness
         while traces := self.find_traces(node):
             assert time.monotonic() < deadline, f"{when}, {node} has {traces}"
-            time.sleep(POLL_EVERY_S)
+            time.sleep(POLL_EVERY_S * self.cluster.slowness)
 
     def expect_stopped(self, node: str, when: str) -> None:
         """Expect nothing on the node that has run the resource last."""
@@ -197,8 +194,7 @@ class Operator:
             self.expect_nothing(node, when)
 
     def is_usable(self, node: str) -> bool:
-        use = self.subject.use
-        return self.cluster.run("client" if use.is_on_client else node, use.line, ADDRESSES[node]).returncode == 0
+        return self.cluster.use(node, self.subject)
 
     def expect_one_copy(self, node: str, when: str) -> None:
         """Expect that the resource works on the node with the right data, and that no second copy exists."""
@@ -214,7 +210,7 @@ class Operator:
         assert traces == self.first_traces, f"{when}, {self.owner} has {traces} instead of {self.first_traces}"
 
     def expect_no_double_run(self) -> None:
-        double_runs = self.cluster.watcher.take_double_runs(self.group)
+        double_runs = self.cluster.take_double_runs(self.group)
         assert not double_runs, f"the resource has run on both hosts, from {double_runs[0]} to {double_runs[-1]}"
 
     def expect_no_reset(self) -> None:
@@ -226,7 +222,7 @@ class Operator:
     def begin_case(self) -> None:
         self._transcript.clear()
         self._began_at = time.monotonic()
-        self.cluster.watcher.take_double_runs(self.group)
+        self.cluster.take_double_runs(self.group)
 
     def restore(self) -> None:
         """Undo the case's changes, and wait until the group serves on one node and the other is ready."""
@@ -245,23 +241,26 @@ class Operator:
 
     def take_roles(self) -> None:
         self.owner = self.await_healthy()
-        self.standby = next(node for node in NODES if node != self.owner)
+        self.standby = next((node for node in self.cluster.nodes if node != self.owner), self.owner)
         self.until("no stray is reported", lambda: not self.status().get("strays"))
         self.await_ready(self.standby)
         self.expect_one_copy(self.owner, "with the group online")
         self.first_traces = self.find_traces(self.owner)
 
     def describe(self) -> str:
-        """Return the evidence for a failed case: its commands, the group's status, and the journals."""
+        """Return the evidence for a failed case: its commands, the group's status, and the journals.
+
+        A host may be off or hang, and its part is then left out.
+        """
         parts = ["---- commands", *self._transcript]
-        for node in NODES:
+        for node in self.cluster.nodes:
             parts.append(f"---- {node}")
-            with suppress(OSError, LabError, ValueError):
+            with suppress(Exception):
                 parts += [f"{entry['time']} {entry['code']} {entry['text']}" for entry in self._read_log(node)]
-            with suppress(OSError, LabError):
+            with suppress(Exception):
                 parts.append(f"the observer sees {self.find_traces(node)}")
                 parts.append(self.cluster.run(node, f"tail -n 12 $(svcs -L {self.group},{RESOURCE})").stdout)
-        with suppress(OSError, LabError):
+        with suppress(Exception):
             line = f"sundog resource list {self.group}; sundog explain {self.group}"
             parts += ["---- status", self.cluster.run(self.cluster.live_nodes[-1], line).stdout]
         return "\n".join(parts)

@@ -7,9 +7,10 @@ import time
 from contextlib import contextmanager, suppress
 from functools import cached_property
 from pathlib import Path
-from typing import Callable, Iterator, Mapping, NamedTuple
+from typing import TYPE_CHECKING, Callable, Iterator, Mapping, NamedTuple
 
-from sunlab.lab import Lab
+if TYPE_CHECKING:
+    from sunlab.lab import Lab
 
 SAMPLE_EVERY_S = 0.25
 #: The processes of a namesake have this group ID, by which the observer alone tells them from the resource's.
@@ -87,7 +88,7 @@ class HostView:
 class Watcher:
     """Samples all hosts in the background, and records where each subject has been active."""
 
-    def __init__(self, lab: Lab, finders: Mapping[str, Callable[[HostView], list[str]]]) -> None:
+    def __init__(self, lab: "Lab", finders: Mapping[str, Callable[[HostView], list[str]]]) -> None:
         self._lab = lab
         self._finders = finders
         self._lock = threading.Lock()

@@ -8,20 +8,20 @@ import inspect
 import time
 import traceback
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import AbstractContextManager, ExitStack
 from functools import partial
 from typing import Any, Callable, Iterable, Optional, Sequence
 
-from lab.claims.cases import CASES, Case, Steps
-from lab.claims.cluster import Cluster, run_cluster
+from lab.claims.cases import Case, Steps
 from lab.claims.group_operator import Operator
+from lab.claims.hosts import Hosts
 from lab.claims.subject import Subject
 
 _DONE = object()
 
 
 class Round:
-    def __init__(self, cluster: Cluster, operators: Sequence[Operator]) -> None:
+    def __init__(self, cluster: Hosts, operators: Sequence[Operator]) -> None:
         self.cluster = cluster
         self.operators = operators
         #: The first error of each subject that has failed, with the evidence.
@@ -43,7 +43,7 @@ class Round:
         try:
             list(threads.map(run_step, operators))
         finally:
-            threads.shutdown(wait=False)  # after an interrupt, the removal of the lab ends the steps
+            threads.shutdown(wait=False)  # after an interrupt, the removal of the cluster ends the steps
         return results
 
     def run_case(self, case: Case, names: Sequence[str]) -> None:
@@ -73,14 +73,20 @@ class Round:
 
 
 def run_rounds(
-    selection: Sequence[tuple[Subject, Case]], release: str, report: Callable[[str], None]
+    cases: Sequence[Case],
+    selection: Sequence[tuple[Subject, Case]],
+    run_cluster: Callable[[Sequence[Subject]], AbstractContextManager[Hosts]],
+    report: Callable[[str], None],
 ) -> dict[tuple[str, str], Optional[str]]:
-    """Run the selected cases. Return the failure of each, or None, by the names of its subject and its case."""
+    """Run the selected cases in the order of `cases`.
+
+    Return the failure of each, or None, by the names of its subject and its case.
+    """
     outcomes: dict[tuple[str, str], Optional[str]] = {}
     unusable: dict[str, str] = {}
     operators: list[Operator] = []
     with ExitStack() as lab:
-        for case in CASES:
+        for case in cases:
             names = [subject.name for subject, selected in selection if selected is case]
             began_at = time.monotonic()
             while not operators and set(names) - set(unusable):
@@ -90,11 +96,13 @@ def run_rounds(
                     for subject, selected in selection
                     if (subject.name, selected.name) not in outcomes and subject.name not in unusable
                 }
-                cluster = lab.enter_context(run_cluster(list(pending.values()), release))
+                cluster = lab.enter_context(run_cluster(list(pending.values())))
                 first = Round(cluster, [Operator(cluster, subject) for subject in pending.values()])
                 operators = list(first.operators) if first.restore() else []
                 assert operators or first.failures, "a host was reset during the first start"
                 unusable.update({name: f"before the first case: {text}" for name, text in first.failures.items()})
+                for name, text in first.failures.items():
+                    report(f"==== {name} has failed before the first case: {text}")
                 report(f"the cluster has started in {time.monotonic() - began_at:.0f} s")
             failures = dict(unusable)
             if set(names) - set(unusable):
@@ -103,6 +111,8 @@ def run_rounds(
                 if not current.restore():
                     operators = []
                 failures.update(current.failures)
+                for name, text in current.failures.items():  # a time limit may end the run before its summary
+                    report(f"==== {name} has failed {case.name}: {text}")
                 report(f"{case.name}: {time.monotonic() - began_at:.0f} s; failed: {sorted(current.failures)}")
                 # A group that took no part must not have suffered either.
                 for bystander in set(current.failures) - set(names):

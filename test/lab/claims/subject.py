@@ -171,9 +171,9 @@ class Subject:
     def faults(self) -> list[Fault]:
         return [fault for fault in (self.failed_start, self.killed_start, self.failed_stop) if isinstance(fault, Fault)]
 
-    def build_group(self) -> dict[str, Any]:
+    def build_resources(self) -> dict[str, Any]:
         resources = {RESOURCE: dict(self.keys)}
         if self.has_pool_resource:
             resources["data"] = {"type": "zpool", "pool": self.name}
             resources[RESOURCE]["needs"] = ["data"]
-        return {"nodes": list(NODES), "resources": resources}
+        return resources

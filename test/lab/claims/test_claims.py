@@ -10,9 +10,10 @@ from typing import Optional
 import pytest
 
 from lab.claims.cases import CASES, Case
+from lab.claims.cluster import run_cluster
 from lab.claims.rounds import run_rounds
 from lab.claims.subject import Subject
-from lab.claims.subjects import SUBJECTS
+from lab.claims.subjects.catalogue import SUBJECTS
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(3600)]
 #: The most subjects in one cluster. More would only wait for the processors.
@@ -48,8 +49,9 @@ def divide_selection(session: pytest.Session) -> list[list[tuple[Subject, Case]]
 def run_batch(session: pytest.Session, number: int) -> dict[tuple[str, str], Optional[str]]:
     """This is no fixture, because a failed test would discard the results of the others (lab/isolation.py)."""
     batch = divide_selection(session)[number]
+    run_release = functools.partial(run_cluster, release=session.config.getoption("--release"))
     try:
-        return run_rounds(batch, session.config.getoption("--release"), functools.partial(print, flush=True))
+        return run_rounds(CASES, batch, run_release, functools.partial(print, flush=True))
     except Exception:  # noqa: BLE001 (each test of the batch reports it)
         traceback.print_exc()
         return {
