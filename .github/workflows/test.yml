@@ -121,45 +121,59 @@ jobs:
           path: build/test
 
   real-host:
-    name: test/real-host on ${{ matrix.system }}
+    name: test/real-host on ${{ matrix.system }} ${{ matrix.release }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    # The limits of the steps add up to less, so that the last steps always have time to save the report.
+    timeout-minutes: 260
     strategy:
       fail-fast: false
       matrix:
-        system: [omnios, openindiana, solaris]
+        include:  # the images that have gcc
+          - {system: omnios, release: r151054-build}
+          - {system: omnios, release: r151058-build}
+          - {system: openindiana, release: 202604-build}
+          - {system: solaris, release: 11.4-gcc}
+    env:
+      # Each action copies the checkout to the same path, leaves its machine running, and gives ssh this name for it.
+      MACHINE: ${{ matrix.system }}
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0  # the package's version counts the commits
           persist-credentials: false
-      # These actions copy files back only after a successful command, so the exit status comes back in a file.
       - if: matrix.system == 'omnios'
         uses: vmactions/omnios-vm@v1
+        timeout-minutes: 30
         with:
-          release: r151054
-          usesh: true
-          run: |
-            mkdir -p out && echo 0 > out/status
-            test/real-host --yes --report out/report.txt || echo $? > out/status
+          release: ${{ matrix.release }}
       - if: matrix.system == 'openindiana'
         uses: vmactions/openindiana-vm@v1
+        timeout-minutes: 30
         with:
-          usesh: true
-          run: |
-            mkdir -p out && echo 0 > out/status
-            test/real-host --yes --report out/report.txt || echo $? > out/status
+          release: ${{ matrix.release }}
       - if: matrix.system == 'solaris'
         uses: vmactions/solaris-vm@v1
+        timeout-minutes: 30
         with:
-          release: "11.4"
-          usesh: true
-          run: |
-            mkdir -p out && echo 0 > out/status
-            test/real-host --yes --report out/report.txt || echo $? > out/status
-      - uses: actions/upload-artifact@v4
+          release: ${{ matrix.release }}
+      - if: matrix.system == 'omnios'
+        run: test/update-host "$MACHINE"
+        timeout-minutes: 30
+      - name: Run test/real-host
+        timeout-minutes: 180
+        shell: bash
+        # The copy of the output remains even if the machine hangs or panics.
+        run: |
+          mkdir -p out
+          ssh -n -o ServerAliveInterval=60 "$MACHINE" \
+            "'$GITHUB_WORKSPACE/test/real-host' --yes --lofi --claims='--slow 3' --report /var/tmp/report.txt" \
+            2>&1 | tee out/output.txt
+      - name: Fetch the report, finished or not
+        if: always()
+        timeout-minutes: 5
+        run: mkdir -p out && ssh -n -o ConnectTimeout=60 "$MACHINE" cat /var/tmp/report.txt > out/report.txt
+      - if: always()
+        uses: actions/upload-artifact@v4
         with:
-          name: report-${{ matrix.system }}
-          path: out/report.txt
-      - name: Fail if a stage has failed
-        run: exit "$(cat out/status)"
+          name: report-${{ matrix.system }}-${{ matrix.release }}
+          path: out

@@ -6,7 +6,7 @@ import os
 from contextlib import ExitStack, closing
 from pathlib import Path
 from types import ModuleType
-from typing import Any, Callable, Iterator
+from typing import Any, Callable, Generator, Iterator
 
 import pytest
 
@@ -158,6 +158,14 @@ def zone_name(host: Target, zones_dataset: None) -> Iterator[str]:
     name = f"conf-c{os.getpid()}-{next(NUMBERS)}"
     yield name
     host.run(f"zonecfg -z {name} delete -F")
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
+    """On a real host, print each failure at once, because a time limit may end the run before pytest's summary."""
+    report = (yield).get_result()
+    if report.failed and item.config.getoption("--target") == "local":
+        item.config.get_terminal_writer().write(f"\n{report.longreprtext}\n", flush=True)
 
 
 def pytest_collection_modifyitems(items: list[Any]) -> None:
