@@ -104,6 +104,7 @@ COMMANDS["usr/sbin/zonename"] = "zonename"
 COMMANDS["usr/bin/pargs"] = "_pargs"
 COMMANDS["usr/sbin/beadm"] = "_beadm"
 COMMANDS["usr/bin/who"] = "_who"
+COMMANDS["usr/bin/od"] = "_od"
 COMMANDS.update(
     {
         f"usr/sbin/{name}": name
@@ -189,8 +190,10 @@ def _install_lab(image: Path) -> None:
     standin.install(image)
     write_script(image / "usr/lib/sunlab/mnttab", LAUNCHER.format(python=SYSTEM_PYTHON, name="_mnttab"))
     add_zfs_commands(image)
-    (image / "usr/lib/sunlab/procps").mkdir()
-    shutil.copy2("/usr/bin/pgrep", image / "usr/lib/sunlab/procps/pgrep")
+    for name in ("procps/pgrep", "procps/ps", "coreutils/od"):  # the lab's commands of these names run them
+        copy = image / "usr/lib/sunlab" / name
+        copy.parent.mkdir(exist_ok=True)
+        shutil.copy2(f"/usr/bin/{copy.name}", copy)
     for name in ("usr/bin/sh", "usr/sbin/sh"):
         (image / name).symlink_to(SYSTEM_SHELL)
     (image / "usr/bin/setpgrp").symlink_to("setsid")  # setpgrp(2) also creates a session

@@ -44,6 +44,7 @@ CREATE_IP = Feature("ipadm create-ip", succeeds("! ipadm create-ip 2>&1 | grep '
 CREATE_IPMP = Feature("ipadm create-ipmp", succeeds("! ipadm create-ipmp 2>&1 | grep 'unknown subcommand'"))
 BARE_IPADM = Feature("a default subcommand of ipadm", succeeds("! ipadm 2>&1 | grep '^usage'"))
 IPS = Feature("the package system pkg(7)", succeeds("command -v pkg && command -v pkgrepo"))
+OD = Feature("od(1), which illumos has in the package developer/linker", succeeds("command -v od"))
 GLOBAL_NIC = Feature("the zone property global-nic", succeeds("grep global-nic /usr/share/lib/xml/dtd/zonecfg.dtd.1"))
 SHORT_TEMPLATE_NAMES = Feature(
     "zone templates that are named after a brand",
