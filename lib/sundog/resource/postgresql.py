@@ -59,9 +59,10 @@ _WAIT_FOR_STATE = (
     "case $text in *[[:cntrl:]]$word*) left=1;; esac; done; "
     'left=$((left - 1)); [ $left = 0 ] || sleep 0.02; done; printf "%s\\n" "$text"'
 )
-#: The fourth field of pg_control (ControlFileData), and its values "shut down" and "shut down in recovery".
-_READ_CONTROL_STATE = f"{{ {READ_STARTS}; }} | od -A n -t d4 -j 16 -N 4"
-_SHUT_DOWN_STATES = ("1", "2")
+#: The fourth field of pg_control (ControlFileData), and its values "shut down" and "shut down in recovery". The bytes
+#: are read as they are, because illumos has od(1) only in a package for developers.
+_READ_CONTROL_STATE = f"{{ {READ_STARTS}; }} | dd bs=4 skip=4 count=1 2>/dev/null"
+_SHUT_DOWN_STATES = ("\x01", "\x02")
 _MAX_LIBRARIES = 32
 _LIST_ITEM = re.compile(r'(?:"[^"]*"|[^,])+')
 _END_OF_VALUE = "sundog-end-of-value"
@@ -366,7 +367,7 @@ class PostgreSQLServer(Application):
 
     def is_data_closed(self) -> bool:
         state = self.shell.script(_READ_CONTROL_STATE, str(START_BYTES), f"{self.subject}/global/pg_control").out
-        return state.strip() in _SHUT_DOWN_STATES
+        return state.strip("\0") in _SHUT_DOWN_STATES  # in either byte order
 
     def list_logs(self, setup: ServerSetup) -> list[str]:
         current = re.findall(r"(?m)^stderr (.+)$", self.shell.read(f"{self.subject}/current_logfiles"))
