@@ -106,8 +106,10 @@ def describe_flood(command: str, argv: Sequence[str]) -> str:
 # ---- files that a command reads. Scripts are one line each, because a user's login shell may be csh.
 
 #: Defines `may_read`, which accepts only a regular file. Root follows only a link of root or of the file's owner.
+#: On illumos, the mode of a file with an ACL and 100 links runs into that number.
 _MAY_READ = (
-    'owner() { /bin/ls -ldn$1 "$2" | { read -r mode links uid rest; echo "$uid"; }; }; '
+    'owner() { /bin/ls -ldn$1 "$2" | { read -r mode links uid rest; '
+    'case $mode in *[0-9]) uid=$links;; esac; echo "$uid"; }; }; '
     'may_read() { [ -f "$1" ] && [ -r "$1" ] || return; [ -h "$1" ] && [ -O / ] || return 0; '
     'case $(owner "" "$1") in 0|"$(owner L "$1")") ;; *) return 1;; esac; }; LC_ALL=C; export LC_ALL; '
 )

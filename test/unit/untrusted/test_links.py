@@ -97,3 +97,16 @@ def test_link_on_a_share_is_not_taken_for_the_records_of_nfs_clients(top):
     (top / "open/file").unlink()
     run(command, timeout_s=60)
     assert os.listdir(top / "open") == []
+
+
+def test_group_is_not_taken_for_the_owner_if_ls_joins_two_columns(top):
+    """illumos prints no space between the mark of an ACL and a count of 100 links or more (ls.c, pentry)."""
+    ls = top / "ls"
+    ls.write_text('#!/bin/sh\n/bin/ls "$@" | sed -E "s/^(d[^ ]+) +[0-9]+/\\1+100/"\n')
+    ls.chmod(0o755)
+    uid = pwd.getpwnam(USER).pw_uid
+    os.chown(top / "open", 0, uid)
+    (top / "home/link").symlink_to(top / "open")
+    os.lchown(top / "home/link", uid, -1)
+    SHELL.script(_untrusted.REMOVE_FILE.replace("/bin/ls", str(ls)), f"{top}/home/link/file")
+    assert (top / "open/file").exists()
