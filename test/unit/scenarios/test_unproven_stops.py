@@ -30,6 +30,10 @@ APPLICATIONS = {
     "service": f"type: service, fmri: '{SERVICE}'",
 }
 DATABASE = "      db: {type: postgresql, data: /tank/pg, needs: [data]}\n"
+ZONE = "      zone: {type: zone, zone: shop, needs: [data]}\n"
+SERVER_ON_SHARED_POOL = WITH_SHARED_POOL.replace(
+    "max_loss: 30s}", f"max_loss: 30s}}, server: {{{APPLICATIONS['exec']}, needs: [app]}}"
+)
 CONFIRM = ("resource", "confirm-stop", "web.app", "--yes")
 each_application = pytest.mark.parametrize("kind", APPLICATIONS)
 
@@ -197,8 +201,7 @@ def test_shared_pool_stays_online_below_an_unproven_stop(tmp_path, end):
             assert (await cluster["n2"].sundog(*confirm)).status == 0
             await cluster.until(lambda: cluster.is_online("db", "n2"), 30)
 
-    server = f"server: {{{APPLICATIONS['exec']}, needs: [app]}}"
-    run_on_sites(tmp_path, scene, WITH_SHARED_POOL.replace("max_loss: 30s}", f"max_loss: 30s}}, {server}"))
+    run_on_sites(tmp_path, scene, SERVER_ON_SHARED_POOL)
 
 
 def test_affinity_partner_keeps_serving(play):
@@ -456,9 +459,9 @@ def test_halt_of_its_zone_ends_an_unproven_stop(play):
         break_stop(n1)
         assert (await n1.sundog("resource", "stop", "web.app")).status == 1
         assert (await n1.sundog("group", "move", "web")).status == 0
-        assert not n1.run.daemon.group_runner.has_unproven_stop()
+        assert not n1.run.daemon.group_runner.tracks["web"].unproven
 
-    play(scene, describe("oneshot", ", zone: shop", "      zone: {type: zone, zone: shop, needs: [data]}\n"))
+    play(scene, describe("oneshot", ", zone: shop", ZONE))
 
 
 @pytest.mark.parametrize("name", ["app", "db"])
@@ -480,6 +483,36 @@ def test_resource_that_is_down_during_its_suspension_stays_off(play, name, depar
         await cluster.until(lambda: n2.resource("web", name).is_whole, 10)
 
     play(scene, describe(more=DATABASE))
+
+
+@pytest.mark.parametrize(("name", "cause"), [("db", "unproven"), ("zone", "unproven"), ("db", "new coordinator")])
+def test_resource_that_is_down_during_its_suspension_stays_off_if_its_group_starts_in_place(play, name, cause):
+    async def scene(cluster, n1, n2):
+        app = n1.resource("web", "app")
+        await n1.sundog("resource", "suspend", f"web.{name}", "--for", "1h", "--reason", "restore")
+        if name == "zone":
+            n1.resource("web", name).is_active = False
+        else:
+            n1.smf.end_processes("web", name)
+        await asyncio.sleep(2)
+        cluster.invariants.kept_off.add(("web", name))
+        if cause == "unproven":
+            make_typo(n1)
+            await cluster.until(lambda: cluster.entry("n2").unproven, 60)
+            app.start_error = ""
+        else:
+            app.start_s = 4
+            await n1.sundog("resource", "restart", "web.app", "--no-wait")
+            await asyncio.sleep(1)
+            n1.kill()
+        await cluster.until(lambda: n1.codes().count("GROUP-STARTING") > 2, 30)
+        await cluster.until(lambda: cluster.entry("n2").state == "online" and app.is_whole, 60)
+        await asyncio.sleep(15)
+        cluster.invariants.kept_off.clear()
+        await n2.sundog("resource", "resume", f"web.{name}")
+        await cluster.until(lambda: n1.resource("web", name).is_whole, 30)
+
+    play(scene, describe(more=ZONE if name == "zone" else DATABASE))
 
 
 def test_planned_move_is_refused_while_suspended_storage_is_down(play):

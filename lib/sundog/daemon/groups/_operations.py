@@ -82,12 +82,16 @@ class Operation(ABC):
         """Start the units here again. `stop_failure` says why the preceding stop has failed, if it has."""
         self._stop_failure = stop_failure
         self._first_polled_at = math.inf
-        for unit in self._units.list_units(self._units.halted):
-            if unit in self.scope and self._units.states[unit] != UnitStatus(RUNNING):
-                self._units.starts.withhold(unit.resource, HAS_STOPPED)
+        self._withhold_halted()
         broken = [unit for unit in self._units.blocking_failures() if unit in self.scope]
         self.step = StartStep(self._units, self.epoch, self.scope, broken, self._resource)
         return self.step.begin()
+
+    def _withhold_halted(self) -> None:
+        """Leave out the suspended resources that are down. Their stop records count only from the next epoch."""
+        for unit in self._units.list_units(self._units.halted):
+            if unit in self.scope and self._units.states.get(unit) != UnitStatus(RUNNING):
+                self._units.starts.withhold(unit.resource, HAS_STOPPED)
 
     def poll(self, now: float) -> Progress:
         step = self.step
@@ -222,6 +226,7 @@ class Start(Operation):
             units.outcomes.permitted = set()
         units.outcomes.refusals = {}
         units.forget_absent()
+        self._withhold_halted()
         self.step = StartStep(units, self.epoch, self.scope, units.failed_units() if previous_phase == HELD else ())
         return [] if must_wait else self.step.begin()
 
