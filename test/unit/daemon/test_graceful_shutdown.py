@@ -28,20 +28,18 @@ pytestmark = pytest.mark.slow
 class FakeComponents:
     """Stands in for the components that the daemon stops and disarms: group execution and failfast."""
 
-    def __init__(self) -> None:
+    def __init__(self, active: tuple[str, ...]) -> None:
+        self._active = active
         self.shutting_down = SimpleNamespace(is_set=lambda: False)
         self.leases: list[Optional[float]] = []
         self.stops: list[Optional[float]] = []
         self.set, self.set_shutdown_deadline = self.leases.append, self.stops.append
 
     def active(self) -> tuple[str, ...]:
-        return ()
-
-    def has_unproven_stop(self) -> bool:
-        return False
+        return self._active
 
     async def stop_all(self) -> None:
-        """Do nothing: no group runs, and the ledger shows that."""
+        """Do nothing: whatever is active cannot be stopped."""
 
     boot_id = "b"
     enforced_at = None
@@ -62,9 +60,9 @@ class FakeComponents:
         """Return at once."""
 
 
-def shut_down_with_late_lease(unsure: bool) -> FakeComponents:
+def shut_down_with_late_lease(unsure: bool, active: tuple[str, ...] = ()) -> FakeComponents:
     """Shut down a daemon whose lease ends at 5, grant it another lease, and return what failfast has received."""
-    parts: Any = FakeComponents()
+    parts: Any = FakeComponents(active)
     components = dict.fromkeys(
         ("group_runner", "deadline", "failfast_settings", "node", "boot", "loop", "cluster"), parts
     )
@@ -85,6 +83,11 @@ def test_failfast_stays_armed_while_unknown_groups_may_be_active() -> None:
     """The vote file was lost, so a pool may be imported although all instances are disabled."""
     parts = shut_down_with_late_lease(unsure=True)
     assert (parts.leases, parts.stops) == ([5.0], [None])
+
+
+def test_failfast_stays_armed_while_a_group_is_active() -> None:
+    """An operator may just have confirmed its unproven stop, but its pool is still imported."""
+    assert shut_down_with_late_lease(unsure=False, active=("web",)).leases == [5.0, 9.0]
 
 
 def test_node_with_a_lost_vote_file_keeps_its_lease_deadline_at_shutdown(tmp_path: Any) -> None:

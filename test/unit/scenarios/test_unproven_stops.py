@@ -204,6 +204,22 @@ def test_shared_pool_stays_online_below_an_unproven_stop(tmp_path, end):
     run_on_sites(tmp_path, scene, SERVER_ON_SHARED_POOL)
 
 
+def test_disabled_coordinator_waits_with_a_shared_pool_below_an_unproven_stop(tmp_path):
+    async def scene(cluster):
+        n1 = cluster["n1"]
+        server = n1.resource("db", "server")
+        server.step_faults.append(StepFault("stop", 1, FAILS))
+        await n1.sundog("group", "offline", "db", "--force")
+        n1.disable()
+        await cluster.until(lambda: "END-WAITS" in n1.codes(), 10)
+        server.effects.clear()
+        assert (await n1.sundog("resource", "confirm-stop", "db.server", "--yes")).status == 0
+        await cluster.until(lambda: cluster.owner("storage") == "n2" and not n1.is_running, 40)
+        assert not n1.resets
+
+    run_on_sites(tmp_path, scene, SERVER_ON_SHARED_POOL)
+
+
 def test_affinity_partner_keeps_serving(play):
     async def scene(cluster, n1, n2):
         make_typo(n1)

@@ -534,9 +534,6 @@ class GroupRunner:
             unit in track.on_request.off | track.on_request.resuming or unit.resource in track.starts.suspended
         )
 
-    def has_unproven_stop(self) -> bool:
-        return any(track.unproven for track in self.tracks.values())
-
     async def stop_all(self) -> None:
         """Stop every group that is active here without consulting the leader, and wait until none is active.
 

@@ -32,8 +32,8 @@ async def shut_down_gracefully(daemon: HandoverContext, effects: EffectRunner, u
 async def _stop_and_disarm(daemon: HandoverContext, effects: EffectRunner, unknown_groups: UnknownGroups) -> None:
     await daemon.group_runner.stop_all()
     await hand_over_groups(daemon)  # groups that were assigned just now, or that stopped on their own
-    if daemon.group_runner.has_unproven_stop():
-        return  # only the end of this boot can prove it, so the lease keeps its deadline
+    if daemon.group_runner.active():
+        return  # only the end of this boot can prove their stop, so the lease keeps its deadline
     effects.is_disarmed = True  # the core did not order these stops, so a new lease must not arm failfast
     if not unknown_groups.may_exist:
         daemon.deadline.set(None)

@@ -175,7 +175,7 @@ async def _hand_over_group(daemon: HandoverContext, group: str) -> bool:
         entry = _entry(daemon, group)
         if entry.epoch != before.epoch or not entry.is_assigned_to(daemon.name, daemon.boot.boot_id):
             return True
-        if entry.state == STOP_FAILED:
+        if _is_blocked(daemon, entry):
             return not daemon.group_runner.shutting_down.is_set()
         is_aborted = entry != before and entry.cause.code == codes.STOP_ABORTED
         if entry.state != STOPPING and (is_aborted or daemon.loop.time() >= current_at):
@@ -183,6 +183,12 @@ async def _hand_over_group(daemon: HandoverContext, group: str) -> bool:
         if daemon.node.leader is None and daemon.loop.time() >= current_at:
             return False
         await asyncio.sleep(daemon.cluster.timing.beat_s / 4)
+
+
+def _is_blocked(daemon: HandoverContext, entry: GroupEntry) -> bool:
+    """Return whether the group's stop has failed, or waits for one that has, as that of a shared pool does."""
+    awaited = entry.waits_for if entry.state == STOPPING else ()
+    return entry.state == STOP_FAILED or any(_is_blocked(daemon, _entry(daemon, name)) for name in awaited)
 
 
 async def _request_handover(daemon: HandoverContext, group: str) -> None:
