@@ -144,6 +144,7 @@ REPLACEMENTS = {
     "sundog.resource.parts._start_marker.exclusive_lock": _lock_file,
     "sundog.resource.parts._start_marker.is_locked": _is_locked,
     "sundog.resource.parts.exec_environment.DIRECTORY": _RunDirectory("exec"),
+    "sundog.resource.parts.unit_processes.own_unit": _find_own_unit,
     "sundog.resource.service._continue_processes": _do_nothing,
     "sundog.resource.service._kill_members": _kill_service,
     "sundog.resource.service._list_stopped": _do_nothing,

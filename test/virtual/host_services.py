@@ -21,6 +21,7 @@ class HostService:
         self._resource = resource
         self._method: Optional[Process] = None
         self._failures = 0
+        self.lacks_dependency = False  # once enabled, it stays offline
         self.set_running(resource.is_active)
 
     def set_running(self, is_running: bool) -> None:
@@ -33,7 +34,8 @@ class HostService:
 
     def set_enabled(self, is_enabled: bool) -> None:
         self._is_enabled = is_enabled
-        if not is_enabled and self.state == smf.MAINTENANCE:
+        is_idle = self.state in (smf.MAINTENANCE, smf.OFFLINE) and self._next_state == _SETTLED
+        if is_idle and not is_enabled:
             self.state = smf.DISABLED
         self._advance()
 
@@ -69,6 +71,9 @@ class HostService:
 
     def _advance(self) -> None:
         if self._next_state != _SETTLED or self.state != (smf.DISABLED if self._is_enabled else smf.ONLINE):
+            return
+        if self._is_enabled and self.lacks_dependency:
+            self.state = smf.OFFLINE
             return
         self.state, self._next_state = (smf.OFFLINE, smf.ONLINE) if self._is_enabled else (smf.ONLINE, smf.DISABLED)
         self._failures = 0

@@ -20,6 +20,8 @@ from sundog.messages import msg
 from sundog.platforms._ratings import FailsBecauseOf, NextStart, rate, rating_errors
 from sundog.platforms.problems import CodedProblem
 from sundog.platforms.processes import StoppedProcesses, as_all_stopped, send_signal
+from sundog.resource.parts import unit_processes
+from sundog.resource.parts._start_marker import StartMarker
 from sundog.solaris import process_contracts, smf, suspension_hold_files
 from sundog.solaris._shared_services import STARTED_BY_OTHER_TYPES
 from sundog.solaris._stop_method import StopMethod
@@ -154,11 +156,27 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         host_unit.start(host.run, params.service)
     elif params.zone:
         _start_in_zone(host, params, params.zone)
-    elif not is_settled(instance := read_state(host, params), *RUNNING_STATES):
-        if _has_failed_stop(host, params, instance):
-            _clear_maintenance(host, params)
-        smf.enable(host.run, [params.service])
-        wait_for_state(host, params, *RUNNING_STATES)
+    else:
+        _start_on_host(host, params)
+
+
+def _start_on_host(host: Host, params: Params) -> None:
+    """The state `maintenance` is the only sign of a failed stop, and a start has to clear it.
+
+    SMF runs no stop method for a service that then stays offline. A marker therefore keeps the proof due, until the
+    service is online or in maintenance again.
+    """
+    marker = StartMarker(unit_processes.own_unit())
+    try:
+        if not is_settled(instance := read_state(host, params), *RUNNING_STATES):
+            if _has_failed_stop(host, params, instance):
+                with marker.starting():
+                    _clear_maintenance(host, params)
+            smf.enable(host.run, [params.service])
+            wait_for_state(host, params, *RUNNING_STATES)
+    finally:
+        if marker.exists() and read_state(host, params).state in (*RUNNING_STATES, smf.MAINTENANCE):
+            marker.remove()
 
 
 def _start_in_zone(host: Host, params: Params, zone: str) -> None:
@@ -290,6 +308,10 @@ def _has_failed_stop(host: Host, params: Params, instance: smf.InstanceState) ->
 def _clear_maintenance(host: Host, params: Params) -> None:
     smf.disable(_smf_of(host, params), [params.service])
     wait_for_state(host, params, smf.DISABLED)
+
+
+def lacks_stop_proof(params: Params, unit_name: str, has_stop_failed: bool) -> bool:
+    return has_stop_failed or StartMarker(unit_name).exists()
 
 
 def accept_stop(host: Host, params: Params) -> None:

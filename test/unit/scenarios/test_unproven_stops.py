@@ -14,6 +14,7 @@ from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import STOPPING, GroupEntry
 from sundog.core.messages.frames import GroupReport
 from sundog.core.placement.state_transitions import apply_report
+from sundog.resource import service
 from virtual.alerts import ALERTS
 from virtual.cluster import run_cluster
 from virtual.resources import FAILS, HANGS, SETUP, StepFault, ZoneWithoutFile
@@ -146,6 +147,44 @@ def test_blocked_group_starts_again_on_its_owner_on_request(play):
         assert await read_state(n2) == "online" and "stop-unproven" not in await list_problems(n2)
 
     play(scene, describe())
+
+
+@pytest.mark.parametrize("end", ["repair", "confirmation"])
+def test_service_that_stays_offline_at_its_restart_still_needs_the_proof(play, monkeypatch, end):
+    monkeypatch.setattr(service, "TRANSITION_TIMEOUT_S", 2.0)
+
+    async def scene(cluster, n1, n2):
+        app = break_stop(n1)
+        n1.smf.find_service(app).lacks_dependency = True
+        await block(cluster, n1)
+        await n2.sundog("group", "online", "web", "--no-wait")
+        await asyncio.sleep(15)
+        assert "GROUP-FAILED" in n1.codes() and SETUP in app.effects and not n2.active_groups()
+        if end == "repair":
+            n1.smf.find_service(app).lacks_dependency = False
+            app.step_faults.clear()
+            await cluster.until(lambda: cluster.is_online("web", "n1"), 60)
+            assert (await n2.sundog("group", "move", "web")).status == 0
+        else:
+            await n2.sundog("resource", "suspend", "web.app", "--for", "1h", "--reason", "check")
+            await asyncio.sleep(10)
+            app.effects.clear()
+            assert (await n2.sundog(*CONFIRM)).status == 0
+            await cluster.until(lambda: cluster.owner() == "n2", 30)
+
+    play(scene, describe("service"))
+
+
+def test_service_whose_restart_fails_is_proven_stopped_by_its_repaired_method(play):
+    async def scene(cluster, n1, n2):
+        app = break_stop(n1)
+        await block(cluster, n1)
+        app.step_faults.clear()
+        app.start_error = "status 1"
+        await n2.sundog("group", "online", "web", "--no-wait")
+        await cluster.until(lambda: cluster.is_online("web", "n2"), 20)
+
+    play(scene, describe("service"))
 
 
 def test_typo_resets_no_host_and_its_repair_needs_no_command(play):
