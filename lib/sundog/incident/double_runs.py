@@ -45,7 +45,7 @@ def find_double_runs(history: Sequence[Entry]) -> list[DoubleRunEvidence]:
 
 
 def _find_reported(history: Sequence[Entry]) -> Iterator[DoubleRunEvidence]:
-    """Reports with the same beginning are about the same double run."""
+    """Reports with the same beginning are about the same double run. If that is unknown, the first report dates it."""
     found: dict[tuple[str, str], DoubleRunEvidence] = {}
     for report in sorted(
         (entry for entry in history if entry["code"] == "DOUBLE-OWNER"), key=lambda entry: entry["time"]
@@ -59,12 +59,20 @@ def _find_reported(history: Sequence[Entry]) -> Iterator[DoubleRunEvidence]:
             if entry["time"] <= report["time"]
             and (entry["code"] == "NODE-DOWN" or (entry["group"] == group and entry["code"] in _STARTS))
         )
-        since = str(fields.get("since") or max(beginnings, default=report["time"]))
+        beginning = str(fields.get("since") or max(beginnings, default=report["time"]))
+        is_dated = "since" in fields or _follows_separation(history, beginning)
         nodes = fields["nodes"] if isinstance(fields.get("nodes"), list) else [report["node"]]
-        run = DoubleRun(group, sorted(map(str, nodes)), since, report["time"])
-        first = found.get((group, since), DoubleRunEvidence(run, report.get("ledger", 0), (report,)))
-        found[group, since] = first._replace(run=run)
+        run = DoubleRun(group, sorted(map(str, nodes)), beginning if is_dated else report["time"], report["time"])
+        first = found.get((group, beginning), DoubleRunEvidence(run, report.get("ledger", 0), (report,)))
+        found[group, beginning] = first._replace(run=run._replace(since=first.run.since))
     yield from found.values()
+
+
+def _follows_separation(history: Sequence[Entry], time: str) -> bool:
+    """Return whether the nodes were apart at that time. An ordinary start says nothing about a later double run."""
+    changes = (entry for entry in history if entry["code"] in ("NODE-DOWN", "JOINED") and entry["time"] <= time)
+    latest = max(changes, key=lambda entry: entry["time"], default=None)
+    return latest is not None and latest["code"] == "NODE-DOWN"
 
 
 def _find_across_generations(history: Sequence[Entry]) -> Iterator[DoubleRunEvidence]:

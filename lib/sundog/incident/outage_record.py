@@ -82,8 +82,7 @@ def _withdraw_proofs(outages: list[Outage], history: Sequence[Entry]) -> None:
         for index in latest.values():
             outage = outages[index]
             is_older = outage.ended and parse_timestamp(outage.ended) < parse_timestamp(run.since) - FOUND_WITHIN_S
-            has_left_owner = outage.source in run.nodes and outage.target != outage.source
-            if outage.min_s is not None and has_left_owner and not is_older:
+            if outage.min_s is not None and outage.source in run.nodes and not is_older:
                 outages[index] = outage._replace(downtime_s=0.0, is_lower_bound=True, min_s=0.0)
 
 

@@ -11,6 +11,7 @@ from sundog.core.ledger import replicas
 from sundog.daemon.failure_output import MAX_EXCERPT_LENGTH
 from sundog.incident import queries
 from sundog.incident.correlate import build_incidents
+from sundog.incident.double_runs import find_double_runs
 from sundog.incident.history_files import read_history
 from sundog.language.matching import translate_line
 from sundog.language.translation import translate
@@ -131,6 +132,16 @@ def test_a_double_run_under_a_ping_tie_breaker_is_one_incident(tmp_path, checks_
     assert 19 < incident["lasted_s"] < 30
     if checks_japanese:
         assert_translated(incident)
+
+
+@pytest.mark.parametrize("earlier", [["JOINED"], ["NODE-DOWN", "JOINED"]])
+def test_a_double_run_without_a_recorded_separation_is_dated_by_its_first_report(earlier):
+    history = [
+        {"code": code, "time": f"2026-01-05T1{hour}:00:00.000Z", "node": "n1", "group": "web"}
+        for hour, code in enumerate([*earlier, "GROUP-ONLINE", "DOUBLE-OWNER", "DOUBLE-OWNER"])
+    ]
+    ((run, _, _),) = find_double_runs(history)
+    assert (run.since, run.until) == (history[-2]["time"], history[-1]["time"])
 
 
 @pytest.mark.slow
