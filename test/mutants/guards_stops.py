@@ -113,7 +113,7 @@ MUTANTS = (
         "daemon/groups/test_group_stop.py::test_later_order_gets_its_own_confirmation_even_while_the_units_are_redefined",
     ),
     Mutant(
-        "resource/parts/_start_marker",
+        "resource/_start_marker",
         "if not is_starting:",
         "if True:",
         "resource/test_start_marker.py::test_stop_beside_a_running_start_proves_nothing",

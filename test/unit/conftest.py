@@ -8,8 +8,8 @@ import pytest
 from sundog import platforms
 from sundog.daemon import main
 from sundog.replication.zfs import hidden_properties
-from sundog.resource import nfs_share, zone, zpool
-from sundog.resource.parts import _file_comparison, _start_marker, smb_server_state
+from sundog.resource import _start_marker, nfs_share, zone, zpool
+from sundog.resource.parts import _file_comparison, smb_server_state
 from sundog.solaris import virtual_machine
 from sundog.solaris.net import address_conflicts
 from sundog.solaris.storage import pool_disk_cache

@@ -125,7 +125,7 @@ class ResourceType(PluginType):
     def lacks_stop_proof(self, params: Any, unit_name: str, has_stop_failed: bool) -> bool:
         """Return whether parts that Sundog cannot see may be left. It must not block.
 
-        A type whose `stop` may succeed without that proof keeps a marker (resource/parts/_start_marker.py).
+        A type whose `stop` may succeed without that proof keeps a marker (resource/_start_marker.py).
         """
         return has_stop_failed
 

@@ -29,8 +29,8 @@ from sundog.messages import msg
 from sundog.platforms._ratings import NextStart, rate
 from sundog.platforms.problems import CodedProblem
 from sundog.platforms.processes import StoppedProcesses, as_all_stopped, wait_for_exit
+from sundog.resource._start_marker import StartMarker
 from sundog.resource.parts import _failed_stops, exec_environment, host_dependencies
-from sundog.resource.parts._start_marker import StartMarker
 from sundog.resource.parts.exec_shell import (
     SHELL,
     error_class_for,

@@ -20,8 +20,8 @@ from sundog.messages import msg
 from sundog.platforms._ratings import FailsBecauseOf, NextStart, rate, rating_errors
 from sundog.platforms.problems import CodedProblem
 from sundog.platforms.processes import StoppedProcesses, as_all_stopped, send_signal
-from sundog.resource.parts import unit_processes
-from sundog.resource.parts._start_marker import StartMarker
+from sundog.resource._start_marker import StartMarker
+from sundog.resource._unit_name import own_unit
 from sundog.solaris import process_contracts, smf, suspension_hold_files
 from sundog.solaris._shared_services import STARTED_BY_OTHER_TYPES
 from sundog.solaris._stop_method import StopMethod
@@ -166,7 +166,7 @@ def _start_on_host(host: Host, params: Params) -> None:
     SMF runs no stop method for a service that then stays offline. A marker therefore keeps the proof due, until the
     service is online or in maintenance again.
     """
-    marker = StartMarker(unit_processes.own_unit())
+    marker = StartMarker(own_unit())
     try:
         if not is_settled(instance := read_state(host, params), *RUNNING_STATES):
             if _has_failed_stop(host, params, instance):

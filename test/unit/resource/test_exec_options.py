@@ -22,8 +22,8 @@ from sundog.kinds import Condition
 from sundog.resource import exec as exec_
 from sundog.resource import parameters
 from sundog.resource._callers import smf_instances
+from sundog.resource._start_marker import StartMarker
 from sundog.resource.parts import pidfile
-from sundog.resource.parts._start_marker import StartMarker
 from sundog.solaris.host import Host
 from sundog.system.run import CommandResult
 from unit.resource.test_types import PERMIT

@@ -9,7 +9,7 @@ import pytest
 
 from sundog.errors import SundogError
 from sundog.resource import exec as exec_
-from sundog.resource.parts._start_marker import StartMarker
+from sundog.resource._start_marker import StartMarker
 from sundog.system import _accounts
 from unit.resource.test_exec_scripts import APP, host_with, top, until  # noqa: F401
 from unit.resource.test_types import PERMIT

@@ -22,6 +22,10 @@ def adapt_harness() -> None:
         _declare_types()
         sys.modules["sundog.resource._callers"] = import_module("sundog.resource.parts")
         sys.modules["sundog.resource._callers.activity_checks"] = import_module("sundog.resource.parts.activity_checks")
+        vars(import_module("sundog.resource.service"))["own_unit"] = None
+    if newest == _FORMAT_OF_0_6_0:
+        marker = sys.modules["sundog.resource._start_marker"] = import_module("sundog.resource.parts._start_marker")
+        vars(import_module("sundog.resource"))["_start_marker"] = marker
     if newest == OLDEST_FORMAT:
         _adapt_to_0_5_0()
 

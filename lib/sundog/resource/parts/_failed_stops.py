@@ -8,7 +8,7 @@ import contextlib
 import os
 import zlib
 
-from sundog.resource.parts import _start_marker
+from sundog.resource import _start_marker
 from sundog.resource.parts.exec_shell import program_name
 
 

@@ -14,7 +14,7 @@ from sundog.kinds import defect
 from sundog.messages import msg, strerror
 from sundog.platforms.service_manager import ServiceManager
 from sundog.resource._callers.observation import Evidence, Observation, Presence, lacks_proof, observe
-from sundog.resource.parts._start_marker import StartMarker
+from sundog.resource._start_marker import StartMarker
 from sundog.solaris.host import Host
 
 

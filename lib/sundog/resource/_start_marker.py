@@ -13,7 +13,7 @@ from typing import Iterator
 from sundog.directories import PRIVATE, RUN, make_directory
 from sundog.errors import SundogError
 from sundog.messages import msg, strerror
-from sundog.resource.parts.unit_processes import split_unit_name
+from sundog.resource._unit_name import split_unit_name
 from sundog.system.lock import exclusive_lock, is_locked
 
 DIRECTORY = f"{RUN}/{PRIVATE}/starts"
