@@ -30,20 +30,20 @@ class Timing:
 
     timeout_s: float = 2.0
 
-    @property
+    @cached_property
     def beat_s(self) -> float:
         return self.timeout_s / 10
 
-    @property
+    @cached_property
     def guard_s(self) -> float:
         return max(self.timeout_s / 10, 0.1)
 
-    @property
+    @cached_property
     def promise_s(self) -> float:
         """How long a voter rejects a new ballot after it has acknowledged a leader (docs/developer/timing.md)."""
         return self.timeout_s * 0.42
 
-    @property
+    @cached_property
     def authority_s(self) -> float:
         """How long a leader may rely on that acknowledgement.
 
