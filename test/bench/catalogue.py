@@ -31,7 +31,7 @@ PARTS = {
     "memory": Part("memory:measure", 2, "the memory of an idle owner", older_releases=(COMMITS[6],)),
     "nodes": Part("nodes:measure", 5, "a cluster of 32 nodes"),
     "status": Part(
-        "status:measure", 2, "the status of 100 and of 500 groups", needs_lab=False, older_releases=(COMMITS[3],)
+        "status:measure", 3, "the status of 100 and of 500 groups", needs_lab=False, older_releases=(COMMITS[3],)
     ),
     "configuration": Part(
         "configuration:measure",

@@ -31,7 +31,9 @@ def measure(plan: Plan) -> Figures:
                 pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
                 worker = subprocess.Popen(command, env=tree.build_environment(), text=True, **pipes)
                 workers[tree.name] = stack.enter_context(worker)
-                take_turn(worker)  # writes the byte code, and is not counted
+            # All leaders wait for their elections at the same time. The first turn writes the byte code.
+            for worker in workers.values():
+                take_turn(worker)
             for _ in range(plan.count_turns(TURNS)):
                 for name, worker in workers.items():
                     figures.add(name, take_turn(worker))
