@@ -8,15 +8,15 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Callable
 
-_UNITS = ((86400, msg("{days} d")), (3600, msg("{hours} h")), (60, msg("{minutes} min")))
-
 
 def format_duration(seconds: float, *, smallest_count: int = 2, rounding: Callable[[float], object] = int) -> str:
     """Format a duration in the largest unit of which it has `smallest_count`: 90 s, 12 min, 3 h, 9 d."""
-    for length_s, template in _UNITS:
-        if seconds >= smallest_count * length_s:
-            count = rounding(seconds / length_s)
-            return template.format(days=count, hours=count, minutes=count)
+    if seconds >= smallest_count * 86400:
+        return msg("{days} d", days=rounding(seconds / 86400))
+    if seconds >= smallest_count * 3600:
+        return msg("{hours} h", hours=rounding(seconds / 3600))
+    if seconds >= smallest_count * 60:
+        return msg("{minutes} min", minutes=rounding(seconds / 60))
     return msg("{seconds} s", seconds=rounding(seconds))
 
 

@@ -199,7 +199,7 @@ class Control:
             )
 
     def status(self, *, brief: bool = False) -> ClusterStatus:
-        """With `brief`, a group without zones may lack its `applications`."""
+        """With `brief`, the groups may lack details that the overview does not show."""
         return (self.ask(op="status", brief=True) if brief else self.ask(op="status"))["status"]
 
     def running(self) -> Optional[ClusterStatus]:

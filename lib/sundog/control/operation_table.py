@@ -213,7 +213,8 @@ OPERATIONS: dict[str, Operation] = {
         COMMAND,
         READ,
         {"brief": RequestField("flag", False)},
-        "Shows the cluster's status and [health](health.md#json). `brief`: only groups with zones have `applications`",
+        "Shows the cluster's status and [health](health.md#json). `brief`: only groups with zones have `applications`, "
+        "only this node's groups list `monitors`, and none has `limits_s`",
     ),
     "watch": Operation(COMMAND, READ, {}, "Sends the status now and at every change", follows=True),
     "explain": Operation(

@@ -78,6 +78,7 @@ class BaseControlServer(ABC):
         self._denials: "tuple[int, Counter[str]]" = (0, Counter())  # minute, and denials per user in it
         self._rate_limiter = RateLimiter(loop.time)
         self._throttle_lock = asyncio.Lock()
+        self._status_lock = asyncio.Lock()
         self._is_full = False  # CLIENTS-FULL has been logged
         self._handlers = dict(handlers)
 
@@ -251,6 +252,11 @@ class BaseControlServer(ABC):
         if not is_root(call.uid):
             async with self._throttle_lock:
                 await asyncio.sleep(_THROTTLE_DELAY_S)
+
+    async def wait_for_status_turn(self) -> None:
+        """Let timers and frames pass before each status. Several in a row could outlast the leader's authority."""
+        async with self._status_lock:
+            await asyncio.sleep(0)
 
     async def _read_line(self, call: SharedCall) -> bytes:
         """Return the next line, or b"" at the end of the input. Raises SundogError."""

@@ -19,7 +19,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOP
 from sundog.core.recovery.retries import transitive_dependencies
 from sundog.health._application_sentence import DOWN, describe_applications
 from sundog.health._legacy_reports import derive_verdict
-from sundog.health.evidence import Evidence, NodeReport
+from sundog.health.evidence import Evidence
 from sundog.messages import join, msg
 
 #: The states that no owner reports.
@@ -194,7 +194,8 @@ def list_contained_failures(group: str, evidence: Evidence) -> dict[str, codes.C
 
 def _find_verdict(group: str, entry: GroupEntry, evidence: Evidence) -> Optional[Verdict]:
     """Return the owner's verdict on the present epoch, if a current report has it."""
-    verdict = (evidence.reports.get(entry.owner or "", NodeReport()).verdicts or {}).get(group)
+    report = evidence.reports.get(entry.owner or "")
+    verdict = report.verdicts.get(group) if report is not None and report.verdicts else None
     return verdict if verdict is not None and verdict.epoch == entry.epoch else None
 
 

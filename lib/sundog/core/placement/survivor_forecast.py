@@ -205,17 +205,26 @@ def find_failover_obstacles(cluster: Cluster, ledger: Ledger, present: ClusterCo
             owners.add(entry.owner or "")
     if not owners:
         return {}
-    # Every status asks this. With a vote to spare and all paths up, no forecast for each owner is needed.
-    voting_nodes = joined.intersection(ledger.voters) - present.silent_voters
-    has_spare_vote = len(voting_nodes) > voters.majority(ledger.voters) and not _has_cut_pair(cluster, present)
+    dispensable = _find_dispensable_nodes(cluster, ledger, present, joined)
     obstacles = {}
     for owner in sorted(owners):
-        after = None if has_spare_vote else forecast_outage(cluster, ledger, present, [owner])
+        after = None if owner in dispensable else forecast_outage(cluster, ledger, present, [owner])
         if after is not None and not after.has_quorum:
             obstacles[owner] = describe_needed_vote(owner, after)
         elif reason := find_fence_obstacle(cluster, present, owner):
             obstacles[owner] = reason
     return obstacles
+
+
+def _find_dispensable_nodes(cluster: Cluster, ledger: Ledger, present: ClusterCondition, joined: set[str]) -> set[str]:
+    """Return nodes whose loss plainly leaves a quorum. This spares every status a forecast for each of them."""
+    voting_nodes = joined.intersection(ledger.voters) - present.silent_voters
+    spare_votes = len(voting_nodes) - voters.majority(ledger.voters)
+    if spare_votes < 0 or _has_cut_pair(cluster, present):
+        return set()
+    if spare_votes > 0:
+        return joined
+    return joined - voting_nodes if present.leader in voting_nodes else set()
 
 
 def _has_cut_pair(cluster: Cluster, present: ClusterCondition) -> bool:

@@ -266,10 +266,12 @@ class GroupStateMachine(PartialGroup):
 
     def start_error(self) -> str:
         """Return the start method's error of a failed resource, or ""."""
+        if self.phase not in (ACTIVE, RETURNING):
+            return ""
         errors = self.outcomes.start_failures()
         codes = self.outcomes.leftover_codes
         broken = [unit for unit in self.failed_units() if unit in errors and codes.get(unit) != METHOD_FAILED]
-        return self.describe_failure(broken[0], errors) if broken and self.phase in (ACTIVE, RETURNING) else ""
+        return self.describe_failure(broken[0], errors) if broken else ""
 
     # ---- orders
 

@@ -33,7 +33,7 @@ def build_full_status(daemon: FullStatusContext, brief: bool = False) -> Cluster
             return daemon.stray_scanner.probes.untrusted_resources(group) if group.name in suspect_groups else []
 
         status: ClusterStatus = {
-            **build_status(daemon, assessment, list_untrusted, daemon.replica_statuses()),
+            **build_status(daemon, assessment, list_untrusted, daemon.replica_statuses(), brief),
             **daemon.health_aggregator.as_status(assessment),
         }
         ledger = daemon.node.ledger

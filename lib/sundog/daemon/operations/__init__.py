@@ -54,6 +54,8 @@ class SharedServices(Protocol):
 
     async def throttle(self, call: "SharedCall") -> None: ...
 
+    async def wait_for_status_turn(self) -> None: ...
+
 
 class SharedCall:
     """One client's connection, as a handler sees it."""

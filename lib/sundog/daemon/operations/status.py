@@ -10,6 +10,7 @@ from sundog.daemon.operations import Answer, ClientCall, SharedCall
 
 
 async def get_status(call: SharedCall, brief: bool = False) -> Answer:
+    await call.control.wait_for_status_turn()
     return {"ok": True, "status": call.daemon.status(brief)}
 
 
@@ -34,6 +35,8 @@ async def watch_status(call: SharedCall) -> None:
     last: Optional[str] = None
     with call.control.register_watcher(call) as changed:
         while True:
+            await call.control.wait_for_status_turn()
+            changed.clear()
             with call.control.measure_status_cost():
                 current = call.daemon.status()
                 comparable = _comparable_status(current)
@@ -42,7 +45,6 @@ async def watch_status(call: SharedCall) -> None:
                 await call.send_reply({"ok": True, "status": current})
             await call.await_while_connected(changed.wait())
             await call.control.throttle(call)
-            changed.clear()
 
 
 async def stream_journal(call: SharedCall, lines: int, follow: bool) -> Answer:

@@ -103,8 +103,12 @@ def build_status(
     assessment: Assessment,
     untrusted_probes: Callable[[Group], list[str]],
     replicas: Mapping[str, ReplicaInfo],
+    brief: bool = False,
 ) -> ClusterState:
-    """Return the state of the whole cluster as this node knows it. Durations are in seconds."""
+    """Return the state of the whole cluster as this node knows it. Durations are in seconds.
+
+    With `brief`, no group has `limits_s`, and a group of another node lists no monitors.
+    """
     node = daemon.node
     now = daemon.loop.time()
     ledger = node.ledger
@@ -143,7 +147,9 @@ def build_status(
             for name, spec in daemon.cluster.nodes.items()
         },
         "groups": {
-            name: _group_status(daemon, group, load, assessment.evidence, untrusted_probes(group), replicas.get(name))
+            name: _group_status(
+                daemon, group, load, assessment.evidence, untrusted_probes(group), replicas.get(name), brief
+            )
             for name, group in daemon.rollout.cluster.groups.items()
         },
         "arbiter": daemon.pinger.state()
@@ -234,12 +240,13 @@ def _group_status(
     evidence: Evidence,
     untrusted_probes: list[str],
     replica: Optional[ReplicaInfo],
+    brief: bool,
 ) -> GroupStatus:
     name = group.name
     entry = load.entries[name]
     service = daemon.describe_service(name)
     extras: GroupExtras = {}
-    if limits_s := start_stop_timeouts.restart_s(group):
+    if not brief and (limits_s := start_stop_timeouts.restart_s(group)):
         extras["limits_s"] = limits_s
     if start_error := daemon.group_runner.start_error(name).get("start_error"):
         extras["start_error"] = start_error
@@ -270,7 +277,7 @@ def _group_status(
         "misplaced": violated_constraint(group, load),
         "strays": _strays(entry),
         "watch": daemon.health_tracker.resource_rows(group),
-        "monitors": daemon.health_tracker.monitor_rows(group),
+        "monitors": {} if brief and entry.owner != daemon.name else daemon.health_tracker.monitor_rows(group),
         "failures": [
             {
                 "node": failure.node,
@@ -307,7 +314,8 @@ def _resource_states(daemon: StatusContext, group: Group, entry: GroupEntry, evi
         reported = daemon.group_runner.states(group.name)
         implied = "online" if entry.state == ONLINE else "disabled"
     elif entry.state == ONLINE and evidence.has_quorum and not service_state.is_owner_down(entry, evidence):
-        reported = evidence.reports.get(entry.owner, NodeReport()).resources.get(group.name, {})
+        if entry.owner in evidence.reports:
+            reported = evidence.reports[entry.owner].resources.get(group.name, {})
         implied = "online"
     else:
         implied = "disabled" if entry.state == OFFLINE else "unknown"

@@ -25,9 +25,9 @@ def group_at_owner(cluster: Cluster, ledger: Ledger, name: str) -> Group:
 
 def describe_zones(cluster: Cluster, group: Group) -> dict[str, ZoneFacts]:
     """Return the group's zones by resource. Nothing is asked of a host."""
-    zone_resources = [resource for resource in group.resources if resource.exclusive_names("zone")]
-    if not zone_resources:
+    if not any(held.startswith("zone ") for held in group.holds):
         return {}
+    zone_resources = [resource for resource in group.resources if resource.exclusive_names("zone")]
     floating: dict[str, list[str]] = {}
     for resource in group.resources:
         for address in resource.exclusive_names("address"):

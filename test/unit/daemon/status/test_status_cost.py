@@ -1,4 +1,4 @@
-"""The status does little work for each group, and the commands ask only for what they print."""
+"""The status does little work for each group, lets heartbeats pass, and has only what the commands print."""
 
 import asyncio
 import sys
@@ -10,6 +10,7 @@ import pytest
 
 import sundog
 from sundog import message_codec
+from sundog.json_lines import encode_line
 from sundog.terminal.formatting import TerminalSize
 from sundog.terminal.status_overview import render_overview
 from unit.cli.test_commands import Sundog, coordinator  # noqa: F401
@@ -17,7 +18,7 @@ from unit.cli.test_commands import sundog as run_sundog  # noqa: F401
 from unit.coordinator import Coordinator
 from virtual.containment.estate import play
 from virtual.containment.sequence import NO_START
-from virtual.three_nodes import SOURCE, run_on_three_nodes
+from virtual.three_nodes import SOURCE, run_on_three_nodes, wait_until_online
 
 LIBRARY = str(Path(sundog.__file__).parent)
 #: Before you raise this limit, run `test/bench/run --print-only status`.
@@ -35,6 +36,8 @@ POOL = """groups:
     resources:
       first: {type: exec, start: /opt/first}
       second: {type: exec, start: /opt/second}
+    monitors:
+      port: {type: tcp, port: 80, resource: first}
 """
 
 
@@ -79,18 +82,51 @@ def test_each_group_adds_the_same_few_calls(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_brief_status_lacks_only_applications_that_the_overview_does_not_show(tmp_path: Path) -> None:
+@pytest.mark.parametrize("operation", ("status", "watch"))
+def test_timers_fire_between_the_statuses_of_many_clients(tmp_path: Path, operation: str) -> None:
+    async def scene(cluster: Any) -> None:
+        machine = await wait_until_online(cluster, "n1")
+        daemon = machine.run.daemon
+        build = daemon.status
+        steps = []
+
+        def build_while_timer_expires(*arguments: Any) -> Any:
+            steps.append("status")
+            daemon.loop.call_later(0, steps.append, "timer")
+            return build(*arguments)
+
+        daemon.status = build_while_timer_expires
+        clients = [await asyncio.open_unix_connection(machine.control) for _ in range(5)]
+        for _, writer in clients:
+            writer.write(encode_line({"op": operation}))
+        await cluster.until(lambda: len(steps) >= 10)
+        assert steps[:10] == ["status", "timer"] * 5
+        for _, writer in clients:
+            writer.close()
+
+    run_on_three_nodes(tmp_path, scene)
+
+
+@pytest.mark.slow
+def test_brief_status_lacks_only_details_that_the_overview_does_not_show(tmp_path: Path) -> None:
     async def scene(estate: Any) -> None:
         estate.break_resource("hosting.db", NO_START)
         await asyncio.sleep(20)
         machine = estate.cluster.machines[0]
         assert "applications" in (await machine.ask(op="status"))["status"]["groups"]["jobs"]
         assert "applications" not in (await machine.ask(op="status", brief=True))["status"]["groups"]["jobs"]
-        whole = machine.run.daemon.status()
-        brief = machine.run.daemon.status(brief=True)
-        assert render_overview(brief, {}, TerminalSize()) == render_overview(whole, {}, TerminalSize())
-        del whole["groups"]["jobs"]["applications"]
-        assert brief == whole
+        for machine in estate.cluster.machines:
+            whole = machine.run.daemon.status()
+            brief = machine.run.daemon.status(brief=True)
+            assert render_overview(brief, {}, TerminalSize()) == render_overview(whole, {}, TerminalSize())
+            jobs = whole["groups"]["jobs"]
+            assert jobs["monitors"]
+            del jobs["applications"]
+            for group in whole["groups"].values():
+                group.pop("limits_s", None)
+                if group["owner"] != machine.name:
+                    group["monitors"] = {}
+            assert brief == whole
 
     play(tmp_path, POOL, scene)
 
