@@ -243,6 +243,15 @@ def test_shared_pool_stays_online_below_an_unproven_stop(tmp_path, end):
     run_on_sites(tmp_path, scene, SERVER_ON_SHARED_POOL)
 
 
+def test_shutdown_does_not_wait_for_a_shared_pool_below_an_unproven_stop(tmp_path):
+    async def scene(cluster):
+        cluster["n1"].resource("db", "server").step_faults.append(StepFault("stop", 1, FAILS))
+        cluster["n1"].shut_down()
+        await cluster.until(lambda: cluster.owner("db") == "n2", 40)
+
+    run_on_sites(tmp_path, scene, SERVER_ON_SHARED_POOL)
+
+
 def test_disabled_coordinator_waits_with_a_shared_pool_below_an_unproven_stop(tmp_path):
     async def scene(cluster):
         n1 = cluster["n1"]

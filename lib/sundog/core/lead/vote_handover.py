@@ -129,7 +129,10 @@ def answer_shutdown_query(
     going = (view.leaving.keys() - others) | {request.node}
     staying = voter_changes.without_voters(present.answering, going)
     if request.node not in ledger.detached and any(
-        entry.owner == request.node and entry.state not in (OFFLINE, STOP_FAILED) for entry in ledger.groups.values()
+        entry.owner == request.node
+        and entry.state not in (OFFLINE, STOP_FAILED)
+        and not (entry.state == STOPPING and entry.waits_for)  # the groups that it waits for decide
+        for entry in ledger.groups.values()
     ):
         return RequestOutcome(ledger, True, msg("{node} has just been assigned a group", node=request.node))
     unsent = pending_final_rounds(request.node, ledger)
