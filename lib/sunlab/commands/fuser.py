@@ -77,6 +77,20 @@ def list_users(mounted: list[str]) -> dict[int, tuple[dict[str, set[str]], int]]
     return users
 
 
+def list_further_mounts(zone_mounts: list[mount_table.MnttabEntry]) -> list[str]:
+    """Return the paths at which the zones' loopback mounts show further file systems.
+
+    Each is a file system of its own, and has no root that fuser accepts (lofs_subr.c, makelonode).
+    """
+    points = [mount.point for mount in mount_table.read()] if zone_mounts else []
+    return [
+        loopback.point + point.removeprefix(loopback.special)
+        for loopback in zone_mounts
+        for point in points
+        if loopback.kind == "lofs" and point.startswith(f"{loopback.special}/")
+    ]
+
+
 def resolve(path: str) -> str:
     """Follow the links in a zone's root, as the kernel does (utssys.c, uts_fusers)."""
     is_in_zone = any(path.startswith(f"{zone.path}/root/") for zone in registry.index().values())
@@ -87,8 +101,9 @@ def main(argv: list[str]) -> int:
     if len(argv) < 2 or argv[0] not in ("-c", "-cu", "-uc") or any(arg.startswith("-") for arg in argv[1:]):
         sys.stderr.write(f"fuser: sunlab: only -c and -cu are modelled in this lab\n{USAGE}")
         return 1
-    mounted = [*read_mount_points(), *(mount.point for mount in mount_table.read_zone_mounts())]
-    users = list_users(mounted)
+    zone_mounts = mount_table.read_zone_mounts()
+    mounted = [*read_mount_points(), *(mount.point for mount in zone_mounts)]
+    users = list_users([*mounted, *list_further_mounts(zone_mounts)])
     status = 0
     for name in argv[1:]:
         sys.stdout.flush()

@@ -310,6 +310,29 @@ def test_a_halt_leaves_the_zone_down_while_the_host_uses_a_mount_of_it(
 
 
 @illumos
+@row("ZONES-MOUNTS-04", "lofs_subr.c, makelonode; utssys.c, uts_fusers; prvnops.c, pr_lookup_pathdir")
+def test_only_its_path_shows_the_user_of_a_further_file_system_in_a_loopback_mount(host: Target, zone: Zone) -> None:
+    special = f"/var/tmp/{zone.name}-special"
+    place = f"{zone.path}/root/mnt"
+    host.do(f"mkdir -p {special}/child && mount -F tmpfs swap {special}/child")
+    host.do(f"zonecfg -z {zone.name} 'add fs; set dir=/mnt; set special={special}; set type=lofs; end'")
+    try:
+        zone.adm("boot")
+        zone.wait_for_smf()
+        host.until(f"mount -p | grep ' {place} '")
+        host.do(f"mkdir -p {place}/child")
+        with sitting_in(host, f"{place}/child") as pid:
+            assert pid not in host.do(f"fuser -c {place} {place}/child {special}/child 2>/dev/null; true").split()
+            assert f"{place}/child" in host.do(f"ls -l /proc/{pid}/path/cwd 2>/dev/null || ls -l /proc/{pid}/cwd")
+            assert f"unable to unmount '{place}'" in zone.fails("halt")
+        zone.adm("halt")
+    finally:
+        zone.rest()
+        host.do(f"zonecfg -z {zone.name} 'remove fs dir=/mnt'")
+        host.do(f"umount {special}/child && rmdir {special}/child {special}")
+
+
+@illumos
 @row("ZONES-MOUNTS-03", "tmp_vfsops.c, tmp_unmount")
 def test_a_tmpfs_is_not_unmounted_by_force(host: Target, zone: Zone) -> None:
     place = f"{zone.path}/root/mnt"

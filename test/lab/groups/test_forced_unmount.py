@@ -103,6 +103,21 @@ def test_shell_in_a_mount_of_the_zone_refuses_a_move_and_is_ended_by_a_forced_on
     assert any(f"process {pid} (sleep)" in text for text in site.journal("STOP-FORCED"))
 
 
+def test_shell_in_a_further_file_system_of_a_loopback_mount_refuses_a_move_and_resets_no_host(site):
+    here, other = site.places("shop")
+    site.fit("shop", other)
+    boots = site.lab.init_pids()
+    site.sh(here, f"mount -F tmpfs swap /usr/src && mkdir -p {ROOT}/usr/src")
+    with sitting_in(site, here, f"{ROOT}/usr/src") as pid:
+        done = move(site, "shop", other)
+        said = " ".join((done.stdout + done.stderr).split())
+        assert done.returncode != 0 and f"process {pid} (sleep) uses {ROOT}/usr/src" in said, said
+        move(site, "shop", other, "--force")
+        site.serves("shop", other, 60)
+    site.sh(here, "umount /usr/src")
+    assert not site.journal("STOP-FAILED") and site.lab.init_pids() == boots
+
+
 @pytest.mark.parametrize(("group", "directory"), [("files", "/files"), ("shop", ROOT), ("shop", f"{ROOT}/usr")])
 def test_worker_that_returns_resets_no_host(site, group, directory):
     here, other = site.places(group)

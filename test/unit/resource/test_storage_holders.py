@@ -1,6 +1,7 @@
 """The holders of a pool that have no open file are named, and only the right ones are ended."""
 
 import signal
+import sys
 import zlib
 from dataclasses import replace
 
@@ -15,7 +16,7 @@ from sundog.method_args import build_params
 from sundog.resource import dataset, filesystem, nas, zfs_replica, zone, zpool
 from sundog.resource import exec as exec_type
 from sundog.resource.parts import _storage_holders, _zone_holders
-from sundog.solaris.storage import _kernel_users, _zfs_transfers, comstar, fuser
+from sundog.solaris.storage import _kernel_users, _open_files, _zfs_transfers, comstar, fuser
 from sundog.system.run import CommandResult, run
 from unit.scripted import contract, host
 
@@ -381,6 +382,7 @@ def test_nothing_is_forced_under_a_zone_that_has_not_stopped(signals, zonepath, 
     here, script = make_host(
         f"/tank/www - {zonepath}/root/www lofs - no rw\n{zonepath[1:]}/zbe - {zonepath}/root zfs - no rw\n",
         zoneadm_list=(0, f"2:wiki:down:{zonepath}:u:sparse:shared\n", ""),
+        pgrep=(1, "", ""),
     )
     configure(script, "zone", "zone", **{group: "wiki"})
     here.stopping_groups = {"own"}
@@ -435,3 +437,53 @@ def test_killed_command_has_stopped_only_if_nothing_of_it_can_remain(keys, probe
     here, _ = host()
     here.run_as = lambda user, argv, timeout_s: CommandResult(tuple(argv), probe_status, "", "", False, 0.0)
     assert is_command_stopped(here, exec_type.Params("/up", **keys)) is is_stopped
+
+
+def make_host_with_child_dataset(tmp_path, monkeypatch, state):
+    """The zone's `add fs` shows a child dataset. Process 20 sits in it through the zone's root, and 21 has a file open
+    that way. Process 22 takes the direct way, and 23 and 24 have removed files open, of which only 23's is in it.
+    """
+    child = tmp_path / "data/child"
+    child.mkdir(parents=True)
+    inside = f"{tmp_path}/wiki/root/data/child"
+    links = {
+        "20/path/cwd": inside,
+        "21/fd/3": child,
+        "21/path/3": f"{inside}/log",
+        "22/cwd": child,
+        "22/path/cwd": child,
+        "22/path/root": f"{tmp_path}/wiki/root/database",
+        "23/fd/3": child,
+        "23/path/cwd": "/",
+        "24/fd/3": "/dev/null",
+        "24/path/cwd": "/",
+    }
+    for name, target in links.items():
+        (tmp_path / "proc" / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / "proc" / name).symlink_to(target)
+    monkeypatch.setattr(_open_files, "PROC", f"{tmp_path}/proc")
+    here, script = make_host(
+        f"tank/data - {child.parent} zfs - no rw\ntank/data/child - {child} zfs - no rw\n"
+        f"{child.parent} - {tmp_path}/wiki/root/data lofs - no rw\n",
+        zoneadm_list=(0, f"2:wiki:{state}:{tmp_path}/wiki:u:sparse:shared\n", ""),
+        pgrep=(1, "", ""),
+    )
+    script.answers["pgrep -z global"] = (0, "20\n21\n22\n23\n24\n25\n", "")
+    here.run = lambda argv, **options: (run if argv[0] == sys.executable else script)(argv, **options)
+    return here, script
+
+
+def test_user_of_a_child_dataset_of_an_add_fs_is_named(tmp_path, monkeypatch):
+    here, _ = make_host_with_child_dataset(tmp_path, monkeypatch, "running")
+    assert zone.list_holders(here, WIKI) == [f"process {pid} uses {tmp_path}/wiki/root/data/child" for pid in (20, 21)]
+
+
+@pytest.mark.parametrize(("failures", "killed"), [(0, {20, 21}), (1, {20, 21}), (2, {20, 21, 23})])
+def test_user_of_a_removed_file_is_killed_only_if_the_halt_fails_without_another(
+    signals, tmp_path, monkeypatch, failures, killed
+):
+    here, script = make_host_with_child_dataset(tmp_path, monkeypatch, "down")
+    script.answers["pgrep -z global"] = [script.answers["pgrep -z global"], (0, "22\n23\n24\n", "")]
+    script.answers["zoneadm -z wiki halt"] = [*[HALT_FAILED] * failures, NOTHING]
+    list(_zone_holders.finish_halt(here, "wiki"))
+    assert {pid for pid, _ in signals} == killed

@@ -12,7 +12,7 @@ import signal
 import sys
 import time
 from itertools import accumulate
-from typing import Iterator, Mapping
+from typing import Iterator, Mapping, Sequence
 
 from sundog import polling
 from sundog.messages import msg
@@ -20,7 +20,7 @@ from sundog.platforms.processes import send_signal, wait_for_exit
 from sundog.resource.parts import _holder_groups as search
 from sundog.resource.parts import stop_blockers
 from sundog.solaris.host import Host
-from sundog.solaris.storage import fuser, mnttab
+from sundog.solaris.storage import _open_files, fuser, mnttab
 from sundog.solaris.storage.pool_disk_cache import is_below
 from sundog.solaris.zone import zones
 from sundog.system import host_speed
@@ -65,6 +65,18 @@ def _has_link(path: str, top: str) -> bool:
     return any(os.path.islink(f"{top}/{part}") for part in parts)
 
 
+def _map_further_mounts(host: Host, places: Sequence[str]) -> dict[str, str]:
+    """Map the path at which the zone's loopback mounts show each further file system to its own mount point."""
+    mounts = [mount for mount in mnttab.list_mounts(host.run) if not mount.in_zone]
+    loopbacks = [mount for mount in mounts if mount.kind == "lofs" and mount.place in places]
+    return {
+        os.path.join(loopback.place, os.path.relpath(mount.place, loopback.source)): mount.place
+        for loopback in loopbacks
+        for mount in mounts
+        if mount.kind not in ("lofs", *_REMOTE_KINDS) and is_below(os.path.dirname(mount.place), loopback.source)
+    }
+
+
 def describe_holders(host: Host, zonepath: str) -> list[str]:
     """Describe the processes that would block the stop of a zone, which may be running. Raises SundogError.
 
@@ -73,13 +85,16 @@ def describe_holders(host: Host, zonepath: str) -> list[str]:
     places = list_mountpoints(host, zonepath)
     inner = [place for place in places if place.startswith(f"{zonepath}/root/")]
     suspects = stop_blockers.blocking_processes(host, places)  # all zones share the commands of this search
-    if not suspects or not inner:
+    hidden = {user.pid: user for user in _open_files.find_processes(host.run, list(_map_further_mounts(host, inner)))}
+    hidden_groups = search.select_staying(host, search.find_process_groups(host, set(hidden)))
+    if not (suspects or hidden_groups) or not inner:
         return suspects
     # With a line break in a mount point, the output of fuser can name any path of the host.
     users = {user.pid: user for user in fuser.find_processes(host.run, inner) if user.place in inner}
     groups = search.select_staying(host, search.find_process_groups(host, set(users)))
     proven = {place: list_proven_users(host.run, place) for place in {users[pid].place for pid in groups}}
-    found = _describe(host, users, {pid: group for pid, group in groups.items() if pid in proven[users[pid].place]})
+    groups = {pid: group for pid, group in groups.items() if pid in proven[users[pid].place]}
+    found = _describe(host, {**users, **hidden}, {**groups, **hidden_groups})
     if len(found) > stop_blockers.MAX_LISTED + 1:
         more = msg("{count} more processes use it", count=len(found) - stop_blockers.MAX_LISTED)
         found = [*found[: stop_blockers.MAX_LISTED], more]
@@ -102,12 +117,17 @@ def _describe(host: Host, users: Mapping[int, fuser.FileSystemUser], groups: Map
 
 def finish_halt(host: Host, zone: str) -> Iterator[str]:
     """Halt a zone that is `down`, and kill the processes that use its mounts, whichever group they belong to."""
+    has_failed_without_user = False
     for _ in polling.attempts(HALT_RETRY_PERIOD_S, HALT_RETRY_INTERVAL_S):
         existing = zones.list_zones(host.run).get(zone)
         if existing is None or existing.state != "down":
             return
         inner = [place for place in list_mountpoints(host, existing.path) if place.startswith(f"{existing.path}/root/")]
-        users = {user.pid: user for user in fuser.find_processes(host.run, inner)}
+        found = [*_open_files.find_processes(host.run, inner), *fuser.find_processes(host.run, inner)]
+        if has_failed_without_user and not found:
+            further = _map_further_mounts(host, inner)
+            found = _open_files.find_processes(host.run, list(further), list(further.values()))
+        users = {user.pid: user for user in found}
         groups = search.find_process_groups(host, users.keys() - {0, 1, os.getpid()})
         yield from _describe(host, users, groups)
         wait_for_exit([pid for pid in groups if send_signal(pid, signal.SIGKILL)], time.monotonic() + EXIT_TIMEOUT_S)
@@ -117,3 +137,4 @@ def finish_halt(host: Host, zone: str) -> Iterator[str]:
         except zones.ZoneFailed as failed:
             if not failed.is_busy:
                 return
+        has_failed_without_user = not users
