@@ -319,14 +319,15 @@ class DiskRelay:
         return not other.is_linked or (not other.section.hears_reader and self._is_recent(now, other))
 
     def _update_relayed_nodes(self, now: float) -> None:
-        """Tell the planner which nodes have long been answering in notes, but not on the links."""
+        """Tell the planner which nodes have long been answering in notes but not on a link, and which are outside."""
         state = self._state
         nodes = frozenset(name for name in self._others if self._is_relayed(name))
-        outside = (name for name in nodes if self._judge(now, self._others[name]) is not Standing.FULL)
-        state.peers.outside_nodes = frozenset(outside)
-        if nodes == state.peers.relayed_nodes:
+        unlinked = nodes.union(name for name, other in self._others.items() if other.note and other.note.is_outside)
+        outside = frozenset(name for name in unlinked if self._judge(now, self._others[name]) is not Standing.FULL)
+        if (nodes, outside) == (state.peers.relayed_nodes, state.peers.outside_nodes):
             return
         state.peers.relayed_nodes = nodes
+        state.peers.outside_nodes = outside
         if state.leadership is not None:
             state.leadership.dirty = True
 

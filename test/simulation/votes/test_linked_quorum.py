@@ -221,3 +221,20 @@ def test_forecast_cuts_a_node_without_networks_off_only_beside_a_linked_quorum(c
     failing = [f"{node}:{link}" for node in ("n3", "n2")[:count] for link in world.cluster.links]
     forecast = forecast_outage(world.cluster, world.invariants.latest, ClusterCondition("n1"), failing)
     assert forecast.states == {"n1": "up", "n2": "up", "n3": state}
+
+
+@pytest.mark.parametrize("loses_disk", (False, True))
+@pytest.mark.parametrize("role", ("leader", "member"))
+def test_reset_of_an_isolated_node_leaves_the_others_a_vote_to_spare(role, loses_disk):
+    world = cluster(3)
+    world.boot_s = lambda: 120.0
+    isolated = world.leader() if role == "leader" else list_members(world)[0]
+    world.unplug(isolated).run(until=lambda: world.resets, within_s=12)
+    assert world.invariants.latest.set_aside.keys() == {isolated}
+    (survivor,) = world.machines.keys() - {isolated, world.leader()}
+    if loses_disk:
+        world.disk_fails("disk1")
+    else:
+        world.power_off(world.leader())
+    assert world.run(30).resets == 1 and world.online(f"g{isolated[1:]}") not in (None, isolated)
+    assert world.online(f"g{survivor[1:]}") == survivor

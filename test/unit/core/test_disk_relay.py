@@ -36,7 +36,9 @@ def create_relay(name, nodes=THREE, run=THIS_RUN, ledger_format=formats.NEWEST, 
     view = DeviceView({block.writer: block for block in on_disk})
     state = SimpleNamespace(
         boot=SimpleNamespace(boot_id=run[0], incarnation=run[1]),
-        peers=SimpleNamespace(peers=nodes, last_heard_by_link=lambda node: {}, relayed_nodes=frozenset()),
+        peers=SimpleNamespace(
+            peers=nodes, last_heard_by_link=lambda node: {}, relayed_nodes=frozenset(), outside_nodes=frozenset()
+        ),
         linked_quorum=LinkedQuorum(name, SimpleNamespace(outside_until=0.0), []),
         name=name,
         voting=SimpleNamespace(

@@ -411,7 +411,7 @@ def _change_voters(
     lost_on_disk = [node for node in view.peers.relayed_nodes if view.peers.last_heard(node) < since]
     present = replace(
         present,
-        silent=present.silent.union(lost_on_disk),
+        silent=present.silent.union(lost_on_disk, view.peers.outside_nodes),  # claim 161
         leaving=frozenset(view.leaving),
         handing_over=vote_handover.nodes_handing_over(view, draft.ledger),
         devices=frozenset(view.cluster.holders),
