@@ -38,6 +38,7 @@ from sundog.fence.parts.power_control import PowerOffResult, create_device, swit
 from sundog.health.evidence import NodeReport
 from sundog.json_types import Plain
 from sundog.messages import join, msg
+from sundog.polling import wait_until_async
 from sundog.solaris.bmc_address import find_bmc_address
 from sundog.system.run import run
 
@@ -55,6 +56,9 @@ __all__ = [
 ]
 
 DeviceOpener = Callable[[FenceLevel, str], Device]
+
+_POWER_ON_WAIT_S = 30.0
+_POWER_ON_POLL_S = 0.1
 
 
 class Fencer:
@@ -110,6 +114,7 @@ class Fencer:
         self._reader = PowerReader(self._access, self.guests, self._trust, cluster, start_task, self._tester)
         self._power_ons = PowerOnRetries(self._access, self._trust, cluster, has_quorum, start_task, log)
         self._last_logged: dict[tuple[str, int], tuple[str, str]] = {}  # (node, level) -> boot ID and last logged text
+        self._switching: set[str] = set()  # the nodes whose power-off is requested, until their power-on has ended
 
     def close(self) -> None:
         self._tester.close()
@@ -120,6 +125,10 @@ class Fencer:
     def fence(self, order: Fence) -> None:
         self._log_once(order, 0, "FENCING", msg("fencing {node}: {reason}", node=order.node, reason=order.reason))
         self.start_task(self._fence(order))
+
+    async def await_power_ons(self) -> None:
+        """Wait before an exit, because no other node powers on a host that has booted again since its record."""
+        await wait_until_async(lambda: not self._switching, _POWER_ON_WAIT_S, _POWER_ON_POLL_S)
 
     async def _fence(self, order: Fence) -> None:
         """Submit exactly one `FenceDone`."""
@@ -161,6 +170,7 @@ class Fencer:
             try:
                 result = await self._switch_off(order, level, is_needed)
             except FenceFailed as error:
+                self._switching.discard(order.node)
                 errors.append(str(error))
                 self._log_once(
                     order,
@@ -172,6 +182,7 @@ class Fencer:
             self._tester.record_fencing(order.node, level)
             report(FenceDone(order.node, order.boot_id, True, result.message, result.barred))
             await self._power_on_again(order, level, result)
+            self._switching.discard(order.node)
             if not result.barred:
                 await self._tester.test_if_still_heard(order.node, level)
             return
@@ -193,6 +204,7 @@ class Fencer:
             nonlocal was_on
             if is_pending:
                 was_on = True
+                self._switching.add(node)
                 self._power_ons.record_power_off(node, order.boot_id, level, device.sightings)
             elif cuts_power(level):  # a later "off" is somebody else's doing
                 self.loop.call_soon_threadsafe(self._power_ons.cancel, node)

@@ -13,6 +13,7 @@ from sundog.daemon._history.cluster_history import HistoryRecorder
 from sundog.daemon._history_feeds.history_sync import HistorySync
 from sundog.daemon._readiness.standby_readiness import Readiness
 from sundog.daemon.config.rollout import ConfigRollout
+from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups._phases import ACTIVE
 from sundog.daemon.groups.host_operations import HostOperations
 from sundog.daemon.handover.move_groups_at_shutdown import HandoverContext, await_current_ledger, run_unless_reenabled
@@ -31,6 +32,7 @@ _STORAGE_STOP_S = 15.0
 
 
 class ShutdownContext(HandoverContext, Protocol):
+    fencer: Fencer
     history_sync: HistorySync
     history_recorder: HistoryRecorder
     rollout: ConfigRollout
@@ -151,6 +153,7 @@ class Shutdown:
             held = self.daemon.node.ledger.groups_assigned_to(self.daemon.name, self.daemon.boot.boot_id)
             self.daemon.history_recorder.record_stopped_groups(held.keys() - set(self.daemon.group_runner.active()))
             await self.daemon.history_sync.hand_over()
+            await self.daemon.fencer.await_power_ons()
 
     async def _is_disabled(self) -> bool:
         """Return whether the coordinator's service is disabled, retrying until the service manager answers.

@@ -22,7 +22,6 @@ def test_cluster_stays_safe_and_recovers(tmp_path, seed):
     Storm(seed).run(tmp_path)
 
 
-@pytest.mark.xfail(raises=AssertionError, strict=True, reason="see docs/known-problems.md")
 def test_node_that_reboots_while_a_stopping_leader_fences_it_is_powered_on(tmp_path):
     Storm(3).run(tmp_path)
 

@@ -60,6 +60,7 @@ def test_each_site_uses_only_its_own_devices_and_still_fails_over(tmp_path):
 
         cluster["n3"].pause()
         await cluster.until(lambda: cluster.entry("n4").owner == "n4")
+        assert not any("FENCE-FAILED" in machine.codes() for machine in cluster.machines)
 
     run_cluster(tmp_path, FENCED, scene)
 

@@ -8,7 +8,7 @@ import pytest
 from sundog.daemon.fence_devices.login_limits import CONFIRMATIONS
 from sundog.daemon.fence_devices.shared_findings import SharedFindings
 from sundog.fence.parts.device import OFF, ON, FenceFailed, GuestSighting, LoginRefused
-from virtual import shapes
+from virtual import shapes, threads
 from virtual.cluster import run_cluster
 from virtual.devices import PowerSwitch
 
@@ -311,3 +311,65 @@ def test_retries_become_rare_for_a_host_that_cannot_power_on(tmp_path, monkeypat
 
     monkeypatch.setattr(PowerSwitch, "on", lambda *_: requests.append(True))
     run_cluster(tmp_path, shapes.SHAPES["two nodes, a disk and fencing"], scene)
+
+
+@pytest.fixture
+def requests(monkeypatch):
+    """Return the requests for a power-off, each of which takes until the test clears the list."""
+    switch_off = PowerSwitch.off
+    pending = []
+
+    def switch_off_late(self, timeout_s):
+        pending.append(self.node)
+        while pending:
+            threads.sleep(0.1)
+        switch_off(self, timeout_s)
+
+    monkeypatch.setattr(PowerSwitch, "off", switch_off_late)
+    return pending
+
+
+async def await_request(cluster, requests):
+    """Return the leader that is switching n1 off, and the third node."""
+    leader = await hang_owner(cluster)
+    await cluster.until(lambda: requests)
+    return leader, next(machine for machine in cluster.machines if machine not in (leader, cluster["n1"]))
+
+
+async def rejoin(cluster):
+    cluster["n1"].reboot_s = 0.5
+    cluster["n1"].reset()
+    await cluster.until(lambda: cluster["n1"].is_member and cluster.is_online("web"))
+    cluster["n1"].reboot_s = 120.0  # longer than a long lease
+
+
+async def expect_late_power_off_to_cost_no_host(cluster, requests, survivor):
+    await asyncio.sleep(5)
+    cluster["n1"].power_off()  # the device acts even if nobody waits for it
+    requests.clear()
+    await asyncio.sleep(90)
+    assert not survivor.resets and cluster["n1"].has_power and survivor.runs("web")
+
+
+def test_leader_that_shuts_down_waits_for_the_fencing_of_a_node_that_has_rejoined(tmp_path, requests):
+    async def scene(cluster):
+        leader, third = await await_request(cluster, requests)
+        await rejoin(cluster)
+        await third.sundog("group", "move", "web", "--node", third.name)
+        leader.disable()
+        await expect_late_power_off_to_cost_no_host(cluster, requests, third)
+        assert not leader.is_running
+
+    run_cluster(tmp_path, THREE_NODES, scene)
+
+
+def test_node_that_rejoins_while_it_is_fenced_gets_no_vote(tmp_path, requests):
+    async def scene(cluster):
+        leader, third = await await_request(cluster, requests)
+        third.disable()
+        await cluster.until(lambda: not third.is_running)
+        await rejoin(cluster)
+        await leader.sundog("group", "move", "web", "--node", leader.name)
+        await expect_late_power_off_to_cost_no_host(cluster, requests, leader)
+
+    run_cluster(tmp_path, THREE_NODES, scene)

@@ -119,6 +119,20 @@ def is_heard(view: LeaderView, node: str) -> bool:
     return max([*peer.links.values(), NEVER]) > view.now - view.cluster.timing.timeout_s
 
 
+def list_heard_targets(view: LeaderView) -> list[str]:
+    """Return the nodes that are heard, although they are being fenced or have just been switched off (claim 53).
+
+    A device switches off whichever boot runs by then, so a node that has booted again is not safe from it.
+    """
+    since = view.now - view.cluster.timing.timeout_s
+    return [
+        node
+        for (node, _), status in view.proofs.statuses.items()
+        if status.running or (status.is_fenced and not status.barred and status.at > since)
+        if node in view.peers.peers and is_heard(view, node)
+    ]
+
+
 def would_lose_quorum(view: LeaderView, ledger: Ledger, node: str) -> bool:
     """Return whether the cluster would lose quorum without this node. Quorum devices are assumed to be reachable."""
     if view.cluster.single:

@@ -242,12 +242,13 @@ class Leadership:
         self._log_outdated_nodes(draft.outdated_nodes)
         self._requests = {}
         self.plan_at = draft.wake_at
-        self._out += [*draft.effects, *draft.fences]
+        self._out += draft.effects
         self.proofs.record_plan(now, draft.fences, draft.confirmed, draft.ordered, draft.refuted)
         self._in_use_backoff.record_attempt(now, draft.stop_aborted)
         self.dirty = bool(draft.ordered)
         if draft.ledger.version == ledger.version:
             self.has_chosen_plan = True
+            self._out += draft.fences
             self._send_replies(draft.replies)
             return None
         self._pending = draft
@@ -296,6 +297,8 @@ class Leadership:
         pending = self._pending
         self._pending = None
         self._out += journal_entries.describe_changes(before, after)
+        if pending is not None:
+            self._out += pending.fences  # only now, because the chosen ledger decides whether a fence is still wanted
         if pending is not None and pending.ledger == after:
             self.has_chosen_plan = True
             self._send_replies(pending.replies)

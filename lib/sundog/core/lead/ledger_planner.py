@@ -29,6 +29,7 @@ from sundog.core.lead import (
     failback,
     failover,
     failure_clearing,
+    fence_requests,
     fencing,
     forced_quorum,
     forgotten_copies,
@@ -409,10 +410,17 @@ def _change_voters(
     # A poor disk may end this term before a timeout has passed, so these count as silent at once.
     since = view.now - view.cluster.timing.timeout_s
     lost_on_disk = [node for node in view.peers.relayed_nodes if view.peers.last_heard(node) < since]
+    # This plan may yet order the fencing of these, which would also end a later boot that votes already.
+    lost_owners = [
+        entry.owner
+        for entry in draft.ledger.groups.values()
+        if entry.owner is not None and entry.owner in view.cluster.fence and entry.state != OFFLINE
+        if view.peers.last_frame_at(entry.owner, entry.boot_id) < since
+    ]
     present = replace(
         present,
         silent=present.silent.union(lost_on_disk, view.peers.outside_nodes),  # claim 161
-        leaving=frozenset(view.leaving),
+        leaving=frozenset((*view.leaving, *lost_owners, *fence_requests.list_heard_targets(view))),
         handing_over=vote_handover.nodes_handing_over(view, draft.ledger),
         devices=frozenset(view.cluster.holders),
         nodes=frozenset(view.cluster.nodes),

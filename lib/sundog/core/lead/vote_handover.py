@@ -12,6 +12,7 @@ only the nodes' own votes can be relied on to record that stop.
 from typing import Iterable, Mapping
 
 from sundog.config.model import Group
+from sundog.core.lead import fence_requests
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView
 from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED, STOPPING, Ledger
@@ -156,6 +157,8 @@ def answer_shutdown_query(
         return RequestOutcome(ledger, True, msg("the shutdown of {nodes} has not finished", nodes=nodes))
     if not others:
         return RequestOutcome(ledger, True, "")
+    if targets := fence_requests.list_heard_targets(view):
+        return RequestOutcome(ledger, True, msg("{node} is being fenced", node=targets[0]))
     sets = (*voters.active_sets(ledger, {}), voter_changes.voters_to_hand_over(ledger, present.answering))
     if not voters.has_quorum(sets, staying):
         return RequestOutcome(

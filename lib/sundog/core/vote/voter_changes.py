@@ -43,7 +43,7 @@ class VoterPresence:
     agreed: bool = True
     ages: Mapping[str, float] = field(default_factory=dict)  # voter -> seconds since its last acknowledgement
     waits: str = ""  # the reason why a due change has to wait
-    leaving: frozenset[str] = frozenset()  # nodes that are shutting down (core/lead/vote_handover.py)
+    leaving: frozenset[str] = frozenset()  # nodes that shut down (core/lead/vote_handover.py) or are being fenced
     handing_over: frozenset[str] = frozenset()  # those of them whose votes are handed over if necessary
     devices: frozenset[str] = frozenset()  # the quorum devices
     nodes: frozenset[str] = frozenset()  # the nodes in the leader's configuration
