@@ -38,6 +38,7 @@ class GroupSnapshot(NamedTuple):
     resuming: AbstractSet[str]  # no longer off, and yet to start
     left_disabled: frozenset[Unit]  # off, and started only if an operator enables them
     stop_failures: Mapping[str, str]  # why a resource that is off has not stopped
+    unproven: AbstractSet[str]  # their last stop was unproven, even if they have started again
 
     @property
     def absent(self) -> AbstractSet[str]:

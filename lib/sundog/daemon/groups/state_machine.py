@@ -241,6 +241,7 @@ class GroupStateMachine(PartialGroup):
             resuming={unit.resource for unit in self.on_request.resuming},
             left_disabled=frozenset(self.on_request.left_disabled),
             stop_failures={unit.resource: failure.reason for unit, failure in self.on_request.failures.items()},
+            unproven=set(self.unproven),
         )
 
     def _describe_error(self, unit: Unit, errors: Mapping[Unit, str]) -> str:

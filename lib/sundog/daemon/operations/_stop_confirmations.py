@@ -37,7 +37,7 @@ async def confirm_stop(call: ClientCall, group: str, resource: str, here: bool, 
     if entry.owner != daemon.name and not here:
         return await _forward(daemon, entry.owner, {**call.params, "op": call.name, "here": True})
     presence = await _require_inactive(daemon, configured, target.unit(group))
-    unproven = {*daemon.node.ledger.groups[group].unproven, *daemon.group_runner.tracks[group].unproven}
+    unproven = {*daemon.node.ledger.groups[group].unproven, *daemon.group_runner.snapshots.latest[group].unproven}
     is_due = presence is Presence.UNPROVEN or resource in unproven
     is_retried = is_due and _unproven_stops.is_retried(configured, resource, daemon.node.ledger)
     if is_retried and not dry_run:

@@ -31,5 +31,6 @@ def test_removed_quorum_disk_is_not_a_lost_link():
 def test_group_is_unhealthy_only_while_it_stays_online_on_the_failing_node(state, why, ill):
     load = MagicMock(entries={"web": GroupEntry(state, "n1", reason=why)})
     assert (
-        cluster_status._group_status(MagicMock(), Group("web", ("n1",), ()), load, MagicMock(), [], None)["ill"] == ill
+        cluster_status._group_status(MagicMock(), Group("web", ("n1",), ()), load, MagicMock(), [], None, False)["ill"]
+        == ill
     )
