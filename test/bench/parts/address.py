@@ -130,7 +130,7 @@ def measure_idle(plan: Plan) -> Figures:
                 cpu_percent, private_mb = zip(*(usage[name, host] for host in polled.cluster.hosts))
                 sample = {
                     "CPU of the median host, %": statistics.median(cpu_percent),
-                    "CPU of the owner, %": usage[name, polled.wait_for_reply()["by"]][0],
+                    "CPU of the busiest host, %": max(cpu_percent),
                     "Private memory of the median host, MB": statistics.median(private_mb),
                 }
                 figures.add(name, sample)
