@@ -141,6 +141,7 @@ def test_blocked_group_starts_again_on_its_owner_on_request(play):
     async def scene(cluster, n1, n2):
         app = break_stop(n1)
         await block(cluster, n1)
+        await cluster.until(lambda: cluster.entry("n2").state == "stop-failed")
         assert (await n2.sundog("group", "online", "web")).status == 0
         assert cluster.is_online("web", "n1") and app.is_whole
         await asyncio.sleep(5)
