@@ -224,10 +224,10 @@ def stray_is_reported_and_not_doubled(operator: Operator) -> None:
     operator.start_by_hand(node)
     operator.until("the copy works", lambda: operator.is_usable(node))
     operator.until("the copy is reported", lambda: operator.is_reported_as_stray(node), STRAY_FOUND_S)
-    is_adoptable = all(stray["adoptable"] for stray in operator.status()["strays"])
     operator.attempt(f"group online {operator.group} --node {operator.owner}")
     operator.attempt(f"group online {operator.group}")
-    if is_adoptable:
+    # Before these commands, the status may still describe only the pool, which is found first.
+    if all(stray["adoptable"] for stray in operator.status()["strays"]):
         assert operator.await_healthy() == node, "the group has started beside its stray"
     operator.expect_one_copy(node, "after 'group online'")
 
