@@ -136,6 +136,7 @@ def test_a_pause_returns_only_when_no_snapshot_is_held(tmp_path, monkeypatch):
                 services[holder].is_holding = False
                 assert (await asked.ask(op="replica-pause", group="shop"))["ok"]
                 await asked.ask(op="replica-resume", group="shop")
+                await asyncio.sleep(1)  # the services report that the pause has ended
             services["n1"].is_holding = True
             services["n1"].copy = duties.CopyReport()
             assert (await asked.ask(op="replica-pause", group="shop"))["ok"]
