@@ -1,4 +1,4 @@
-"""What a node knows about the next start of a group.
+"""The facts that a node reports about the next start of a group.
 
 The checks of resources use this class. It is apart from _node_readiness.py, which would load `dataclasses` and
 `inspect` into monitord.
@@ -8,7 +8,7 @@ from typing import Collection, Container, Mapping, NamedTuple
 
 
 class StartFacts(NamedTuple):
-    """What a node knows about the next start of a group: causes by resource (core/placement/_start_outlook.py)."""
+    """A node's facts about the next start of a group: causes by resource (core/placement/_start_outlook.py)."""
 
     fails_here: Mapping[str, str] = {}
     fails_everywhere: Mapping[str, str] = {}
