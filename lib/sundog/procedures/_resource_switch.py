@@ -3,23 +3,18 @@
 from __future__ import annotations
 
 import math
-from contextlib import suppress
-from typing import TYPE_CHECKING, Callable, Collection
+from typing import TYPE_CHECKING
 
-from sundog import polling
 from sundog.control.audit_user_name import current_user_label
-from sundog.control.client import REPLY_TIMEOUT_S, NoDaemon
+from sundog.control.client import REPLY_TIMEOUT_S
 from sundog.control.operation_table import MAX_RESTART_WAIT_S
 from sundog.messages import join, msg
 from sundog.procedures._zone_names import describe_resource
-from sundog.procedures.group_wait import PROPAGATION_S, require_group, wait_for_first_checks
+from sundog.procedures.group_wait import require_group, wait_for_first_checks
 from sundog.procedures.session import Failed, ProcedureSession, TimedOut, continues_after_interrupt
-from sundog.terminal._resource_states import label_application
 
 if TYPE_CHECKING:
-    from sundog.control.replies.groups import GroupStatus, ResourceSwitchReply
-
-_POLL_S = 0.1
+    from sundog.control.replies.groups import ResourceSwitchReply
 
 
 def prepare(session: ProcedureSession, request: str, group: str, name: str) -> ResourceSwitchReply:
@@ -84,8 +79,6 @@ def carry_out(
                 join(": ", filter(None, (text, answer["reason"]))), msg("follow it with 'sundog status --watch'")
             )
     elif is_stop:
-        if wait:
-            _await_report(session, group, answer["resources"], _is_stop_reported)
         zone = entry.get("zones", {}).get(name)
         command = f"sundog zone start {zone['zone']}" if zone else f"sundog resource start {label}"
         text = msg("{resource} is stopped until '{command}'", resource=label, command=command)
@@ -93,31 +86,9 @@ def carry_out(
         text = msg("{resource} starts with its group, which is offline", resource=label)
     else:
         if wait:
-            _await_report(session, group, answer["resources"], _is_start_reported)
             wait_for_first_checks(session, [group])
         text = msg("{group} is online on {node}", group=label, node=node)
     return _add_dependents(text, list_dependents(answer, name))
-
-
-def _await_report(
-    session: ProcedureSession, group: str, names: Collection[str], is_reported: Callable[[GroupStatus, str], bool]
-) -> None:
-    """Wait until this node's status shows the stop or start, because the owner's report can follow its reply."""
-
-    def is_current() -> bool:
-        entry = session.control.status()["groups"].get(group)
-        return entry is None or all(is_reported(entry, name) for name in names)
-
-    with suppress(NoDaemon, KeyboardInterrupt):
-        polling.wait_until(is_current, PROPAGATION_S, _POLL_S)
-
-
-def _is_stop_reported(entry: GroupStatus, name: str) -> bool:
-    return label_application(entry, name) != "stopping"
-
-
-def _is_start_reported(entry: GroupStatus, name: str) -> bool:
-    return entry.get("resources", {}).get(name, "online") == "online"
 
 
 def _add_dependents(text: str, dependents: str) -> str:

@@ -16,6 +16,7 @@ from sundog.daemon.components import Daemon
 from sundog.daemon.groups._phases import ACTIVE, IDLE
 from sundog.daemon.groups.state_machine_types import stop_order, with_dependents
 from sundog.daemon.operations import Answer, ClientCall, one_line
+from sundog.daemon.operations._owner_report import await_owner_report
 from sundog.daemon.operations.resource_list_and_restart import FORWARDING_MARGIN_S, require_resource
 from sundog.daemon.request_labels import describe_request
 from sundog.daemon.strays.stop_confirmation import GRACE_S
@@ -103,6 +104,8 @@ async def switch_resource(
         result = await daemon.peers.ask(entry.owner, forwarded, wait_s + FORWARDING_MARGIN_S)
     except Unreachable as error:
         return {**reply, "result": "running", "reason": error.what}
+    if wait_s:
+        await await_owner_report(daemon, entry.owner, group)
     return {**reply, "node": result["node"], "result": result["result"], "reason": result["reason"]}
 
 

@@ -20,6 +20,7 @@ from sundog.daemon.config_changes import group_request_preview, target_checks
 from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.operations._owner_report import await_owner_report
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.daemon.status.maintenance import list_stopped_resources
 from sundog.daemon.status.resource_settings import group_at_owner, public_settings
@@ -118,7 +119,10 @@ async def restart_resource(
     owner = _owner_for_restart(daemon, group, resource)
     if owner != daemon.name and not here:
         fields = {"group": group, "resource": resource, "wait_s": wait_s, "by": by, "accept_outage": accept_outage}
-        return await _forward(daemon, owner, {"op": "resource-restart", "here": True, **fields})
+        reply = await _forward(daemon, owner, {"op": "resource-restart", "here": True, **fields})
+        if wait_s:
+            await await_owner_report(daemon, owner, group)
+        return reply
     _require_idle_here(daemon, group, resource)
     affected = _affected_part(daemon.node.ledger.groups[group].without_stopped(_require_group(daemon, group)), resource)
     _refuse_pool_in_use(daemon, affected)

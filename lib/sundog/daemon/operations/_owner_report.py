@@ -1,0 +1,33 @@
+"""Holds back the reply to a forwarded request until this node's status shows what the owner has done.
+
+The owner's health report follows its reply. Until then the status is that from before the request, which a client
+cannot tell from the result.
+"""
+
+import asyncio
+from contextlib import suppress
+
+from sundog.control.replies.groups import GroupStatus
+from sundog.daemon.components import Daemon
+from sundog.errors import SundogError
+from sundog.system import host_speed
+
+_WAIT_S = 3.0
+_POLL_S = 0.2
+
+
+async def await_owner_report(daemon: Daemon, owner: str, group: str) -> None:
+    """Wait until both nodes give the group the same states. The wait is short, and never fails."""
+    until = daemon.loop.time() + host_speed.scale(_WAIT_S)
+    with suppress(SundogError):
+        while (left_s := until - daemon.loop.time()) > 0:
+            theirs = (await daemon.peers.ask(owner, {"op": "status"}, left_s))["status"]["groups"].get(group)
+            ours = daemon.status()["groups"].get(group)
+            if theirs is None or ours is None or _list_states(theirs) == _list_states(ours):
+                return
+            await asyncio.sleep(host_speed.scale(_POLL_S))
+
+
+def _list_states(group: GroupStatus) -> object:
+    applications = {name: application["code"] for name, application in group.get("applications", {}).items()}
+    return group.get("resources"), group["service"]["code"] if "service" in group else None, applications
