@@ -90,7 +90,7 @@ class LinkedQuorum:
             self._answers[event.sender] = body
         if event.sender in self._missed:
             self._lossy_until[event.sender] = now + _LOSSY_BEATS * self._beat_s
-        if event.sender in self._other_side:
+        elif event.sender in self._other_side:
             self._voting.outside_until = -inf  # the voters may still be bound to this node
 
     def on_neighbours_pinged(self, now: float, event: events.NeighboursPinged) -> None:
@@ -144,15 +144,17 @@ class LinkedQuorum:
     def record_note(self, now: float, node: str, note: DiskNote) -> None:
         """Make way if a new note shows that this node is outside (claim 162), and record an outage (claim 164)."""
         self._sides[node] = (now + _OUTAGE_BEATS * self._beat_s, (node, *note.side))
-        if self._is_connected(now, node):
-            if node in self._other_side:
-                self._voting.outside_until = -inf
-        elif note.has_quorum and not self.has_quorum(now):
+        is_connected = self._is_connected(now, node)
+        is_outside = not is_connected and not self.has_quorum(now)
+        if note.has_quorum and (is_outside or (node in self._missed and self._has_just_lost_authority(now))):
             self._calm_at = now
             if now >= self._asking_since + _OUTSIDE_BEATS * self._beat_s:
-                self._make_way(now, tuple(sorted((node, *note.side))))
-        elif now > self._calm_at + _OUTAGE_BEATS * self._beat_s:
+                self._make_way(now, tuple(sorted({node, *note.side} - {self._name})))
+        elif not is_connected and now > self._calm_at + _OUTAGE_BEATS * self._beat_s:
             self._outage_at = now
+
+    def _has_just_lost_authority(self, now: float) -> bool:
+        return 0 <= now - self._voting.leads_until < _OUTAGE_BEATS * self._beat_s
 
     def list_other_side(self, now: float) -> tuple[str, ...]:
         """Return the nodes of the linked quorum that continues without this node, if this node is outside."""

@@ -13,7 +13,7 @@ from sundog.core.ledger._features import Feature
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.reachability import Contact
 from sundog.core.messages.events import ContactsListed
-from sundog.core.messages.frames import Block
+from sundog.core.messages.frames import AskLink, Block, LinkWorks
 from sundog.core.placement.survivor_forecast import ClusterCondition, forecast_outage
 from sundog.core.vote.acceptor import Acceptor
 
@@ -162,6 +162,26 @@ def test_leader_whose_links_lose_most_frames_costs_no_host(size, loss, seed):
         for ends in (leader, member), (member, leader):
             world.wire.ways[(link, *ends)] = LinkQuality(loss=loss)
     assert_unharmed(world.run(22))
+
+
+@pytest.mark.parametrize("after_s", (2.0, 2.5, 3.0))
+@pytest.mark.parametrize("seed", range(4))
+def test_one_late_answer_to_a_leader_without_links_costs_no_host(monkeypatch, seed, after_s):
+    """The voters then accept its last probes, but too late for its authority."""
+    world = cluster(3, seed)
+    world.partitions["disk1"].slowest_s = 0.25
+    leader = world.leader()
+    member = list_members(world)[0]
+    answer_at = world.now + after_s
+    send = world.wire.send
+
+    def lose_all_but_one_test(sender, receiver, body):
+        is_test = member in (sender.name, receiver) and isinstance(body, (AskLink, LinkWorks))
+        if leader not in (sender.name, receiver) or (is_test and answer_at <= world.now < answer_at + 1):
+            send(sender, receiver, body)
+
+    monkeypatch.setattr(world.wire, "send", lose_all_but_one_test)
+    assert_unharmed(world.run(12))
 
 
 @pytest.mark.parametrize("size", (3, 5))

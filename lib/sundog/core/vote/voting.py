@@ -147,6 +147,7 @@ class Voting:
         """Stop waiting for a leader that has made way, according to this block of it (claim 168)."""
         if self._acceptor is not None and not block.leads and self._acceptor.end_promise(writer, block.mbal):
             self.leader_seen_at = now - self._timing.promise_s
+            self._turn.ready_at = min(self._turn.ready_at, now)  # this node may have yielded to its next ballot
 
     def _yield_to(self, now: float, candidate: str) -> None:
         """Wait for a candidate that has our promise, unless that would make the election wait for the WAN."""
