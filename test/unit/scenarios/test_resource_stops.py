@@ -1,6 +1,6 @@
 """A resource that is stopped on request stays off, and costs its group nothing. The cluster checks the first part."""
 
-from asyncio import sleep
+from asyncio import Event, gather, sleep
 
 import pytest
 
@@ -128,6 +128,40 @@ def test_standby_lists_a_zone_as_off_once_its_stop_has_returned(tmp_path):
                 assert [row["state"] for row in (await run(n2, "zone list mail --json")).json()["zones"]] == ["off"]
                 await sleep(0.2)
             await start_mail(n2)
+
+    play(tmp_path, scene)
+
+
+def test_timers_fire_between_the_statuses_that_forwarded_requests_compare(tmp_path):
+    """A zone's administrator may send many such requests. Statuses in a row could outlast a leader's authority."""
+
+    async def scene(cluster, n1, n2):
+        daemon = n2.run.daemon
+        build, ask = daemon.status, daemon.peers.ask
+        steps = []
+        replies = []
+        have_arrived = Event()
+
+        async def ask_together(node, request, *arguments):
+            reply = await ask(node, request, *arguments)
+            if request["op"] == "status":
+                replies.append(reply)
+                if len(replies) == 5:
+                    have_arrived.set()
+                await have_arrived.wait()
+            return reply
+
+        def build_while_timer_expires(*arguments):
+            if have_arrived.is_set():
+                steps.append("status")
+                daemon.loop.call_later(0, steps.append, "timer")
+            return build(*arguments)
+
+        daemon.status, daemon.peers.ask = build_while_timer_expires, ask_together
+        request = {"op": "resource-switch", "request": "start", "group": "web", "resource": "mail", "wait_s": 5}
+        await gather(*(n2.ask(**request) for _ in range(5)))
+        await sleep(0.1)
+        assert steps[:10] == ["status", "timer"] * 5
 
     play(tmp_path, scene)
 

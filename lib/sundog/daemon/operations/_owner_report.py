@@ -8,7 +8,7 @@ import asyncio
 from contextlib import suppress
 
 from sundog.control.replies.groups import GroupStatus
-from sundog.daemon.components import Daemon
+from sundog.daemon.operations import ClientCall
 from sundog.errors import SundogError
 from sundog.system import host_speed
 
@@ -16,12 +16,14 @@ _WAIT_S = 3.0
 _POLL_S = 0.2
 
 
-async def await_owner_report(daemon: Daemon, owner: str, group: str) -> None:
+async def await_owner_report(call: ClientCall, owner: str, group: str) -> None:
     """Wait until both nodes give the group the same states. The wait is short, and never fails."""
+    daemon = call.daemon
     until = daemon.loop.time() + host_speed.scale(_WAIT_S)
     with suppress(SundogError):
         while (left_s := until - daemon.loop.time()) > 0:
             theirs = (await daemon.peers.ask(owner, {"op": "status"}, left_s))["status"]["groups"].get(group)
+            await call.control.wait_for_status_turn()
             ours = daemon.status()["groups"].get(group)
             if theirs is None or ours is None or _list_states(theirs) == _list_states(ours):
                 return

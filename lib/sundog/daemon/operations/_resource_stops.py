@@ -105,7 +105,7 @@ async def switch_resource(
     except Unreachable as error:
         return {**reply, "result": "running", "reason": error.what}
     if wait_s:
-        await await_owner_report(daemon, entry.owner, group)
+        await await_owner_report(call, entry.owner, group)
     return {**reply, "node": result["node"], "result": result["result"], "reason": result["reason"]}
 
 

@@ -121,7 +121,7 @@ async def restart_resource(
         fields = {"group": group, "resource": resource, "wait_s": wait_s, "by": by, "accept_outage": accept_outage}
         reply = await _forward(daemon, owner, {"op": "resource-restart", "here": True, **fields})
         if wait_s:
-            await await_owner_report(daemon, owner, group)
+            await await_owner_report(call, owner, group)
         return reply
     _require_idle_here(daemon, group, resource)
     affected = _affected_part(daemon.node.ledger.groups[group].without_stopped(_require_group(daemon, group)), resource)
