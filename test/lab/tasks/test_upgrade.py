@@ -368,3 +368,23 @@ def test_release_stops_nothing_while_versions_are_mixed(old: Site, tmp_path: Pat
     replace_package(old, "n1", package)  # the old coordinator now has the new methods
     release("n2", owner="n1")
     assert {"on-n1", "on-n3"} & old.status("n2")["groups"].keys() == {"on-n3"}
+
+
+@pytest.mark.parametrize("commit", [SEVENTH], ids=["seventh"])
+def test_requests_and_reports_pass_between_the_versions(old: Site, tmp_path: Path) -> None:
+    package = tmp_path / "package"
+    image.install_product(package)
+    booted = old.lab.init_pids()
+    pid = old.pid("n3")
+    upgrade(old, "n3", package)
+    old.until("n3 is back", partial(has_new_coordinator, old, "n3", pid))
+    for owner, asking in ("n3", "n2"), ("n1", "n3"):
+        old.sh("n3", f"sundog group move tcp --node {owner} --accept-outage")
+        for verb in "restart", "stop", "start":
+            old.sh(asking, f"sundog resource {verb} tcp.server")
+    old.sh("n3", "sundog node drain n3 --reason test --accept-outage && sundog node resume n3")
+    old.sh("n1", "sundog resource stop tcp.ip --yes")
+    old.sh("n3", f"ipadm create-addr -t -T static -a 10.{NET}.0.100/24 net0/stray")
+    assert "outside the cluster on n3" in old.sh("n2", "sundog resource start tcp.ip 2>&1", check=False)
+    assert [old.status(node)["counters"]["dropped"] for node in NODES] == [{}] * len(NODES)
+    assert old.lab.init_pids() == booted

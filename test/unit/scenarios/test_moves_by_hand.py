@@ -328,10 +328,8 @@ def test_adopted_service_is_stopped_although_a_move_has_kept_it_from_its_permit(
     assert site.said("PERMIT-REFUSED", "n2") and not site["n2"].resource("shop", "web").is_active
 
 
-@pytest.mark.parametrize("layout_s", [0, 0.6, 20], ids=["slow ledger", "slow standby", "very slow standby"])
-@scenario
-def test_stray_of_an_abandoned_address_does_not_keep_the_former_one_from_starting(tmp_path, layout_s):
-    site = Shop(tmp_path)
+def apply_address_of_other_node(site, tmp_path):
+    """Give `vip` an address that n3 has. good.yaml has the former configuration."""
     site["n3"].smf.check_activity = lambda queries: {
         position: Activity("it is there", "remove it") if "10.1.0.77" in str(resource.params) else None
         for position, (resource, _) in enumerate(queries)
@@ -342,6 +340,24 @@ def test_stray_of_an_abandoned_address_does_not_keep_the_former_one_from_startin
     site.run("n1", f"sundog apply --yes --no-check {tmp_path}/bad.yaml")
     site.await_report()
     site.cluster.network.draw_delay = lambda: 0.05
+
+
+@scenario
+def test_former_address_starts_late_while_versions_are_mixed(tmp_path, monkeypatch):
+    """Before format 8, the ledger does not say which address a stray has."""
+    monkeypatch.setattr(formats, "SHOWN", {**formats.SHOWN, "/format": str(formats.SEVENTH)})
+    monkeypatch.setattr(formats, "NEWEST", formats.SEVENTH)
+    site = Shop(tmp_path)
+    apply_address_of_other_node(site, tmp_path)
+    site.run("n1", f"sundog apply --yes --no-check {tmp_path}/good.yaml")
+    site.until("recovery has started the address", lambda: site["n1"].resource("shop", "vip").has_started, 5)
+
+
+@pytest.mark.parametrize("layout_s", [0, 0.6, 20], ids=["slow ledger", "slow standby", "very slow standby"])
+@scenario
+def test_stray_of_an_abandoned_address_does_not_keep_the_former_one_from_starting(tmp_path, layout_s):
+    site = Shop(tmp_path)
+    apply_address_of_other_node(site, tmp_path)
     rollout = site["n3"].run.daemon.rollout
     install = rollout._install
     rollout._install = lambda *arguments: threads.sleep(layout_s) or install(*arguments)
