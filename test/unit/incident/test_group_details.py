@@ -145,20 +145,23 @@ def test_a_double_run_without_a_recorded_separation_is_dated_by_its_first_report
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("pause_s", [65, 5])
 @scenario
-def test_a_double_run_leaves_the_downtime_of_an_earlier_outage_alone(tmp_path):
+def test_a_double_run_leaves_the_downtime_of_an_earlier_outage_alone(tmp_path, pause_s):
+    """Within a minute, that outage loses its lower bound, which is a known problem."""
     site = VirtualSite(tmp_path, ("n1", "n2"), quorum=QUORUM).boot()
     site.cluster.invariants.waived.add("I1")
     site.cluster["n1"].resource("tcp", "server").start_s = 3
     site.sh("n1", "sundog group restart tcp")
-    threads.sleep(65)
+    threads.sleep(pause_s)
     folder = str(site.folder / "n1/var")
     (outage,) = queries.timeline(folder, "tcp", 9)["outages"]
     site.lab.cut("n1", None, "n2")
     site.until("both run the group", lambda: (site.owner("n1"), site.owner("n2")) == ("n1", "n2"), 60)
     site.lab.heal()
     site.until("the double run is recorded", lambda: any(one["double_run"] for one in list_incidents(site, "n1")))
-    assert outage["min_s"] > 2 and queries.timeline(folder, "tcp", 9)["outages"][0] == outage
+    withdrawn = {"away_s": 0.0, "min_s": 0.0, "at_least": True} if pause_s < 60 else {}
+    assert outage["min_s"] > 2 and queries.timeline(folder, "tcp", 9)["outages"][0] == {**outage, **withdrawn}
 
 
 @pytest.mark.slow
