@@ -24,6 +24,7 @@ _LOSSY_BEATS = 10.0  # for which a link counts that has answered after a loss
 _NETWORK_BEATS = 3.0  # for which a neighbour's answer counts
 _DEVICE_BEATS = 10.0  # for which a read of a quorum device counts
 _OUTSIDE_BEATS = 2.0  # for which a node asks before it makes way
+_STALL_BEATS = 1.5  # without a question, after which the asking begins anew
 _OUTAGE_BEATS = 4.0  # within which the notes show a linked quorum, if there is one
 
 _OUTSIDE = msg("{node} has no heartbeat link to {nodes}, which continue without its vote")
@@ -68,15 +69,19 @@ class LinkedQuorum:
         """
         self._beat_s = beat_s
         self._missed = {node for node in asked_nodes if self._find_answer_at(node) < self._asked_at}.union(failing)
+        if not self._is_asking(now):
+            self._asking_since = now
         self._asked_at = now if asked_nodes else -inf
         if asked_nodes:
-            self._asking_since = min(now, self._asking_since)
             self._out += [*(Send(node, AskLink(now)) for node in asked_nodes), PingNeighbours()]
         else:
-            self._asking_since = inf
             self._neighbour_answered_at = -inf  # an answer counts only if it is younger than the fault
         if not asked_nodes or self._can_serve(now):
             self._calm_at = now
+
+    def _is_asking(self, now: float) -> bool:
+        """Return whether the last interval had questions. A node that has stalled since cannot judge its links."""
+        return now < self._asked_at + _STALL_BEATS * self._beat_s
 
     @property
     def _own_vote(self) -> str:
@@ -148,7 +153,7 @@ class LinkedQuorum:
         is_outside = not is_connected and not self.has_quorum(now)
         if note.has_quorum and (is_outside or (node in self._missed and self._has_just_lost_authority(now))):
             self._calm_at = now
-            if now >= self._asking_since + _OUTSIDE_BEATS * self._beat_s:
+            if self._is_asking(now) and now >= self._asking_since + _OUTSIDE_BEATS * self._beat_s:
                 self._make_way(now, tuple(sorted({node, *note.side} - {self._name})))
         elif not is_connected and now > self._calm_at + _OUTAGE_BEATS * self._beat_s:
             self._outage_at = now

@@ -184,6 +184,19 @@ def test_one_late_answer_to_a_leader_without_links_costs_no_host(monkeypatch, se
     assert_unharmed(world.run(12))
 
 
+@pytest.mark.parametrize("after_s", (3.0, 3.25, 3.5, 3.75))
+@pytest.mark.parametrize("seed", range(3))
+def test_stalled_leader_does_not_take_old_answers_for_lost_links(seed, after_s):
+    world = cluster(3, seed)
+    world.partitions["disk1"].slowest_s = 0.125
+    leader = world.leader()
+    world.wire.cut(leader, list_members(world)[0])
+    world.run(after_s).freeze(leader)
+    world.run(2.2).thaw(leader)
+    assert_unharmed(world.run(10))
+    assert "NODE-OUTSIDE" not in world.codes
+
+
 @pytest.mark.parametrize("size", (3, 5))
 def test_leader_whose_links_flap_costs_no_host(size):
     world = cluster(size)
