@@ -139,6 +139,16 @@ def test_reset_is_traded_only_for_an_isolated_node(troubles, victim, is_traded):
     assert judge(FLAWLESS, Outcome(reset(9, victim)), scenario, list_trades("0.6.0")).has_failed != is_traded
 
 
+@pytest.mark.parametrize(("later_s", "is_traded"), [(25.0, True), (2.0, False)])
+def test_half_of_the_votes_isolate_a_node_only_after_one_is_set_aside(later_s, is_traded):
+    nodes = ("n1", "n2", "n3", "n4", "n5")
+    troubles = (Trouble("unplug", 0.0, 60.0, nodes[:2], BOTH), Trouble("unplug", later_s, 60.0, ("n3",), BOTH))
+    paths = tuple(PathQuality(node, 0.002) for node in nodes)
+    scenario = SCENARIO._replace(nodes=nodes, device="disk", paths=paths, troubles=troubles)
+    outcome = Outcome(reset(later_s + 9, "n3"))
+    assert judge(FLAWLESS, outcome, scenario, list_trades("0.6.0")).has_failed != is_traded
+
+
 CRASH = Trouble("crash_application", 0.0, group="web")
 
 

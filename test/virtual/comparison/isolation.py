@@ -12,13 +12,24 @@ def is_isolated(scenario: Scenario, node: str, at_s: float) -> bool:
     """Return whether others have a quorum on their links, and the node has no network or no good disk."""
     troubles = [trouble for trouble in scenario.troubles if trouble.at_s <= at_s < trouble.until_s]
     sides = {name: _find_side(scenario, troubles, name) for name in scenario.nodes}
-    in_quorum = {name for name, side in sides.items() if len(side) > 1 and 2 * (len(side) + 1) > scenario.votes}
+    votes = scenario.votes - _is_vote_set_aside(scenario, troubles, node)
+    in_quorum = {name for name, side in sides.items() if len(side) > 1 and 2 * (len(side) + 1) > votes}
     if scenario.device != DISK or not in_quorum or node in in_quorum:
         return False
     watching = {name for group in scenario.groups if group.kind in (ADDRESSED, REPLICATED) for name in group.nodes}
     answered = {name for name in watching if _can_converse(troubles, name, _ROUTER, PUBLIC)}
     is_no_worse_off = node in answered or in_quorum <= watching - answered
     return not (is_no_worse_off and all(has_good_disk(scenario, troubles, name) for name in (node, *in_quorum)))
+
+
+def _is_vote_set_aside(scenario: Scenario, troubles: list[Trouble], node: str) -> bool:
+    """Return whether another of an even number of voters was isolated before this node's troubles, and still is."""
+    began_s = min((trouble.at_s for trouble in troubles if node in trouble.nodes), default=0.0)
+    earlier = {name for trouble in troubles if trouble.at_s <= began_s - TIMEOUT_S for name in trouble.nodes}
+    return scenario.votes % 2 == 0 and any(
+        len(_find_side(scenario, troubles, name)) == 1 and is_isolated(scenario, name, began_s - TIMEOUT_S)
+        for name in earlier
+    )
 
 
 def has_good_disk(scenario: Scenario, troubles: list[Trouble], node: str) -> bool:
