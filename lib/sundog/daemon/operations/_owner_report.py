@@ -4,9 +4,9 @@ The owner's health report follows its reply. Until then the status is that from 
 cannot tell from the result.
 """
 
-import asyncio
 from contextlib import suppress
 
+from sundog import polling
 from sundog.control.replies.groups import GroupStatus
 from sundog.daemon.operations import ClientCall
 from sundog.errors import SundogError
@@ -19,15 +19,14 @@ _POLL_S = 0.2
 async def await_owner_report(call: ClientCall, owner: str, group: str) -> None:
     """Wait until both nodes give the group the same states. The wait is short, and never fails."""
     daemon = call.daemon
-    until = daemon.loop.time() + host_speed.scale(_WAIT_S)
+    wait_s = host_speed.scale(_WAIT_S)
     with suppress(SundogError):
-        while (left_s := until - daemon.loop.time()) > 0:
-            theirs = (await daemon.peers.ask(owner, {"op": "status"}, left_s))["status"]["groups"].get(group)
+        async for _ in polling.attempts_async(wait_s, host_speed.scale(_POLL_S)):
+            theirs = (await daemon.peers.ask(owner, {"op": "status"}, wait_s))["status"]["groups"].get(group)
             await call.control.wait_for_status_turn()
             ours = daemon.status()["groups"].get(group)
             if theirs is None or ours is None or _list_states(theirs) == _list_states(ours):
                 return
-            await asyncio.sleep(host_speed.scale(_POLL_S))
 
 
 def _list_states(group: GroupStatus) -> object:
