@@ -289,6 +289,10 @@ class Invariants:
         self._last_ledger.pop(machine.key, None)
         self.generations.seen_generation.pop(machine.key, None)
 
+    def forget_unstored_ledger(self, machine: "Machine") -> None:
+        """Forget a ledger on which the machine has not acted. An evicted node resets before it stores that ledger."""
+        self._last_ledger[machine.key] = machine.stored.ledger
+
     def check_ledger_discard(self, machine: "Machine") -> None:
         """Check I12 when a coordinator is about to discard its vote file."""
         if machine.smf is not None and machine.smf.active:

@@ -47,6 +47,7 @@ class Machine(SimulatedHost):
         self._is_file_edited = False
         self._stale_step = False  # the pending effects were decided before a pause
         self._effects: deque[Effect] = deque()
+        self._is_step_private = True  # no effect of the current step has reached another node, a device or a group
         self._stores = 0  # number of pending `Store` effects
         self._carrying = self._taking = False
         self._deferred_calls: deque[Call] = deque()
@@ -155,6 +156,8 @@ class Machine(SimulatedHost):
             return
         self.world.note(self.key, "daemon ends")
         self._contacts = self.node.voting.list_contacts()
+        if self._is_step_private and any(type(effect) is effects.Store for effect in self._effects):
+            self.world.invariants.forget_unstored_ledger(self)
         self.node, self.stalled, self.disturbed_at = None, False, self.world.now
         self._effects.clear()
         self._deferred_calls.clear()
@@ -228,6 +231,7 @@ class Machine(SimulatedHost):
             event = events.ClockJumped(by_s)
         self.world.steps += 1
         self._stores = 0
+        self._is_step_private = True
         for effect in self.world.step_core(self, self.node, now, event):
             self._effects.append(effect)
             if type(effect) is effects.Store:
@@ -269,6 +273,7 @@ class Machine(SimulatedHost):
         run = self.run
         while self._effects and self.run == run and not self.frozen and not self.stalled:
             effect = self._effects.popleft()
+            self._is_step_private &= isinstance(effect, (effects.JournalMessage, effects.SetDeadline))
             self._carry[type(effect)](effect)
             if self.fuse is not None and self.run == run:
                 self._count_down_fuse()

@@ -10,6 +10,7 @@ from simulation.checks.invariants import InvariantViolation
 from simulation.fault_script import FaultNotApplicable, RecordingRandom, Script
 from simulation.faults import profiles
 from simulation.faults.storm import Storm
+from simulation.scenarios import stored_script
 from simulation.seed_run import replay, run_seed
 from simulation.shrink import shortest
 from sundog.core.member import lease_expiry
@@ -75,3 +76,7 @@ def test_fault_is_skipped_if_its_recorded_value_has_another_type() -> None:
     for name in ("g2", ["n1"]):
         with pytest.raises(FaultNotApplicable):
             draws.call_for_fault(None, deque([name]), lambda: draws.randint(0, 3))
+
+
+def test_evicted_node_may_be_reset_before_it_stores_the_ledger():
+    stored_script("evicted-node-is-reset-before-it-stores")()
