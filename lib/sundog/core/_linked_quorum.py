@@ -8,7 +8,7 @@ Times are seconds on this node's clock.
 
 from enum import Enum
 from math import inf
-from typing import Iterable, Optional, Sequence
+from typing import Iterable, Mapping, Optional, Sequence
 
 from sundog.core.member.reachability import RETURN_PATIENCE_S
 from sundog.core.messages import events
@@ -26,6 +26,7 @@ _DEVICE_BEATS = 10.0  # for which a read of a quorum device counts
 _OUTSIDE_BEATS = 2.0  # for which a node asks before it makes way
 _STALL_BEATS = 1.5  # without a question, after which the asking begins anew
 _OUTAGE_BEATS = 4.0  # within which the notes show a linked quorum, if there is one
+_DEPOSED_BEATS = 4.0  # after the end of its authority, within which a leader with a lossy link makes way
 
 _OUTSIDE = msg("{node} has no heartbeat link to {nodes}, which continue without its vote")
 _ISOLATED = msg(
@@ -146,6 +147,12 @@ class LinkedQuorum:
         may_return = now < self._outage_at + RETURN_PATIENCE_S or not self._can_serve(now)
         return Standing.OUTSIDE if note.has_network or may_return else Standing.ISOLATED
 
+    def list_nodes_without_quorum(self, now: float, notes: Mapping[str, DiskNote]) -> frozenset[str]:
+        """Return which of this node and the writers of the notes are in no linked quorum, if there is one."""
+        if self.has_quorum(now):
+            return frozenset(node for node, note in notes.items() if not note.has_quorum)
+        return frozenset([self._name] if any(note.has_quorum for note in notes.values()) else [])
+
     def record_note(self, now: float, node: str, note: DiskNote) -> None:
         """Make way if a new note shows that this node is outside (claim 162), and record an outage (claim 164)."""
         self._sides[node] = (now + _OUTAGE_BEATS * self._beat_s, (node, *note.side))
@@ -159,7 +166,7 @@ class LinkedQuorum:
             self._outage_at = now
 
     def _has_just_lost_authority(self, now: float) -> bool:
-        return 0 <= now - self._voting.leads_until < _OUTAGE_BEATS * self._beat_s
+        return 0 <= now - self._voting.leads_until < _DEPOSED_BEATS * self._beat_s
 
     def list_other_side(self, now: float) -> tuple[str, ...]:
         """Return the nodes of the linked quorum that continues without this node, if this node is outside."""

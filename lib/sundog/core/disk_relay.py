@@ -324,10 +324,15 @@ class DiskRelay:
         nodes = frozenset(name for name in self._others if self._is_relayed(name))
         unlinked = nodes.union(name for name, other in self._others.items() if other.note and other.note.is_outside)
         outside = frozenset(name for name in unlinked if self._judge(now, self._others[name]) is not Standing.FULL)
-        if (nodes, outside) == (state.peers.relayed_nodes, state.peers.outside_nodes):
+        running = [other for other in self._others.values() if self._is_recent(now, other)]
+        notes = {other.name: other.note for other in running if other.note and other.name in unlinked}
+        without_quorum = outside | self._linked_quorum.list_nodes_without_quorum(now, notes)
+        peers = state.peers
+        if (nodes, outside, without_quorum) == (peers.relayed_nodes, peers.outside_nodes, peers.nodes_without_quorum):
             return
-        state.peers.relayed_nodes = nodes
-        state.peers.outside_nodes = outside
+        peers.relayed_nodes = nodes
+        peers.outside_nodes = outside
+        peers.nodes_without_quorum = without_quorum
         if state.leadership is not None:
             state.leadership.dirty = True
 

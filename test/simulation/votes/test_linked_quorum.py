@@ -53,6 +53,18 @@ def test_groups_leave_a_node_without_any_network(size, direction, role):
     assert_only_reset(world.run(10), name)
 
 
+@pytest.mark.parametrize("later_s", (0.5, 2.0, 5.0))
+@pytest.mark.parametrize("role", ("leader", "member"))
+@pytest.mark.parametrize("size", (3, 5))
+def test_node_that_is_unplugged_after_lost_frames_gets_no_long_lease(size, role, later_s):
+    world = cluster(size)
+    name = world.leader() if role == "leader" else list_members(world)[0]
+    other = list_members(world)[-1 if role == "leader" else 0]
+    world.cut(other, *(set(world.machines) - {other})).run(20 if role == "leader" else 3).heal().run(later_s)
+    await_failover(world.unplug(name), name, within_s=35)
+    assert_only_reset(world.run(10), name)
+
+
 @pytest.mark.parametrize("has_leader", (False, True))
 def test_nodes_without_any_link_yield_to_a_linked_half(has_leader):
     world = cluster(4)
