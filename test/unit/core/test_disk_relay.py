@@ -37,7 +37,11 @@ def create_relay(name, nodes=THREE, run=THIS_RUN, ledger_format=formats.NEWEST, 
     state = SimpleNamespace(
         boot=SimpleNamespace(boot_id=run[0], incarnation=run[1]),
         peers=SimpleNamespace(
-            peers=nodes, last_heard_by_link=lambda node: {}, relayed_nodes=frozenset(), outside_nodes=frozenset()
+            peers=nodes,
+            last_heard_by_link=lambda node: {},
+            relayed_nodes=frozenset(),
+            outside_nodes=frozenset(),
+            nodes_without_quorum=frozenset(),
         ),
         linked_quorum=LinkedQuorum(name, SimpleNamespace(outside_until=0.0), []),
         name=name,
