@@ -65,6 +65,17 @@ def test_node_that_is_unplugged_after_lost_frames_gets_no_long_lease(size, role,
     assert_only_reset(world.run(10), name)
 
 
+@pytest.mark.parametrize("pause_s", (6.5, 12.0))
+@pytest.mark.parametrize("seed", range(3))
+def test_pause_of_the_disk_spares_a_member_that_has_a_router_and_counts_as_lossy(seed, pause_s):
+    """Its vote is not set aside yet, so the pause also ends the leader's authority."""
+    world = cluster(3, seed)
+    name = list_members(world)[0]
+    world.cut(name).run(3).heal().run(2).cut(name).run(7.5)
+    world.disk_fails("disk1").run(pause_s).partitions["disk1"].failing = 0.0
+    assert_unharmed(world.run(12))
+
+
 @pytest.mark.parametrize("has_leader", (False, True))
 def test_nodes_without_any_link_yield_to_a_linked_half(has_leader):
     world = cluster(4)
