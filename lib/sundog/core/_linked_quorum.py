@@ -148,10 +148,11 @@ class LinkedQuorum:
         return Standing.OUTSIDE if note.has_network or may_return else Standing.ISOLATED
 
     def list_nodes_without_quorum(self, now: float, notes: Mapping[str, DiskNote]) -> frozenset[str]:
-        """Return which of this node and the writers of the notes are in no linked quorum, if there is one."""
+        """Return which of this node and the writers of the notes have no network, and are not in the linked quorum."""
         if self.has_quorum(now):
-            return frozenset(node for node, note in notes.items() if not note.has_quorum)
-        return frozenset([self._name] if any(note.has_quorum for note in notes.values()) else [])
+            return frozenset(node for node, note in notes.items() if not (note.has_quorum or note.has_network))
+        has_other_side = any(note.has_quorum for note in notes.values())
+        return frozenset([self._name] if has_other_side and not self.has_network(now) else [])
 
     def record_note(self, now: float, node: str, note: DiskNote) -> None:
         """Make way if a new note shows that this node is outside (claim 162), and record an outage (claim 164)."""
