@@ -147,8 +147,8 @@ class LinkedQuorum:
         may_return = now < self._outage_at + RETURN_PATIENCE_S or not self._can_serve(now)
         return Standing.OUTSIDE if note.has_network or may_return else Standing.ISOLATED
 
-    def list_nodes_without_quorum(self, now: float, notes: Mapping[str, DiskNote]) -> frozenset[str]:
-        """Return which of this node and the writers of the notes have no network, and are not in the linked quorum."""
+    def list_nearly_isolated(self, now: float, notes: Mapping[str, DiskNote]) -> frozenset[str]:
+        """Return which of this node and the writers of the notes are isolated as soon as no link counts as lossy."""
         if self.has_quorum(now):
             return frozenset(node for node, note in notes.items() if not (note.has_quorum or note.has_network))
         has_other_side = any(note.has_quorum for note in notes.values())

@@ -326,13 +326,13 @@ class DiskRelay:
         outside = frozenset(name for name in unlinked if self._judge(now, self._others[name]) is not Standing.FULL)
         running = [other for other in self._others.values() if self._is_recent(now, other)]
         notes = {other.name: other.note for other in running if other.note and other.name in unlinked}
-        without_quorum = outside | self._linked_quorum.list_nodes_without_quorum(now, notes)
+        denied = outside | self._linked_quorum.list_nearly_isolated(now, notes)
         peers = state.peers
-        if (nodes, outside, without_quorum) == (peers.relayed_nodes, peers.outside_nodes, peers.nodes_without_quorum):
+        if (nodes, outside, denied) == (peers.relayed_nodes, peers.outside_nodes, peers.nodes_denied_long_lease):
             return
         peers.relayed_nodes = nodes
         peers.outside_nodes = outside
-        peers.nodes_without_quorum = without_quorum
+        peers.nodes_denied_long_lease = denied
         if state.leadership is not None:
             state.leadership.dirty = True
 

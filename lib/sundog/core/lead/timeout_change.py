@@ -191,7 +191,7 @@ def _find_lone_owners(view: LeaderView, ledger: Ledger, answering: Container[str
     owners = ledger.active_owners()
     unlinked = relayed.union(*(voter_set.keys() - joined for voter_set in sets))
     rests_on_device = relayed and not voters.can_reach_quorum(sets, unlinked)
-    on_device = joined - view.peers.nodes_without_quorum if rests_on_device else set()
+    on_device = joined - view.peers.nodes_denied_long_lease if rests_on_device else set()
     away |= leaving
     stopping = find_stopping_owners(leaving, ledger)
     silent = {node for node in away if node not in answering}  # one that shuts down takes no group, but may still vote

@@ -100,7 +100,7 @@ class Membership:
         self._version = 0  # of the newest ledger
         self.relayed_nodes: frozenset[str] = frozenset()  # the nodes that are heard only through a quorum device
         self.outside_nodes: frozenset[str] = frozenset()  # the nodes that a linked quorum does without
-        self.nodes_without_quorum: frozenset[str] = frozenset()  # those too with lossy links and no network
+        self.nodes_denied_long_lease: frozenset[str] = frozenset()  # the outside and the nearly isolated nodes
         self._boots: dict[str, list[str]] = {}  # node -> the boots that the ledger has named, oldest first
 
     def list_relayed_members(self, ledger: Ledger) -> set[str]:
