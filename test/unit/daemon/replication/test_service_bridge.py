@@ -1,5 +1,6 @@
 """What the coordinator makes of the service's reports and of removed replicas, without a cluster."""
 
+import asyncio
 import json
 from concurrent.futures import Future
 from dataclasses import replace
@@ -23,7 +24,11 @@ def build_bridge(tmp_path, name):
     daemon.name = name
     daemon.node.ledger = Ledger()
     daemon.loop.time.return_value = 0.0
-    bridge = ReplicationBridge(daemon, lambda _: None, str(tmp_path / name))
+
+    async def build():  # Python 3.9 creates an event only in a loop
+        return ReplicationBridge(daemon, lambda _: None, str(tmp_path / name))
+
+    bridge = asyncio.run(build())
     bridge.set_orders(mock.Mock(orders=()))
     return daemon, bridge
 
