@@ -160,7 +160,7 @@ def test_a_drain_and_the_advice_on_switching_off(start):
 def test_every_operation_is_offered_or_refused_with_the_reason_in_the_status(start):
     _, agent = start()
     unsupported = agent.status()["unsupported"]
-    examples = {"text": "x", "number": 1, "real": 1, "flag": True}
+    examples = {"text": "x", "number": 1, "real": 1, "flag": True, "list": ["x"]}
     requests = {
         name: {
             "op": name,
