@@ -73,17 +73,21 @@ def test_neighbour_is_recovered_while_the_stop_of_a_restart_hangs(tmp_path, faul
 
 
 @pytest.mark.parametrize(
-    "result", ["stops", *(pytest.param(one, marks=full) for one in ("fails", "waits", "goes offline"))]
+    "result", ["stops", *(pytest.param(one, marks=full) for one in ("fails", "unproven", "waits", "goes offline"))]
 )
 def test_neighbour_is_recovered_while_the_stop_for_a_change_hangs(tmp_path, result):
+    is_failing = result in ("fails", "unproven")
+
     async def scene(estate):
         cluster = estate.cluster
         n1 = cluster["n1"]
         wiki = estate.find(n1, "web.wiki")
         wiki.stop_s = 100
-        wiki.stop_error = "status 1" if result == "fails" else ""
+        wiki.stop_error = "status 1" if is_failing else ""
         path = tmp_path / "new.yaml"
-        path.write_text(n1.run.node.cluster.source.replace("start: /opt/wiki", "start: /opt/wiki2"))
+        changed = n1.run.node.cluster.source.replace("start: /opt/wiki", "start: /opt/wiki2")
+        # An unproven stop fails the change only if the resource does not start again under its name.
+        path.write_text(changed.replace(" wiki:", " wiki2:") if result == "fails" else changed)
         applying = ensure_future(n1.sundog("apply", path, "--yes"))
         await cluster.until(lambda: not estate.server("web.wiki"), 30)
         await sleep(10)
@@ -105,7 +109,7 @@ def test_neighbour_is_recovered_while_the_stop_for_a_change_hangs(tmp_path, resu
         assert not n1.resets and (result == "goes offline" or not estate.interruptions["web.db"])
 
     # Without a stop command, a stop can only keep failing if a process survives SIGKILL, which ends in a reset.
-    stop_command = "stop: /opt/wiki stop, stop_timeout: 200s, " if result == "fails" else ""
+    stop_command = "stop: /opt/wiki stop, stop_timeout: 200s, " if is_failing else ""
     play(tmp_path, WITH_WIKI.replace("probe: /opt/wiki", stop_command + "probe: /opt/wiki"), scene)
 
 
