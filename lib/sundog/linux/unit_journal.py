@@ -64,7 +64,7 @@ def find_failed_runs(entries: Iterable[JournalEntry]) -> list[FailedRun]:
 def find_latest_output(entries: Iterable[JournalEntry]) -> str:
     """Return the output since the latest start, without the entries of systemd."""
     output: list[str] = []
-    for entry in entries:
+    for entry in _put_starts_first(entries):
         if entry.get("_PID") != "1":
             output.append(_read_message(entry))
         elif entry.get("MESSAGE_ID") == STARTING:
@@ -72,12 +72,24 @@ def find_latest_output(entries: Iterable[JournalEntry]) -> str:
     return "\n".join(output)
 
 
+def _put_starts_first(entries: Iterable[JournalEntry]) -> Iterator[JournalEntry]:
+    """systemd logs a start after it has forked the process, whose first output can therefore precede that entry."""
+    output: list[JournalEntry] = []
+    for entry in entries:
+        if entry.get("_PID") != "1":
+            output.append(entry)
+        else:
+            yield from (entry, *output) if entry.get("MESSAGE_ID") == STARTING else (*output, entry)
+            output = []
+    yield from output
+
+
 def _parse_runs(entries: Iterable[JournalEntry]) -> Iterator[tuple[FailedRun, str]]:
     """Yield each run that has ended, with its exit status, or "" if it has none."""
     method = START
     output: list[str] = []
     exit_entry: JournalEntry = {}
-    for entry in entries:
+    for entry in _put_starts_first(entries):
         if entry.get("_PID") != "1":
             output.append(_read_message(entry))
             continue

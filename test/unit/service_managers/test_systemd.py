@@ -203,6 +203,13 @@ def test_a_refused_start_hides_no_failure_and_a_successful_one_clears_it():
     assert unit_journal.find_failed_runs([*entries, event(unit_journal.STARTING), event(unit_journal.STARTED)]) == []
 
 
+def test_output_that_systemd_logs_before_its_own_entry_belongs_to_that_start():
+    starting, output, *rest = failed_start("1", "new error")
+    entries = [*failed_start("1", "old error"), output, starting, *rest]
+    assert unit_journal.find_latest_output(entries) == "new error"
+    assert [run.output for run in unit_journal.find_failed_runs(entries)] == ["new error"]
+
+
 def test_a_crash_remains_in_the_log_if_its_restart_is_denied():
     crash = [event(unit_journal.STARTED), {"MESSAGE": "out of memory"}, event(unit_journal.RESTART_SCHEDULED)]
     (run,) = unit_journal.find_failed_runs([*crash, *failed_start("101", "restarts are used up")])
