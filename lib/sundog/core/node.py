@@ -365,6 +365,7 @@ class Node:
             self._heartbeats.strays,
             self._heartbeats.lost_networks,
             self._replicas.final_progress,
+            self._replicas.copy_states,
             self._state.digest,
         )
         if report != self._reported:

@@ -81,6 +81,11 @@ class ReplicaHandlers:
     def final_progress(self) -> list[object]:
         return [replica.final_progress for replica in self._replicas.values()] if self._replicas else []
 
+    @property
+    def copy_states(self) -> list[str]:
+        """The leader must learn of a change at once, because an operator may already see it in the status."""
+        return [status.copy.state for status in self._statuses.values()]
+
     def _follow(self, now: float) -> None:
         """Bring the replicas up to date if an input has changed, and otherwise once in each heartbeat interval."""
         state = self._state

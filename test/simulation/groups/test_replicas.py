@@ -12,6 +12,7 @@ from simulation.seed_run import run_seed
 from simulation.world import World
 from simulation.world_builder import with_replica
 from sundog.core.cause import codes
+from sundog.core.lead.replica_records import reported_copies
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
 from sundog.core.messages import events
@@ -532,3 +533,26 @@ def test_consent_is_refused_only_while_the_first_report_of_a_node_is_due(has_cop
         assert world.run(10).await_reply(world.replication.accept_loss("db", "n2")).ok
     else:
         await_online(world.boot("n1"), "n1")
+
+
+@pytest.mark.parametrize("node", ("n1", "n2"))
+def test_leader_learns_at_once_that_a_copy_has_become_readable(node, monkeypatch):
+    """The status asks the node itself, and a consent that follows it must find the same copy."""
+    world = in_step()
+    world.ask("offline", "db")
+    leader = world.machines[world.run(5).leader()]
+    without_pool = set()
+    monkeypatch.setattr(world.replication, "has_pool", lambda machine: machine.key not in without_pool)
+
+    def read_state():
+        view = leader.node.leader_view(leader.clock.read())
+        return reported_copies(view, leader.node.ledger, "db")[node].state
+
+    for _ in range(4):
+        without_pool.add(node)
+        world.run(2.13)
+        assert read_state() == "unknown"
+        without_pool.clear()
+        world.replication.services[node]._report()
+        world.run(0.03)
+        assert read_state() == "complete"
