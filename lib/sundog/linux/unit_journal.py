@@ -29,7 +29,7 @@ RESTART_SCHEDULED = "5eb03494b6584870a536b337290809b3"
 
 _NOT_PERMITTED = "95"
 _RESTART_DENIED = "101"
-_FIELDS = "MESSAGE,MESSAGE_ID,COMMAND,EXIT_STATUS,_PID"
+_FIELDS = "MESSAGE,MESSAGE_ID,COMMAND,EXIT_STATUS,INVOCATION_ID,_BOOT_ID,_PID,_SYSTEMD_INVOCATION_ID"
 
 JournalEntry = Mapping[str, Any]
 
@@ -79,9 +79,20 @@ def _put_starts_first(entries: Iterable[JournalEntry]) -> Iterator[JournalEntry]
         if entry.get("_PID") != "1":
             output.append(entry)
         else:
-            yield from (entry, *output) if entry.get("MESSAGE_ID") == STARTING else (*output, entry)
+            yield from (line for line in output if not _is_output_of_start(line, entry))
+            yield entry
+            yield from (line for line in output if _is_output_of_start(line, entry))
             output = []
     yield from output
+
+
+def _is_output_of_start(line: JournalEntry, entry: JournalEntry) -> bool:
+    """The journal can lack the invocation of a process that has exited at once. It always has the boot."""
+    return (
+        entry.get("MESSAGE_ID") == STARTING
+        and line.get("_BOOT_ID") == entry.get("_BOOT_ID")
+        and line.get("_SYSTEMD_INVOCATION_ID") in (None, entry.get("INVOCATION_ID"))
+    )
 
 
 def _parse_runs(entries: Iterable[JournalEntry]) -> Iterator[tuple[FailedRun, str]]:

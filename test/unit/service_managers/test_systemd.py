@@ -210,6 +210,16 @@ def test_output_that_systemd_logs_before_its_own_entry_belongs_to_that_start():
     assert [run.output for run in unit_journal.find_failed_runs(entries)] == ["new error"]
 
 
+@pytest.mark.parametrize("origin", ({"_BOOT_ID": "earlier"}, {"_SYSTEMD_INVOCATION_ID": "earlier"}))
+def test_output_of_an_earlier_run_does_not_belong_to_the_next_start(origin):
+    """After a power cut, no entry ends the earlier run. A process can also write after the end of its run."""
+    starting, output, *rest = failed_start("1", "new error")
+    old = [event(unit_journal.STARTED), {"_PID": "70", "MESSAGE": "old request", **origin}]
+    entries = [*old, {**output, "_SYSTEMD_INVOCATION_ID": "new"}, {**starting, "INVOCATION_ID": "new"}, *rest]
+    assert unit_journal.find_latest_output(entries) == "new error"
+    assert [run.output for run in unit_journal.find_failed_runs(entries)] == ["new error"]
+
+
 def test_a_crash_remains_in_the_log_if_its_restart_is_denied():
     crash = [event(unit_journal.STARTED), {"MESSAGE": "out of memory"}, event(unit_journal.RESTART_SCHEDULED)]
     (run,) = unit_journal.find_failed_runs([*crash, *failed_start("101", "restarts are used up")])
