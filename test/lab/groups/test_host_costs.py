@@ -21,7 +21,7 @@ def test_failing_start_and_stop_cost_one_host(tmp_path: Path) -> None:
     wanted = {
         "db": groups(NET)["db"],
         "bad": {
-            "route": f"type: exec, oneshot: true, start: /usr/bin/true, stop: {unless_broken}",
+            "route": f"type: exec, oneshot: true, start: /usr/bin/true, stop: {unless_broken}, on_unproven_stop: reset",
             "server": "type: exec, start: /usr/bin/sh /opt/shop/bad, needs: [route], recovery: {restarts: 0}",
         },
     }

@@ -85,6 +85,7 @@ def write_lab_files(folder: Path) -> Path:
         "oneshot": True,
         "start": "/usr/bin/true",
         "stop": f"/usr/bin/test ! -f {STUCK}",
+        "on_unproven_stop": "reset",
     }
     cluster["groups"]["other"] = {
         "nodes": ["n2", "n3"],
