@@ -17,7 +17,9 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.effects import FetchConfig
 from sundog.core.messages.frames import NO_BALLOT, Ballot, Grant
 
-_MAX_PENDING_HEARTBEATS = 64
+#: Number of heartbeat intervals for which a heartbeat can earn a lease. A count of heartbeats would not do as the
+#: limit: each change of the node's report sends one early, and a grant through a quorum disk takes a whole interval.
+_PENDING_BEATS = 64
 #: Number of timeouts for which groups wait for a node to receive the active configuration.
 _CONFIG_LAG_TIMEOUTS = 5
 #: Number of heartbeat intervals for which they wait if the node has failed to install it.
@@ -117,7 +119,7 @@ class FollowerState:
 
     def record_heartbeat(self, now: float, seq: int) -> None:
         self._pending_heartbeats[seq] = now
-        if len(self._pending_heartbeats) > _MAX_PENDING_HEARTBEATS:
+        while next(iter(self._pending_heartbeats.values())) < now - _PENDING_BEATS * self._timing.beat_s:
             del self._pending_heartbeats[next(iter(self._pending_heartbeats))]
 
     def accept_grant(self, grant: Grant) -> bool:
