@@ -27,6 +27,8 @@ class ReplicaHandlers:
         self._are_orders_due = False
         self._is_ledger_confirmed = False
         self._orders: Optional[tuple[ReplicaOrder, ...]] = None
+        #: The leader must learn of a change at once, because an operator may already see it in the status.
+        self.copy_states: list[Optional[str]] = []
 
     def on_replicas_reported(self, now: float, event: events.ReplicasReported) -> None:
         without_pool = {name for name, replica in self._replicas.items() if replica.lacks_pool}
@@ -81,11 +83,6 @@ class ReplicaHandlers:
     def final_progress(self) -> list[object]:
         return [replica.final_progress for replica in self._replicas.values()] if self._replicas else []
 
-    @property
-    def copy_states(self) -> list[str]:
-        """The leader must learn of a change at once, because an operator may already see it in the status."""
-        return [status.copy.state for status in self._statuses.values()]
-
     def _follow(self, now: float) -> None:
         """Bring the replicas up to date if an input has changed, and otherwise once in each heartbeat interval."""
         state = self._state
@@ -113,6 +110,7 @@ class ReplicaHandlers:
             if replica.lacks_pool:
                 replica.record_status(now, None)
             replica.follow(now, state.ledger, nodes, local_state, has_stopped, state.timing.timeout_s)
+        self.copy_states = [replica.copy_state for replica in self._replicas.values()]
 
     def _lacks_pool(self, name: str) -> bool:
         state = self._state

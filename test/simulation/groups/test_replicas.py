@@ -16,6 +16,7 @@ from sundog.core.lead.replica_records import reported_copies
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
 from sundog.core.messages import events
+from sundog.core.messages.replicas import ReplicaStatus
 from sundog.core.messages.requests import (
     BeginMaintenance,
     DetachNode,
@@ -556,3 +557,34 @@ def test_leader_learns_at_once_that_a_copy_has_become_readable(node, monkeypatch
         world.replication.services[node]._report()
         world.run(0.03)
         assert read_state() == "complete"
+
+
+@pytest.mark.parametrize("delay_s", (3.5, 3.58, 3.66))
+def test_consent_is_accepted_as_soon_as_a_booted_node_reports_under_its_orders(delay_s):
+    """Before its first orders, the service reports the same copy without a source."""
+    world = behind_and_lost().power_off("n2")
+    world.replication.hung.add("n2")
+    world.boot("n2").run(delay_s)
+    unordered = ReplicaStatus("db", DATASET, "", 0, world.replication.copy("n2", DATASET).report())
+    world.machines["n2"].handle_event(events.ReplicasReported((unordered,)))
+    world.run(0.3)
+    world.replication.hung.clear()
+    world.replication.services["n2"].take_orders()
+    world.replication.services["n2"]._report()
+    assert world.run(0.02).await_reply(world.replication.accept_loss("db", "n2")).ok
+
+
+def test_many_early_heartbeats_do_not_cost_a_lease_that_comes_through_the_disk():
+    world = World(1, timeout_s=60).nodes("n1", "n2").disk().group("db", nodes=("n1", "n2"))
+    world.replicate("db", max_loss_s=1200, every_s=30).settle(1200)
+    owner = next(node for node in world.machines if node != world.leader())
+    if world.online("db") != owner:
+        world.run(180).ask("move", "db", owner)
+        await_online(world, owner, within_s=1200)
+    boot = world.run(60).machines[owner].boot
+    world.cut("n1", "n2").run(120)
+    for _ in range(20 * 180):
+        world.replication.without_pool ^= {owner}
+        world.replication.services[owner]._report()
+        world.run(1 / 20)
+        assert world.machines[owner].boot == boot and world.online("db") == owner

@@ -316,6 +316,12 @@ class LocalReplica:
         final = self._final
         return () if final is None else (final.is_over, final.is_unused, tuple(final.delivered), final.outdated)
 
+    @property
+    def copy_state(self) -> Optional[str]:
+        """The state of the copy as a heartbeat reports it, or None if it reports no copy."""
+        status = self._current_status
+        return None if status is None else status.copy.state
+
     def _reported_copy(self) -> Optional[LocalCopy]:
         status = self._current_status
         if status is None:
