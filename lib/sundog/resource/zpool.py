@@ -529,9 +529,8 @@ def list_holders(host: Host, params: Params, everybody: bool = False) -> list[st
 
     mountpoints = stop_blockers.pool_mountpoints(host, params.pool)
     return [
+        *stop_blockers.describe_holders(host, mountpoints, params.pool, everybody),
         *_storage_holders.describe_pool_holders(host, params.pool, mountpoints, everybody),
-        *stop_blockers.blocking_processes(host, mountpoints, everybody),
-        *stop_blockers.blocking_mounts(host, mountpoints, params.pool, everybody),
         *stop_blockers.blocking_volumes(host, params.pool, everybody),
     ]
 

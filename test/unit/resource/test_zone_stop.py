@@ -18,10 +18,16 @@ from sunlab.smf.configd.fmri import is_valid_name
 from unit.scripted import contract, host
 
 NOTHING = (0, "", "")
+ZONES = """1:web1:running:/tank/z/web1:u:sparse:shared
+2:other:running:/zones/other:u:sparse:shared
+3:guest:running:/tank/z/guest:u:sparse:shared
+"""
 MOUNTS = """tank/z - /tank/z zfs - no rw
 /dev - /tank/z/web1/root/dev dev - no rw
 /tank/z/www - /tank/z/web1/root/www lofs - no rw
 /tank/z/www - /zones/other/root/www lofs - no rw
+/dev - /tank/z/guest/root/dev dev - no rw
+/usr - /tank/z/guest/root/usr lofs - no ro
 """
 
 
@@ -43,19 +49,23 @@ def test_only_what_is_outside_the_clusters_zones_blocks_their_storage(type_name,
             else MOUNTS,
             "",
         ),
-        fuser=(0, " 312 758 90", "/tank/z: c(ann)c(root)o(root)\n"),
-        ctstat=(0, contract(1, "svc:/network/ssh:default", 312, 758, 90), ""),
+        fuser=(0, " 312 758 90 801", "/tank/z: c(ann)c(root)o(root)c(root)\n"),
+        ctstat=(0, contract(1, "svc:/network/ssh:default", 312, 758, 90, 801), ""),
         ps=(0, " 312 sh\n", ""),
         svcprop=NOTHING,
-        zoneadm=(0, "1:web1:running:/tank/z/web1:u:sparse:shared\n2:other:running:/zones/other:u:sparse:shared\n", ""),
+        zoneadm=(0, ZONES, ""),
     )
     instance = "svc:/system/sundog/resource/zone:web,zone"
     script.answers["svcprop -f -p sundog/zone"] = (0, f"{instance}/:properties/sundog/zone astring web1\n", "")
     script.answers["pgrep -z web1"] = (0, "758\n", "")
     script.answers["pgrep -f zoneadmd -z (web1)$"] = (0, "90\n", "")
+    script.answers["pgrep -z guest,other"] = (0, "801\n", "")
+    script.answers["pgrep -f zoneadmd -z (guest|other)$"] = (1, "", "")
     module = resource.module(type_name)
+    # The processes and system mounts of the zone guest would displace the other holders from a truncated reason.
     assert module.list_holders(here, build_params(module.Params, values)) == [
         "zone other runs on this storage, and is not a resource",
+        "zone guest runs on this storage, and is not a resource",
         "process 312 (sh) of ann sits in /tank/z",
         "/tank/z/www is mounted on /zones/other/root/www (lofs)",
     ]

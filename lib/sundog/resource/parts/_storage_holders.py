@@ -48,7 +48,7 @@ def describe_pool_holders(host: Host, pool: str, mountpoints: Sequence[str], eve
         senders = search.select_staying(host, search.find_process_groups(host, commands))
         writers = search.find_staying_volume_users(host, users)
     return [
-        *search.describe_staying_zones(host, mountpoints, pool),
+        *(search.describe_staying_zones(host, mountpoints, pool) if everybody else ()),
         *_describe_transfers(host, pool, senders).values(),
         *_describe_volume_users(host, pool, writers).values(),
         *(holder.description for holder in _find_kernel_holders(host, mountpoints, devices)),

@@ -1,10 +1,11 @@
 """Finds the processes, mounts and logical units that would block the stop of a pool, file system or zone.
 
 Before a stop, those of `Host.stopping_groups` are omitted, and those of another group are named with it. After a
-failed stop, the caller passes `everybody` to list them all.
+failed stop, the caller passes `everybody` to list them all. The processes and system mounts of `named_zones` are
+omitted before a stop too: a zone has so many that they would displace the other holders from a truncated reason.
 """
 
-from typing import Sequence
+from typing import Collection, Sequence
 
 from sundog.errors import SundogError
 from sundog.messages import join, msg
@@ -18,6 +19,7 @@ from sundog.resource.parts._holder_groups import configured_values as configured
 from sundog.resource.parts.iscsi import coverage
 from sundog.solaris.host import Host
 from sundog.solaris.storage import comstar, fuser, mnttab
+from sundog.solaris.storage.path_sets import PathSet
 from sundog.solaris.storage.pool_disk_cache import is_below
 from sundog.system.run import Run
 from sundog.system.shared_queries import ask_together
@@ -25,7 +27,9 @@ from sundog.system.shared_queries import ask_together
 MAX_LISTED = 5
 
 
-def blocking_processes(host: Host, mountpoints: Sequence[str], everybody: bool = False) -> list[str]:
+def blocking_processes(
+    host: Host, mountpoints: Sequence[str], everybody: bool = False, named_zones: Collection[str] = ()
+) -> list[str]:
     """Describe each process that uses one of the mount points, with its ID, name and user. Raises SundogError."""
     suspects: dict[int, str] = {}
     if everybody or not mountpoints:
@@ -35,7 +39,8 @@ def blocking_processes(host: Host, mountpoints: Sequence[str], everybody: bool =
         # A suspect may use the file systems of another group. It may also have exited, as a health check's process
         # does, and be unmanaged only because the later lists do not have it.
         users = fuser.find_processes(host.run, mountpoints) if suspects else []
-        blockers = [user for user in users if user.pid in suspects]
+        pids = suspects.keys() - search.list_zone_processes(host, named_zones if users else ())
+        blockers = [user for user in users if user.pid in pids]
         blockers.sort(key=lambda user: not suspects[user.pid])  # the list is cut, and must still name another group
     names = fuser.command_names(host.run, [user.pid for user in blockers])
     descriptions = [
@@ -53,21 +58,28 @@ def _find_user_groups(run: Run, mountpoints: Sequence[str]) -> dict[int, str]:
     return search.find_process_groups(Host(run), {user.pid for user in fuser.find_processes(run, mountpoints)})
 
 
-def blocking_mounts(host: Host, mountpoints: Sequence[str], pool: str, everybody: bool = False) -> list[str]:
+def blocking_mounts(
+    host: Host, mountpoints: Sequence[str], pool: str, everybody: bool = False, named_zones: Collection[str] = ()
+) -> list[str]:
     """Describe the other mounts below these mount points, and loopback mounts of them. Raises SundogError."""
     nested = search.list_nested_mounts(host, mountpoints, pool)
     if everybody:
         return list(map(search.describe_mount, nested))
+    if named_zones:
+        roots = PathSet(f"{zone.path}/root" for name, zone in search.list_up_zones(host).items() if name in named_zones)
+        storage = PathSet(mountpoints)
+        nested = [mount for mount in nested if storage.covers(mount.source) or not roots.covers(mount.place)]
     staying = search.select_staying(host, search.find_mount_groups(host, nested))
     return [search.name_group(search.describe_mount(mount), group) for mount, group in staying.items()]
 
 
 def describe_holders(host: Host, mountpoints: Sequence[str], tree: str, everybody: bool = False) -> list[str]:
     """Describe the zones, processes and mounts that would block these unmounts. Raises SundogError."""
+    zones = {} if everybody else search.select_staying(host, search.find_zones(host, mountpoints, tree))
     return [
-        *(() if everybody else search.describe_staying_zones(host, mountpoints, tree)),
-        *blocking_processes(host, mountpoints, everybody),
-        *blocking_mounts(host, mountpoints, tree, everybody),
+        *(search.describe_zone(zone, group) for zone, group in zones.items()),
+        *blocking_processes(host, mountpoints, everybody, zones),
+        *blocking_mounts(host, mountpoints, tree, everybody, zones),
     ]
 
 
