@@ -114,7 +114,8 @@ def test_host_monitors_check_a_host_and_a_zone_while_the_coordinator_is_paused(s
 
 def test_nothing_is_restarted_while_the_monitor_is_frozen_or_the_resource_suspended(site):
     (freeze, thaw), (suspend, resume) = (
-        commands(task) for task in ("Freeze a monitor", "Put a resource into maintenance mode")
+        [line.replace("db.server", "web.server") for line in commands(task)]
+        for task in ("Freeze a monitor", "Put a resource into maintenance mode")
     )
     server = site.sh("n1", "cat /var/tmp/pid")
     site.sh("n1", f"{freeze}\nrmdir /var/tmp/pages")

@@ -12,7 +12,7 @@ groups:
   web:
     nodes: [n1, n2]
     resources:
-      app: {type: exec, start: /opt/app, stop: /opt/app stop}
+      app: {type: exec, start: /opt/app, stop: /opt/app stop, on_unproven_stop: reset}
 """
 FULL = pytest.mark.full
 
