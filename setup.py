@@ -93,14 +93,15 @@ setup(
             "aiosmtpd",
             "cryptography<52",
             "playwright>=1.50",
-            "axe-playwright-python==0.1.8",
+            "axe-playwright-python==0.1.10; python_version >= '3.11'",
+            "axe-playwright-python==0.1.8; python_version < '3.11'",
             # Tests run the version that the package carries. Later ones have their own limit on compression pointers.
             "dnspython==2.7.0",
             # The checkers are pinned: a new release must not fail a tree that has not changed.
-            "ruff==0.17.8",
+            "ruff==0.17.9",
             "mkdocs==1.6.1",
             "mypy==2.5.0; python_version >= '3.11'",
-            "types-PyYAML==6.0.12.20261223; python_version >= '3.11'",
+            "types-PyYAML==6.0.12.20261230; python_version >= '3.11'",
         ],
     },
     entry_points={

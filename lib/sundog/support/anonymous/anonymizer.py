@@ -124,6 +124,7 @@ def without_comments(source: str) -> str:
     pieces: list[str] = []
     done = 0
     for token in yaml.scan(source):
+        assert token.start_mark and token.end_mark  # the scanner marks every token
         start = max(token.start_mark.index, done)
         end = max(token.end_mark.index, done)
         pieces += re.sub(r"[ \t]*#.*", "", source[done:start]), source[start:end]
