@@ -3,6 +3,7 @@
 from typing import Mapping
 
 from sundog.config.fields import AbsPath, Address, Boolean, Duration, Name, Network, Word
+from sundog.config.model import MAX_CLUSTER_TIMEOUT_S
 from sundog.config.plugin_sections import PluginSections as PluginSections
 from sundog.config.plugin_sections import params_section as params_section
 from sundog.config.plugin_sections import with_resource_formats
@@ -45,7 +46,7 @@ class Timeout(Duration):
     kind = msg("a timeout")
     example = msg("500ms, 1s or 2s; from 500ms to 60s")
     least_s = 0.5
-    most_s = 60
+    most_s = MAX_CLUSTER_TIMEOUT_S
 
 
 class OnUnprovenStop(Word):

@@ -3,8 +3,7 @@
 import math
 from typing import Iterator, Mapping, Optional, Sequence
 
-from sundog.config.model import Cluster
-from sundog.config.schema import Timeout
+from sundog.config.model import MAX_CLUSTER_TIMEOUT_S, Cluster
 from sundog.core.ledger._features import Feature, supports
 from sundog.durations import format_latency
 from sundog.health.evidence import Evidence, SlowDisk
@@ -83,7 +82,7 @@ def _advise_remedy(findings: Mapping[str, SlowDisk], exchanges_in_timeout: float
         return msg("check the disk and its paths: iostat -En")
     slowest_s = max(finding.exchange_s for finding in findings.values())
     sufficient_s = math.ceil(round(_ADVICE_MARGIN * exchanges_in_timeout * slowest_s, 1))
-    if sufficient_s > Timeout.most_s:
+    if sufficient_s > MAX_CLUSTER_TIMEOUT_S:
         return msg("check the storage paths, or use a faster LUN")
     return msg(
         "check the storage paths, use a faster LUN, or raise timing.timeout to {seconds}s, which delays failovers",
