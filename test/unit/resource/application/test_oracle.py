@@ -182,7 +182,7 @@ def test_listener_is_defined_in_tns_admin(database, top):
     assert database.probe().condition is Condition.ONLINE
 
 
-def test_read_only_primary_and_missing_data_are_warnings(database, top):
+def test_read_only_primary_is_a_warning(database):
     database.start()
     assert database.probe().warning == ""
     (database.state / "access").write_text("READ ONLY,ALLOWED")
@@ -191,8 +191,15 @@ def test_read_only_primary_and_missing_data_are_warnings(database, top):
     assert state.unavailable.code == "read-only"
     (database.state / "role").write_text("PHYSICAL STANDBY")
     assert database.probe().warning == ""
+
+
+def test_owner_check_names_missing_data(database, top):
+    database.start()
+    assert oracle.check_next_start(database.host, database.params, {}) == []
     (database.state / "data").write_text(f"{top}/lost")
-    assert f"{top}/lost" in database.probe().warning
+    assert database.probe().warning == ""
+    (problem,) = oracle.check_next_start(database.host, database.params, {})
+    assert problem.code == "file-missing" and f"{top}/lost" in problem.what
 
 
 def test_failed_archiver_stops_commits_once_a_log_switch_waits(database):
