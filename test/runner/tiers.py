@@ -158,8 +158,8 @@ def build_full_pytest_stages(options: Sequence[str]) -> list[Stage]:
         Stage("scenarios", [*pypy, "--timeout", "3000"], is_pytest=True, paths=FOR_PYPY),
         replace(build_pytest_stage("models", "", ["test/simulation", "test/model"], 1, options), ignored=FOR_PYPY),
         build_pytest_stage("servers", "full", ["test/unit"], CORES + 1, options),
-        # A lab waits most of the time, so it needs less than half a core.
-        build_pytest_stage("labs", "", ["test/lab", "test/conformance"], CORES + 2, options),
+        # A lab waits most of the time. With one worker more than this, checks time out beside the claims.
+        build_pytest_stage("labs", "", ["test/lab", "test/conformance"], CORES + 1, options),
     ]
 
 
