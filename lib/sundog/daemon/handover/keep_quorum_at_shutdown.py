@@ -76,7 +76,9 @@ async def keep_voting_while_needed(daemon: HandoverContext) -> None:
         or pending_final_rounds(daemon.name, daemon.node.ledger)
         or pending_distant_rounds(daemon.name, daemon.cluster.groups, daemon.node.ledger)
     ) and daemon.loop.time() < until:
-        await hand_over_groups(daemon)  # a group may just have been assigned to this node
+        # A detached coordinator stops no group any more, so a handover would wait forever.
+        if not daemon.node.ledger.is_detached(daemon.name, daemon.boot.boot_id):
+            await hand_over_groups(daemon)  # a group may just have been assigned to this node
         try:
             reason = await _query_leader(daemon)
         except NotPermitted:
