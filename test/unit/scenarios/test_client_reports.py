@@ -192,6 +192,18 @@ async def lose_the_owner_during_a_restart(sequence):
     assert not outage["planned"]
 
 
+async def lose_the_owner_during_a_move(sequence):
+    """The move waits for the owner's check, and must not interrupt the group again after its failover."""
+    cluster = sequence.cluster
+    owner = cluster[cluster.entry("n1", "db").owner]
+    other = next(machine for machine in cluster.machines if machine is not owner)
+    owner.power_off()
+    await sequence.faults.run_command(other, "group move db")
+    owner.power_on()
+    (outage,) = (await other.ask(op="timeline", group="db"))["outages"]
+    assert not outage["planned"]
+
+
 async def reboot_the_second_owner_of_a_hung_group(sequence):
     cluster = sequence.cluster
     stall = asyncio.ensure_future(sequence.faults.stall_backend(None, 62, "web"))
@@ -261,6 +273,7 @@ async def recover_unchecked_after_a_freeze(sequence):
         (stay_blocked_beyond_a_suspension, TWO_NODES),
         (reboot_the_second_owner_of_a_hung_group, TWO_NODES),
         (lose_the_owner_during_a_restart, TWO_NODES),
+        (lose_the_owner_during_a_move, "three nodes"),
         (take_offline_before_the_fencing, "two nodes, a disk and fencing"),
         (time_out_after_a_move, TWO_NODES),
         (fail_over_ahead_of_the_history, TWO_NODES),

@@ -2,6 +2,7 @@
 
 from sundog.control.operation_table import EXPLAIN_REQUEST, BadRequest
 from sundog.core.ledger._suspensions import OWN
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, GroupEntry
 from sundog.core.messages.effects import Fence
 from sundog.core.messages.query_replies import Findings, encode_findings
 from sundog.core.messages.request_codec import parse_command, with_consent
@@ -19,6 +20,7 @@ from sundog.daemon.operations._maintenance_requests import build_record, request
 from sundog.daemon.operations.backup_and_restore_support import accept_pools_on_all_nodes
 from sundog.daemon.operations.suspension_wait import await_owners
 from sundog.daemon.request_labels import describe_request
+from sundog.errors import NotPermitted
 from sundog.messages import msg
 
 
@@ -39,7 +41,10 @@ async def submit_request(
     if request in ("online", "offline"):
         await call.daemon.group_runner.pass_on_commands(group)
     call.log_request(by, describe_request(request, group, node, "--accept-outage" if accept_outage else ""), group)
+    requested_for = call.daemon.node.ledger.groups.get(group, NEW_ENTRY)
     await target_checks.check_before_request(call.daemon, request, group, node)
+    if request in ("restart", "move") and not node:
+        _refuse_if_started_again(call, group, requested_for)
     if request != "accept":
         note = await call.daemon.check_strays_before(request, group)
         asked = with_consent(parse_command(request, group, node), accept_outage)
@@ -49,6 +54,16 @@ async def submit_request(
     reply = await call.daemon.request(AcceptIdentity(group))
     released = await accept_pools_on_all_nodes(call, group)
     return {**reply, "changed": released or bool(before and before.identities)}
+
+
+def _refuse_if_started_again(call: ClientCall, group: str, requested_for: GroupEntry) -> None:
+    """The check of an owner that has just failed can outlast the failover. A stop would then be a second outage."""
+    entry = call.daemon.node.ledger.groups.get(group, NEW_ENTRY)
+    if requested_for.state == ONLINE and entry.owner and entry.epoch != requested_for.epoch:
+        raise NotPermitted(
+            msg("group {group} was assigned to {node} while the request was checked", group=group, node=entry.owner),
+            msg("read 'sundog status', and repeat the command if it is still needed"),
+        )
 
 
 async def start_despite_silent_site(call: ClientCall, group: str, node: str, by: str) -> Answer:
