@@ -528,11 +528,11 @@ def list_holders(host: Host, params: Params, everybody: bool = False) -> list[st
     from sundog.resource.parts import _storage_holders, stop_blockers
 
     mountpoints = stop_blockers.pool_mountpoints(host, params.pool)
-    return [
-        *stop_blockers.describe_holders(host, mountpoints, params.pool, everybody),
-        *_storage_holders.describe_pool_holders(host, params.pool, mountpoints, everybody),
-        *stop_blockers.blocking_volumes(host, params.pool, everybody),
-    ]
+    of_mounts = stop_blockers.describe_holders(host, mountpoints, params.pool, everybody)
+    of_pool = _storage_holders.describe_pool_holders(host, params.pool, mountpoints, everybody)
+    # The list that names the zones comes first, because a truncated reason loses its middle.
+    holders = of_pool + of_mounts if everybody else of_mounts + of_pool
+    return holders + stop_blockers.blocking_volumes(host, params.pool, everybody)
 
 
 def end_holders(host: Host, params: Params) -> Iterator[str]:

@@ -69,6 +69,8 @@ def test_only_what_is_outside_the_clusters_zones_blocks_their_storage(type_name,
         "process 312 (sh) of ann sits in /tank/z",
         "/tank/z/www is mounted on /zones/other/root/www (lofs)",
     ]
+    if type_name == "zpool":  # a truncated reason keeps its beginning
+        assert "zone other" in module.list_holders(here, build_params(module.Params, values), everybody=True)[0]
 
 
 @pytest.mark.parametrize("brand", ["ipkg", "solaris"])
