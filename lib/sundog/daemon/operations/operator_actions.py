@@ -2,7 +2,7 @@
 
 from sundog.control.operation_table import EXPLAIN_REQUEST, BadRequest
 from sundog.core.ledger._suspensions import OWN
-from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, GroupEntry
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, GroupEntry
 from sundog.core.messages.effects import Fence
 from sundog.core.messages.query_replies import Findings, encode_findings
 from sundog.core.messages.request_codec import parse_command, with_consent
@@ -43,10 +43,10 @@ async def submit_request(
     call.log_request(by, describe_request(request, group, node, "--accept-outage" if accept_outage else ""), group)
     requested_for = call.daemon.node.ledger.groups.get(group, NEW_ENTRY)
     await target_checks.check_before_request(call.daemon, request, group, node)
-    if request in ("restart", "move") and not node:
-        _refuse_if_started_again(call, group, requested_for)
     if request != "accept":
         note = await call.daemon.check_strays_before(request, group)
+        if request in ("restart", "move") and not node:
+            _refuse_if_started_again(call, group, requested_for)
         asked = with_consent(parse_command(request, group, node), accept_outage)
         return _with_note(await call.daemon.request(asked), note)
     # The status does not show a group's resource identities, so a client cannot know whether there are any to forget.
@@ -59,7 +59,7 @@ async def submit_request(
 def _refuse_if_started_again(call: ClientCall, group: str, requested_for: GroupEntry) -> None:
     """The check of an owner that has just failed can outlast the failover. A stop would then be a second outage."""
     entry = call.daemon.node.ledger.groups.get(group, NEW_ENTRY)
-    if requested_for.state == ONLINE and entry.owner and entry.epoch != requested_for.epoch:
+    if requested_for.state in (STARTING, ONLINE) and entry.owner and entry.epoch != requested_for.epoch:
         raise NotPermitted(
             msg("group {group} was assigned to {node} while the request was checked", group=group, node=entry.owner),
             msg("read 'sundog status', and repeat the command if it is still needed"),

@@ -1,0 +1,48 @@
+"""A request that waits for an owner that has just failed does not interrupt the group again after its failover."""
+
+import asyncio
+
+import pytest
+
+from virtual.cluster import run_cluster
+from virtual.shapes import build_nodes
+
+pytestmark = pytest.mark.slow
+GROUPS = """
+groups:
+  web:
+    nodes: [n3, n2, n1]
+    resources:
+      app: {type: exec, start: /opt/app, stop: /opt/app stop}
+  other:
+    nodes: [n1]
+    resources:
+      server: {type: exec, start: /opt/other, stop: /opt/other stop}
+"""
+
+
+async def suspend_another_group(cluster, owner):
+    """The move then also waits for the owner's search for strays."""
+    assert (await cluster["n1"].sundog("group", "suspend", "other", "--for", "1h", "--reason", "repair")).status == 0
+
+
+async def begin_a_slow_start(cluster, owner):
+    owner.resource("web", "app").start_s = 5
+    await cluster["n1"].sundog("group", "restart", "web", "--no-wait")
+    await cluster.until(lambda: cluster.entry("n1").state == "starting")
+
+
+@pytest.mark.parametrize(("prepare", "timeout_s"), [(suspend_another_group, 10), (begin_a_slow_start, 4)])
+def test_move_is_refused_after_the_failover(tmp_path, prepare, timeout_s):
+    async def scene(cluster):
+        await cluster.until(lambda: cluster.is_online("web") and cluster.is_online("other"), 60)
+        await asyncio.sleep(5)
+        owner = cluster[cluster.owner("web")]
+        await prepare(cluster, owner)
+        epoch = cluster.entry("n1").epoch
+        owner.power_off()
+        moved = await cluster["n1"].sundog("group", "move", "web")
+        await asyncio.sleep(15)
+        assert (moved.status, cluster.entry("n1").epoch, cluster.entry("n1").state) == (1, epoch + 1, "online")
+
+    run_cluster(tmp_path, build_nodes(3, timeout_s=timeout_s) + GROUPS, scene)
