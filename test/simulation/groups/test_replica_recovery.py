@@ -156,7 +156,7 @@ def test_a_second_failover_follows_the_first(after_s):
 def test_a_group_fails_back_and_forth():
     world = in_step()
     for lost, owner in (("n1", "n2"), ("n2", "n1"), ("n1", "n2")):
-        await_online(world.power_off(lost), owner).boot(lost).run(8)
+        await_online(world.power_off(lost), owner).boot(lost).run(8.5)  # a cut at the end of a round loses nothing
     assert len(losses(world)) == 3
 
 
