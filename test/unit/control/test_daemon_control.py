@@ -25,6 +25,7 @@ class RecordingDaemon:
         self.known: list[Any] = []
         self.said: list[Any] = []
         self.cluster = SimpleNamespace(groups={})
+        self.node = SimpleNamespace(ledger=SimpleNamespace(groups={}))
         self.group_runner = SimpleNamespace(pass_on_commands=lambda group: asyncio.sleep(0))
         self.again = True
         self.state = "offline"
