@@ -22,7 +22,6 @@ REPLICATED_GROUP_WEIGHT = 3
 #: The `timing.timeout` that `sundog init` and the builder write. A file without the key has the default of `Timing`.
 NEW_CLUSTER_TIMEOUT_S = 10.0
 NEW_CLUSTER_TIMEOUT = f"{NEW_CLUSTER_TIMEOUT_S:g}s"
-MAX_CLUSTER_TIMEOUT_S = 60
 
 
 @dataclass(frozen=True)

@@ -2,8 +2,8 @@
 
 from typing import Mapping
 
+from sundog.config._timeout_limit import MAX_CLUSTER_TIMEOUT_S
 from sundog.config.fields import AbsPath, Address, Boolean, Duration, Name, Network, Word
-from sundog.config.model import MAX_CLUSTER_TIMEOUT_S
 from sundog.config.plugin_sections import PluginSections as PluginSections
 from sundog.config.plugin_sections import params_section as params_section
 from sundog.config.plugin_sections import with_resource_formats

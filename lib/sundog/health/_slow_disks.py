@@ -3,7 +3,8 @@
 import math
 from typing import Iterator, Mapping, Optional, Sequence
 
-from sundog.config.model import MAX_CLUSTER_TIMEOUT_S, Cluster
+from sundog.config._timeout_limit import MAX_CLUSTER_TIMEOUT_S
+from sundog.config.model import Cluster
 from sundog.core.ledger._features import Feature, supports
 from sundog.durations import format_latency
 from sundog.health.evidence import Evidence, SlowDisk
