@@ -1,5 +1,6 @@
 """Carries out the core's effects, by passing each one to the responsible component of the coordinator."""
 
+from dataclasses import replace
 from typing import Any, Callable, Optional, Protocol
 
 from sundog.core.messages import effects, events
@@ -8,6 +9,7 @@ from sundog.core.messages.frames import Body
 from sundog.daemon._vote_file.vote_store import VoteStore
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.fencing import Fencer
+from sundog.daemon.groups._phases import HELD
 from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.methods.permits import Permits
 from sundog.daemon.quorum.worker_manager import QuorumDevices
@@ -108,6 +110,10 @@ class EffectRunner:
         elif effect.group not in self._daemon.group_runner.active():
             # never started, or already stopped
             self._daemon.submit(events.Deactivated(effect.group, effect.epoch, True))
+        elif self._daemon.group_runner.snapshots.latest[effect.group].phase == HELD:
+            # The coordinator's own stop has failed before this order, and the shutdown waits until the ledger has a
+            # result. A graceful stop that fails would start the group again.
+            self._daemon.group_runner.deactivate(replace(effect, graceful=False))
 
     def _fence(self, effect: effects.Fence) -> None:
         if self._daemon.loop.time() >= self._daemon.node.leads_until:
