@@ -46,3 +46,29 @@ def test_move_is_refused_after_the_failover(tmp_path, prepare, timeout_s):
         assert (moved.status, cluster.entry("n1").epoch, cluster.entry("n1").state) == (1, epoch + 1, "online")
 
     run_cluster(tmp_path, build_nodes(3, timeout_s=timeout_s) + GROUPS, scene)
+
+
+@pytest.mark.parametrize(
+    ("command", "status"),
+    [
+        ("group move web --node n1", 1),
+        ("group online web --node n1", 1),
+        ("group move web --node n1 --force", 1),
+        ("group move web --node n2", 0),
+        ("resource restart web.app", 1),
+    ],
+)
+def test_group_stays_where_it_has_failed_over(tmp_path, command, status):
+    async def scene(cluster):
+        await cluster.until(lambda: cluster.is_online("web", "n3") and cluster.is_online("other"), 60)
+        await asyncio.sleep(2)
+        if "--force" in command:  # a forced move does not wait for the owner's check
+            await suspend_another_group(cluster, cluster["n3"])
+        cluster["n3"].power_off()
+        ran = await cluster["n1"].sundog(*command.split())
+        await cluster.until(lambda: cluster.is_online("web"), 30)
+        await asyncio.sleep(2)
+        methods = [method for method, _ in cluster["n2"].resource("web", "app").runs]
+        assert (ran.status, methods) == (status, ["start"]), ran
+
+    run_cluster(tmp_path, build_nodes(3) + GROUPS, scene)

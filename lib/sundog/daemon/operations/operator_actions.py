@@ -45,8 +45,8 @@ async def submit_request(
     await target_checks.check_before_request(call.daemon, request, group, node)
     if request != "accept":
         note = await call.daemon.check_strays_before(request, group)
-        if request in ("restart", "move") and not node:
-            _refuse_if_started_again(call, group, requested_for)
+        if request in ("restart", "move", "move-anyway") or (request == "online" and node):
+            _refuse_if_started_again(call, group, node, requested_for)
         asked = with_consent(parse_command(request, group, node), accept_outage)
         return _with_note(await call.daemon.request(asked), note)
     # The status does not show a group's resource identities, so a client cannot know whether there are any to forget.
@@ -56,10 +56,11 @@ async def submit_request(
     return {**reply, "changed": released or bool(before and before.identities)}
 
 
-def _refuse_if_started_again(call: ClientCall, group: str, requested_for: GroupEntry) -> None:
+def _refuse_if_started_again(call: ClientCall, group: str, target: str, requested_for: GroupEntry) -> None:
     """The check of an owner that has just failed can outlast the failover. A stop would then be a second outage."""
     entry = call.daemon.node.ledger.groups.get(group, NEW_ENTRY)
-    if requested_for.state in (STARTING, ONLINE) and entry.owner and entry.epoch != requested_for.epoch:
+    has_started_again = requested_for.state in (STARTING, ONLINE) and entry.epoch != requested_for.epoch
+    if has_started_again and entry.owner and entry.owner != target:
         raise NotPermitted(
             msg("group {group} was assigned to {node} while the request was checked", group=group, node=entry.owner),
             msg("read 'sundog status', and repeat the command if it is still needed"),
