@@ -130,3 +130,14 @@ def test_a_node_that_waits_for_its_long_lease_is_not_told_to_wait_for_itself(mon
 
     assert ask("n1") == "its long lease has not ended yet"
     assert ask("n1", "n2") == "the shutdown of n2 has not finished"
+
+
+@pytest.mark.parametrize("command", ["leave", "leave-gently"])
+def test_late_request_for_a_handover_leaves_the_group_with_its_new_owner(command):
+    """A coordinator repeats a request that has timed out, and the first one can still arrive."""
+    world = World(1).nodes("n1", "n2", "n3").group("web", on="n1").settle().run(5)
+    world.ask(command, "web", at="n1")
+    world.run(until=lambda: world.online("web") == "n2", within_s=20)
+    epoch = world.entry("web").epoch
+    assert world.await_reply(world.ask(command, "web", at="n1")).ok
+    assert (world.run(5).online("web"), world.entry("web").epoch) == ("n2", epoch)

@@ -23,9 +23,9 @@ class Site(InstantCluster):
         super().__init__()
         self.settled()
 
-    def asks(self, op: str, node: str = "") -> "Site":
-        self.asked = f"n3:{op}{self.now}"
-        self.submit("n3", Requested(self.asked, parse_command(op, "web", node)))
+    def asks(self, op: str, node: str = "", at: str = "n3") -> "Site":
+        self.asked = f"{at}:{op}{self.now}"
+        self.submit(at, Requested(self.asked, parse_command(op, "web", node)))
         return self
 
     @property
@@ -79,7 +79,7 @@ def test_svcadm_disable_stops_the_group_gracefully() -> None:
 
 @pytest.mark.parametrize("op", ["leave", "leave-gently"])
 def test_handover_is_attributed_to_the_coordinator_shutdown(op: str) -> None:
-    assert Site().asks(op).web.reason == "coordinator shutdown on n1"
+    assert Site().asks(op, at="n1").web.reason == "coordinator shutdown on n1"
 
 
 @pytest.mark.parametrize("op", ["move-anyway", "offline-anyway"])
@@ -118,7 +118,7 @@ def test_aborted_failback_is_not_retried_at_once(monkeypatch: pytest.MonkeyPatch
     site = Site()
     site.run(3.0)
     site.submit("n2", events.Activated("web", 1, True))
-    site.asks("leave", "n1").submit("n2", Deactivated("web", 1, True))
+    site.asks("leave", "n1", at="n2").submit("n2", Deactivated("web", 1, True))
     site.run(0.5).submit("n1", events.Activated("web", 2, True))
     site.run(25.0)
     assert site.stops() == [True]

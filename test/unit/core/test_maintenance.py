@@ -44,12 +44,12 @@ class Site(InstantCluster):
             self.submit(name, events.Deactivated(stop.group, stop.epoch, True))
         return wanted
 
-    def ask(self, request: LeaderRequest) -> tuple[bool, str]:
+    def ask(self, request: LeaderRequest, at: str = "n2") -> tuple[bool, str]:
         self.count += 1
-        ask = f"n2:{self.count}"
-        self.submit("n2", events.Requested(ask, request))
+        ask = f"{at}:{self.count}"
+        self.submit(at, events.Requested(ask, request))
         self.run(0.5)
-        answer = next(one for one in effects_of(effects.AnswerRequest, self.done["n2"]) if one.request_id == ask)
+        answer = next(one for one in effects_of(effects.AnswerRequest, self.done[at]) if one.request_id == ask)
         return answer.ok, answer.text
 
     def entry(self, group: str = "web") -> GroupEntry:
@@ -134,7 +134,7 @@ def test_unhealthy_groups_are_not_recovered_while_the_cluster_is_suspended() -> 
 def test_shutdown_during_a_suspension_stops_groups_without_starting_them_elsewhere() -> None:
     cell = site()
     cell.ask(BeginMaintenance(PATCHING))
-    assert cell.ask(HandOverGroup("web", force=True))[0]
+    assert cell.ask(HandOverGroup("web", force=True), at="n1")[0]
     assert (cell.run(2.0) and cell.entry().state, cell.entry().wanted) == (OFFLINE, ONLINE)
 
 

@@ -16,9 +16,13 @@ class Site(InstantCluster):
     def asks(self, *ops: str) -> "Site":
         for op in ops:
             name, _, node = op.partition(" ")
-            self.submit("n3", Requested(f"n3:{self.now}", parse_command(name, "web", node)))
+            self.request(name, node)
             self.run(0.5).complete_transitions()
         return self
+
+    def request(self, op: str, node: str) -> None:
+        sender = self.web.owner if op.startswith("leave") else "n3"  # only an owner hands a group over
+        self.submit(sender, Requested(f"{sender}:{self.now}", parse_command(op, "web", node)))
 
     def complete_transitions(self) -> None:
         for _ in range(2):
@@ -74,7 +78,7 @@ def test_reason_for_not_starting_is_dropped_when_the_group_starts() -> None:
 )
 def test_move_whose_target_becomes_not_ready_during_the_stop_keeps_the_cause(op, unfit, owner, why) -> None:
     site = Site().settled()
-    site.submit("n3", Requested("n3:1", parse_command(op, "web", "n2")))
+    site.request(op, "n2")
     assert (site.run(0.5).web.state, site.web.target) == ("stopping", "n2")
     for name in unfit:
         site.submit(name, PreflightChecked({"web": "/tank is not empty"}))

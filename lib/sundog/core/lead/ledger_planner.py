@@ -132,7 +132,7 @@ def make_plan(
     nodes = node_availability(view, draft.ledger)
     before = draft.ledger
     for origin, envelope in asks.values():
-        outcome = request_handlers.handle_request(envelope, view, draft, nodes, present)
+        outcome = request_handlers.handle_request(envelope, view, draft, nodes, present, origin)
         if outcome.ledger is not draft.ledger:
             request_ids = (*draft.ledger.recent_requests, envelope.id)[-_MAX_REQUEST_IDS:]
             outcome = replace(outcome, ledger=replace(outcome.ledger, recent_requests=request_ids))

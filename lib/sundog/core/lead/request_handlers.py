@@ -95,6 +95,7 @@ class RequestContext:
     nodes: group_placement.NodeConditions
     present: voter_changes.VoterPresence
     base_digest: str  # as in RequestEnvelope
+    origin: str = ""  # the node that has sent the request, if that is known
 
     @property
     def ledger(self) -> Ledger:
@@ -107,12 +108,13 @@ def handle_request(
     draft: PlanDraft,
     nodes: group_placement.NodeConditions,
     present: voter_changes.VoterPresence,
+    origin: str = "",
 ) -> RequestOutcome:
     """Run the handler of a request, unless the ledger shows that the request was carried out before."""
     if envelope.id in draft.ledger.recent_requests:
         # A request is repeated if its reply is lost and the leader dies. It must not undo later requests.
         return RequestOutcome(draft.ledger, True, msg("it was carried out already"))
-    context = RequestContext(view, draft, nodes, present, envelope.base_digest)
+    context = RequestContext(view, draft, nodes, present, envelope.base_digest, origin)
     return _HANDLERS[type(envelope.request)](envelope.request, context)
 
 
@@ -128,6 +130,15 @@ def _handle_group(request: GroupRequest, context: RequestContext) -> RequestOutc
         if objection is not None:
             nodes = replace(nodes, blocked_groups={**nodes.blocked_groups, group.name: objection})
     return operator_requests.handle_group_request(request, ledger, group, nodes)
+
+
+def _hand_over_group(request: HandOverGroup, context: RequestContext) -> RequestOutcome:
+    """A request that has timed out can arrive when the group has left its sender, and must not move it again."""
+    owner = context.draft.entry(request.group).owner
+    if context.origin and owner and owner != context.origin:
+        text = msg("group {group} is on {owner} already", group=request.group, owner=owner)
+        return RequestOutcome(context.ledger, True, text)
+    return _handle_group(request, context)
 
 
 def _handle_batch(request: BatchRequest, context: RequestContext) -> RequestOutcome:
@@ -345,7 +356,7 @@ _HANDLERS: Mapping[type, Callable[[Any, RequestContext], RequestOutcome]] = {
     StartDespiteSilentSite: _handle_group,
     OfflineGroup: _handle_group,
     MoveGroup: _handle_group,
-    HandOverGroup: _handle_group,
+    HandOverGroup: _hand_over_group,
     RestartGroup: _handle_group,
     AcceptIdentity: _handle_group,
     ClearFailures: _clear_group,
