@@ -6,9 +6,9 @@ import shlex
 import signal
 import subprocess
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Sequence
+from typing import Iterator, Sequence
 from xml.etree.ElementTree import ParseError
 
 from runner.results import Result, has_failure, read_junit
@@ -58,6 +58,11 @@ class RunningStage:
                 start_new_session=True,
             )
 
+    def lower_priority(self) -> None:
+        """Linux may divide the processors among sessions first, and among their processes only after that."""
+        with contextlib.suppress(OSError):
+            Path(f"/proc/{self.process.pid}/autogroup").write_text("19")
+
     def is_running(self) -> bool:
         if self.process.returncode is None:
             self.seconds = time.monotonic() - self.began
@@ -89,6 +94,27 @@ class RunningStage:
         return results
 
 
+class Background:
+    """Stages that run a few at a time, and get only the processor time that other processes leave."""
+
+    def __init__(self, stages: Sequence[Stage], reports: Path, slots: int) -> None:
+        self.waiting = list(stages)
+        self.started: list[RunningStage] = []
+        self._reports = reports
+        self._slots = slots
+
+    def advance(self) -> bool:
+        """Start stages in the free slots, and return whether any runs."""
+        busy = sum(stage.is_running() for stage in self.started)
+        while self.waiting and busy < self._slots:
+            stage = self.waiting.pop(0)
+            running = RunningStage(replace(stage, argv=["chrt", "--idle", "0", *stage.argv]), self._reports, False)
+            running.lower_priority()
+            self.started.append(running)
+            busy += 1
+        return busy > 0
+
+
 class Run:
     """The results so far. After SIGINT, SIGTERM or SIGHUP, no further stage begins."""
 
@@ -97,6 +123,7 @@ class Run:
         self.reports = reports
         self.results: list[Result] = []
         self.interrupted_by = 0
+        self._background = Background((), reports, 0)
 
     def note_signal(self, number: int, frame: object) -> None:
         if not self.interrupted_by:
@@ -109,7 +136,21 @@ class Run:
             return False
         running = [RunningStage(stage, self.reports, is_live=stage is stages[0]) for stage in stages]
         while [each for each in running if each.is_running()] and not self.interrupted_by:
+            self._background.advance()
             time.sleep(0.1)
+        return self._finish(running)
+
+    @contextlib.contextmanager
+    def in_background(self, stages: Sequence[Stage], slots: int) -> Iterator[None]:
+        """Run these stages, `slots` at a time, beside those of the block. Wait for the rest at its end."""
+        self._background = Background(stages, self.reports, slots)
+        yield
+        while not self.interrupted_by and self._background.advance():
+            time.sleep(0.1)
+        self._finish(self._background.started)
+        self._background = Background((), self.reports, 0)
+
+    def _finish(self, running: Sequence[RunningStage]) -> bool:
         for each in running:
             each.send_signal(signal.SIGINT)
         results = [result for each in running for result in each.finish()]

@@ -1,6 +1,7 @@
 """The tiers of test/run: which stages they have, and which of those may run at the same time.
 
-Sundog resets a host that stalls, so no lab runs beside a stage that keeps the processors busy.
+Sundog resets a host that stalls, so a stage may run beside a lab only in the background, where it gets no processor
+time that the lab wants.
 """
 
 import os
@@ -173,10 +174,10 @@ def run_full(run: Run, options: list[str], part: Part = WHOLE) -> None:
 
     if part.number == 1:
         run_checks(run, SHORT_SIMULATION)
-    run.execute(*find_stages("unit"))
-    run.execute(*find_stages("scenarios", "models"), *build_seeded_stages(part, 0))
-    run.execute(*find_stages("servers"))
-    run.execute(*find_stages("labs"))
+    # These stages run in virtual time, so a wait for the processors does not change their results.
+    with run.in_background([*find_stages("scenarios"), *build_seeded_stages(part, 0)], CORES):
+        for name in ("unit", "models", "servers", "labs"):
+            run.execute(*find_stages(name))
 
 
 def run_new_seeds(run: Run, part: Part = WHOLE) -> None:

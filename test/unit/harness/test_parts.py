@@ -4,6 +4,7 @@ import functools
 import json
 import sys
 from collections import Counter
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
@@ -18,6 +19,9 @@ class Plan(list):
     def execute(self, *stages):
         self.extend(stages)
         return True
+
+    def in_background(self, stages, slots):
+        return nullcontext(self.extend(stages))
 
 
 def list_parts(count):

@@ -1,10 +1,11 @@
-"""test/run counts every kind of failure, selects its tiers by marker, and runs nothing beside a lab."""
+"""test/run counts every kind of failure, selects its tiers by marker, and lets no stage slow a lab."""
 
 import itertools
 import re
 import signal
 import subprocess
 import sys
+from contextlib import nullcontext
 from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import Mock
@@ -98,6 +99,29 @@ def test_an_interrupted_stage_cleans_up_and_no_other_begins(tmp_path, monkeypatc
     assert "FAILED interrupted by SIGTERM" in format_summary("default", run.results)
 
 
+@pytest.mark.full
+def test_background_stages_take_turns_at_idle_priority_and_their_failures_count(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    run = Run(tmp_path)
+    first = "chrt -p $$ > policy; until [ -e seen ]; do sleep 0.05; done; touch ended"
+    stages = [Stage("first", ["sh", "-c", first]), Stage("second", ["test", "-e", "ended"]), Stage("third", ["false"])]
+    with run.in_background(stages, 1):
+        assert run.execute(Stage("labs", ["sh", "-c", "until [ -s policy ]; do sleep 0.05; done; touch seen"]))
+    assert "SCHED_IDLE" in (tmp_path / "policy").read_text()
+    assert format_summary("full", run.results).endswith("\nFAILED third\nfull: 3 passed, 1 failed, 0 skipped")
+
+
+@pytest.mark.full
+def test_an_interrupt_ends_the_background_and_starts_none_of_its_other_stages(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    run = Run(tmp_path)
+    script = "trap 'touch cleaned; exit' INT; touch began; while :; do sleep 0.1; done"
+    with run.in_background([Stage("first", ["sh", "-c", script]), Stage("second", ["touch", "second"])], 1):
+        run.execute(Stage("labs", ["sh", "-c", "until [ -e began ]; do sleep 0.05; done"]))
+        run.note_signal(signal.SIGINT, None)
+    assert (tmp_path / "cleaned").exists() and not (tmp_path / "second").exists()
+
+
 @pytest.fixture
 def run_with_workers(tmp_path, monkeypatch):
     """Return a function that runs a test file as a parallel stage, and returns the summary."""
@@ -134,9 +158,12 @@ class Plan(list):
         self.append([stage.name for stage in stages])
         return True
 
+    def in_background(self, stages, slots):
+        return nullcontext()
+
 
 @pytest.mark.parametrize("run_tier", [tiers.run_default, tiers.run_slow, lambda run: tiers.run_full(run, [])])
-def test_no_stage_runs_beside_the_labs(monkeypatch, run_tier):
+def test_no_stage_runs_beside_the_labs_in_the_foreground(monkeypatch, run_tier):
     monkeypatch.setattr(tiers, "find_lab_obstacle", lambda: None)
     plan = Plan()
     run_tier(plan)
@@ -146,6 +173,7 @@ def test_no_stage_runs_beside_the_labs(monkeypatch, run_tier):
 def test_the_full_tier_names_every_directory_with_tests():
     words = set()
     run = SimpleNamespace(execute=lambda *stages: [words.update(stage.paths) for stage in stages])
+    run.in_background = lambda stages, slots: nullcontext(run.execute(*stages))
     tiers.run_full(run, [])
     directories = {"/".join(path.relative_to(TOP).parts[:2]) for path in TOP.glob("test/**/test_*.py")}
     assert directories - words == {"test/openzfs"}
