@@ -2,7 +2,7 @@
 
 An outdated figure makes the parts uneven, but loses no test. To record the figures of a run:
 
-    PYTHONPATH=test .venv/bin/python -m runner.durations build/test/part-*/*.xml
+    PYTHONPATH=test .venv/bin/python -m runner.durations build/test/part-*/{unit,models,servers,labs}.xml
 """
 
 import argparse
