@@ -9,7 +9,7 @@ from sundog.core.messages.frames import Body
 from sundog.daemon._vote_file.vote_store import VoteStore
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.fencing import Fencer
-from sundog.daemon.groups._phases import HELD
+from sundog.daemon.groups._phases import DEACTIVATING, HELD
 from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.methods.permits import Permits
 from sundog.daemon.quorum.worker_manager import QuorumDevices
@@ -110,9 +110,9 @@ class EffectRunner:
         elif effect.group not in self._daemon.group_runner.active():
             # never started, or already stopped
             self._daemon.submit(events.Deactivated(effect.group, effect.epoch, True))
-        elif self._daemon.group_runner.snapshots.latest[effect.group].phase == HELD:
-            # The coordinator's own stop has failed before this order, and the shutdown waits until the ledger has a
-            # result. A graceful stop that fails would start the group again.
+        elif self._daemon.group_runner.snapshots.latest[effect.group].phase in (DEACTIVATING, HELD):
+            # The coordinator's own stop has begun before this order, and the shutdown waits until the ledger has a
+            # result with the order's epoch. A graceful stop that fails would start the group again.
             self._daemon.group_runner.deactivate(replace(effect, graceful=False))
 
     def _fence(self, effect: effects.Fence) -> None:

@@ -42,3 +42,32 @@ def test_coordinator_exits_and_the_group_waits_for_the_end_of_the_boot(tmp_path,
         assert owner.power_cuts == 1, "only the end of the boot proves the stop"
 
     run_cluster(tmp_path, build_nodes(3, timeout_s=30) + GROUPS, scene)
+
+
+@pytest.mark.parametrize("is_adopted", [False, True])
+@pytest.mark.parametrize("is_failing", [False, True])
+def test_order_that_arrives_during_the_coordinators_own_stop_costs_no_reset(tmp_path, is_adopted, is_failing):
+    """A coordinator does not know the epoch of a group that it has adopted, so the leader ignores that stop."""
+
+    async def scene(cluster):
+        await cluster.until(lambda: cluster.is_online("web", "n3") and cluster.is_online("other", "n3"), 120)
+        owner = cluster["n3"]
+        if is_adopted:
+            owner.kill()
+        await asyncio.sleep(10)
+        assert owner.is_running and owner.run.node.leader != "n3"
+        app = owner.resource("web", "app")
+        app.stop_s = 4
+        owner.resource("other", "server").stop_s = 12
+        if is_failing:
+            app.step_faults.append(StepFault("stop", 1, FAILS))
+        cluster.isolate("n3")
+        owner.disable()
+        await cluster.until(lambda: "NOT-HANDED-OVER" in owner.codes(), 30)
+        cluster.heal()
+        await cluster.until(lambda: not owner.is_running, 60)
+        assert not owner.resets
+        await cluster.until(lambda: cluster["n2"].runs("web"), 120)
+        assert owner.power_cuts == int(is_failing)
+
+    run_cluster(tmp_path, build_nodes(3, timeout_s=30) + GROUPS, scene)
