@@ -251,6 +251,15 @@ def test_check_actions_show_their_results_and_pass_axe(window, alert):
     expect(window.button("Stop the cluster", window.dialog)).to_be_disabled()
 
 
+@pytest.mark.parametrize("name, operation", [("Check a node", "check-host"), ("Create a support bundle", "collect")])
+def test_dialog_that_sends_all_its_values_is_accepted(window, name, operation):
+    window.go("cluster/shop/operations")
+    fill_in(window, name)
+    with window.page.expect_response(f"**/{operation}", timeout=120_000) as reply:
+        window.dialog.locator(".dialog-foot button").last.click()
+    assert reply.value.status == 200, reply.value.text()
+
+
 @pytest.mark.spoils_lab
 def test_diagram_follows_a_failover_to_the_forecast_node(window, lab):
     dead = wait_for_owner(lab, "web")

@@ -83,9 +83,9 @@ function commandOf(action, values) {
 /** Notes which outage the dialog is about. A consent is given for that one, and does not carry over to another. */
 function trackOutage(current, cluster) {
   const { action, values, answer, busy } = current;
-  if (busy) return;
-  const foreseen = action.foresees?.(values, cluster);
-  const outage = foreseen || (action.foresees && answer?.code === OUTAGE_FORESEEN && answer.error) || "";
+  if (busy || !action.foresees) return;
+  const foreseen = action.foresees(values, cluster);
+  const outage = foreseen || (answer?.code === OUTAGE_FORESEEN && answer.error) || "";
   if (outage !== current.outage) values.accept_outage = false;
   Object.assign(current, { outage, awaitsConsent: Boolean(foreseen) && !values.accept_outage });
 }
