@@ -88,7 +88,7 @@ def test_the_dialog_that_moves_the_votes_has_the_name_of_its_button(window, shop
 def test_an_unhealthy_group_has_its_actions_in_its_banner(window, shop):
     shop.show(status_with("group-unhealthy"))
     window.go("cluster/shop/overview")
-    window.button("More actions for db").click()
+    window.button("More actions for Group db").click()
     expect(window.page.get_by_role("menuitem")).to_contain_text(["Move", "Restart", "Take offline"])
 
 

@@ -54,8 +54,12 @@ export function consequenceList({ consequences }) {
 }
 
 /** A failed group's banner has all its actions, because the coordinator may know no step that is certain to help. */
-const groupMenu = (cluster, name) => menu(t("More actions for {name}", { name }), groupButtons(cluster, name),
-  [t("Group {name}", { name }), h("span.more", { "aria-hidden": true })]);
+function groupMenu(cluster, name) {
+  // The accessible name must contain the visible text, or a user of voice control cannot name the button.
+  const text = t("Group {name}", { name });
+  return menu(t("More actions for {name}", { name: text }), groupButtons(cluster, name),
+    [text, h("span.more", { "aria-hidden": true })]);
+}
 
 /** `alike` are further causes of the same kind, which open inside the banner. */
 function causeBanner(cluster, [cause, ...alike], shownGroup) {
