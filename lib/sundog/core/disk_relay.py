@@ -290,7 +290,8 @@ class DiskRelay:
                 other.asked_since = inf  # a device that has failed or was removed brings no note that ends the request
             oldest_at = now - _REPEAT_BEATS * beat_s
             other.outbox = {key: (at, body) for key, (at, body) in other.outbox.items() if at > oldest_at}
-        since = now - state.timing.timeout_s
+        # Without a leader, even a working link brings no grant or heartbeat.
+        since = now - state.timing.timeout_s if leader else inf
         failing = [name for name, other in self._others.items() if other.arrived_at > since and not other.is_linked]
         self._linked_quorum.run_interval(now, names if self._is_any_link_late(now) else [], failing, beat_s)
         self._interval_at = now

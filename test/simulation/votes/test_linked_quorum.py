@@ -294,3 +294,17 @@ def test_reset_of_an_isolated_node_leaves_the_others_a_vote_to_spare(role, loses
         world.power_off(world.leader())
     assert world.run(30).resets == 1 and world.online(f"g{isolated[1:]}") not in (None, isolated)
     assert world.online(f"g{survivor[1:]}") == survivor
+
+
+@pytest.mark.parametrize("pause_s", (4.5, 5.0))
+@pytest.mark.parametrize("size, slowest_s", [(4, 0.3), (5, 0.12), (5, 0.3)])
+def test_leader_that_the_disk_has_failed_does_not_take_its_links_for_lossy(size, slowest_s, pause_s):
+    """Two nodes are lost, so the others need the disk's vote."""
+    world = cluster(size, 0)
+    world.partitions["disk1"].slowest_s = slowest_s
+    world.boot_s = lambda: 120.0
+    for name in list_members(world)[:2]:
+        world.power_off(name)
+    world.disk_fails("disk1").run(pause_s).partitions["disk1"].failing = 0.0
+    assert "LEADER-LOST" in world.run(10).codes
+    assert world.resets == 0 and "NODE-OUTSIDE" not in world.codes
