@@ -241,6 +241,43 @@ def test_next_change_waits_for_the_owner_and_adopts_the_resources_under_another_
 
 
 @scenario
+def test_release_is_not_rolled_back_automatically_after_its_owner_is_cut_off(tmp_path, monkeypatch):
+    async def find_unhealthy(verification, *arguments):
+        ann.site.lab.cut("n2")
+        await asyncio.sleep(15)
+        return {"tcp": "it has failed"}
+
+    ann = Operator(tmp_path)
+    ann.applies(FILES)
+    monkeypatch.setattr(apply.Verification, "wait_for_result", find_unhealthy)
+    with ann.site.control("n3").open(op="apply", source=ann.text, keep_running=["files.data", "files.ip"]):
+        ann.site.until("the change has failed", lambda: ann.site.said("CHANGE-NOT-UNDONE"), 60)
+    assert ann.resource("data").is_active and not ann.resource("data", "n1").runs
+
+
+@scenario
+def test_resources_are_added_again_only_when_an_owner_that_was_cut_off_has_finished(tmp_path, monkeypatch):
+    def n2_has_joined():
+        return ann.site["n3"].run.node.ledger.members["n2"].joined
+
+    ann = Operator(tmp_path)
+    ann.applies(FILES)
+    with ann.blocked_rollout(monkeypatch):
+        assert not ann.types("group remove files --keep-running --yes")["ok"]
+        ann.site.lab.cut("n2")
+        ann.site.until("n2 has left the cluster", lambda: not n2_has_joined())
+        threads.sleep(20)
+        ann.site.lab.heal()
+        ann.site.until("n2 is back", n2_has_joined)
+        reply = ann.types("rollback --yes")
+        assert not ann.resource("data", "n1").runs
+        assert "n2 does not have configuration 3" in reply["error"]
+    assert ann.types("rollback --yes")["ok"]
+    ann.sees_online("n2")
+    assert ann.stopped() == []
+
+
+@scenario
 def test_failed_stop_beside_a_released_resource_is_repeated_without_a_reset(tmp_path):
     ann = Operator(tmp_path)
     ann.applies(FILES + APP)

@@ -1,7 +1,8 @@
 """Rolls back a change that has made a healthy group unhealthy, or whose resources could not be stopped.
 
 The coordinator does this, so the rollback also happens if the operator's terminal is lost. Resources that the change
-has adopted keep running. If they cannot, the change stays.
+has adopted keep running. If they cannot, the change stays. So does a change that has released resources: their host may
+be cut off by now, and they would then start on a second one.
 """
 
 from sundog import polling
@@ -64,6 +65,8 @@ async def _apply_previous(change: ConfigChange, version: int, origin: ChangeOrig
     failed_plan = change.plan
     if failed_plan.diff.coming or failed_plan.diff.going:
         raise SundogError(msg("the change adds or removes nodes"))
+    if failed_plan.resources.kept:
+        raise SundogError(msg("the change has left resources running outside the cluster"))
     previous = await daemon.rollout.parse_config(failed_plan.old.source, failed_plan.old.files)
     own_groups = {*change.restart.original_nodes, *change.verification.ignored}
     adopters = {path.partition(".")[0] for path in change.adopted}
