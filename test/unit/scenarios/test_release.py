@@ -9,6 +9,7 @@ import pytest
 
 from sundog.core.ledger import formats
 from sundog.core.ledger._features import Feature
+from sundog.daemon._readiness import standby_readiness
 from sundog.daemon.config_changes import apply
 from sundog.errors import SundogError
 from sundog.kinds import Activity
@@ -275,6 +276,25 @@ def test_resources_are_added_again_only_when_an_owner_that_was_cut_off_has_finis
     assert ann.types("rollback --yes")["ok"]
     ann.sees_online("n2")
     assert ann.stopped() == []
+
+
+@scenario
+def test_check_of_a_standby_outlasts_the_removal_of_its_group(tmp_path, monkeypatch):
+    def check_readiness(cluster, node, checks, reads_disks=True):
+        return {check.group.name: [] for check in checks}
+
+    ann = Operator(tmp_path)
+    ann.applies(FILES)
+    standby = ann.site["n1"]
+    run = standby.run
+    monkeypatch.setattr(standby_readiness, "_has_standby_warnings", lambda resource: True)
+    monkeypatch.setattr(standby.smf, "check_readiness", check_readiness)
+    monkeypatch.setattr(run.daemon.reservations, "check_now", partial(asyncio.sleep, 5))
+    with ann.site.control("n1").open(op="preflight", groups=["files"], here=True):
+        threads.sleep(1)
+        assert ann.types("group remove files --yes")["ok"]
+        threads.sleep(10)
+    assert standby.run is run
 
 
 @scenario

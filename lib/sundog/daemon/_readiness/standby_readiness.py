@@ -274,7 +274,7 @@ class Readiness:
             if tidies:
                 groups = [replace(check.group, resources=tuple(check.resources)) for check in checks]
                 self.host.tidy_standby(groups, {check.group.name: check.known for check in checks})
-            return _tolerate_non_critical(cluster, self.host.check_readiness(cluster, self.name, checks))
+            return _tolerate_non_critical(checks, self.host.check_readiness(cluster, self.name, checks))
 
         found = await self.loop.run_in_executor(self.slow_pool, run)
         self._progressed_at = self.loop.time()
@@ -326,7 +326,7 @@ class Readiness:
     async def _check_without_disks(self, checks: Sequence[GroupCheck]) -> FindingsByGroup:
         cluster = self.daemon.rollout.cluster
         run = partial(self.host.check_readiness, cluster, self.name, checks, reads_disks=False)
-        return _tolerate_non_critical(cluster, await in_thread(self.loop, run))
+        return _tolerate_non_critical(checks, await in_thread(self.loop, run))
 
     def _schedule_preflight(self, due_at: float, identities: Mapping[str, Mapping[str, str]]) -> None:
         """Run the next preflight when it is due, or as soon as a problem rests on outdated resource identities.
@@ -449,7 +449,7 @@ class Readiness:
             self.daemon.submit(PreflightChecked(entries))
 
 
-def _tolerate_non_critical(cluster: Cluster, found: FindingsByGroup) -> FindingsByGroup:
+def _tolerate_non_critical(checks: Sequence[GroupCheck], found: FindingsByGroup) -> FindingsByGroup:
     """Turn into warnings the findings of resources without which a group starts, unless they are active here."""
 
     def rate(group: Group, finding: Finding) -> Finding:
@@ -459,9 +459,9 @@ def _tolerate_non_critical(cluster: Cluster, found: FindingsByGroup) -> Findings
         return finding._replace(severity=WARNING, applies_to=readiness.ANY_START, resource_start=finding.planned_start)
 
     tolerated = dict(found)
-    for name, findings in found.items():
-        group = cluster.groups[name]
-        if all(resource.critical for resource in group.resources):
+    for group in (check.group for check in checks):
+        findings = found.get(group.name)
+        if not findings or all(resource.critical for resource in group.resources):
             continue
         failing = {finding.resource for finding in findings if finding.is_obstacle}
         served = [
@@ -471,7 +471,7 @@ def _tolerate_non_critical(cluster: Cluster, found: FindingsByGroup) -> Findings
         ]
         # A node on which none of the applications would start is of no use to the group.
         if not served or any(resource.name not in failing for resource in served):
-            tolerated[name] = [rate(group, finding) for finding in findings]
+            tolerated[group.name] = [rate(group, finding) for finding in findings]
     return tolerated
 
 
