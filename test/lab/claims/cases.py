@@ -218,6 +218,11 @@ def stray_is_reported_and_not_doubled(operator: Operator) -> None:
         if not operator.is_placed_on(node):
             operator.must(node, f"zpool export {operator.group}")
 
+    def has_final_round() -> bool:
+        replica = operator.status().get("replica")
+        return not replica or (replica["copies"][node]["in_step"] and replica["copies"][node]["lag_s"] == 0)
+
+    operator.until("no round can unmount the standby's copy", has_final_round)
     if operator.subject.has_pool_resource:
         operator.must(node, f"zpool import -o cachefile=none {operator.group}")
         operator.cleanup.callback(export_unless_adopted)

@@ -97,8 +97,7 @@ def describe_replica(slot: Slot) -> Subject:
         populate=f"zfs create {dataset} && echo {DATA} > /{dataset}/data",
         find_traces=lambda host: host.find_mounts(f"/{dataset}"),
         use=_read_data(f"/{dataset}"),
-        # A round that is still under way would unmount the copy.
-        start_by_hand=f"sundog replica sync {slot.name}; zfs set readonly=off {dataset} && zfs mount {dataset}",
+        start_by_hand=f"zfs set readonly=off {dataset} && zfs mount {dataset}",
         stop_by_hand=f"zfs unmount {dataset}",
         failed_start=Fault(ZFS, f"mount\\ {dataset}", FAIL_AFTERWARDS),
         killed_start=Fault(ZFS, f"mount\\ {dataset}", KILL_METHOD_AFTERWARDS),
