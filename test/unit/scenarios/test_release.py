@@ -256,26 +256,45 @@ def test_release_is_not_rolled_back_automatically_after_its_owner_is_cut_off(tmp
     assert ann.resource("data").is_active and not ann.resource("data", "n1").runs
 
 
+@pytest.mark.parametrize(
+    ("way", "applier"),
+    [("rollback", "n2"), ("rollback", "n3"), ("later change", "n2"), ("later change", "n3"), ("other name", "n3")],
+)
 @scenario
-def test_resources_are_added_again_only_when_an_owner_that_was_cut_off_has_finished(tmp_path, monkeypatch):
+def test_resources_start_no_second_time_if_their_owner_still_lacks_the_release(tmp_path, monkeypatch, applier, way):
     def n2_has_joined():
         return ann.site["n3"].run.node.ledger.members["n2"].joined
 
     ann = Operator(tmp_path)
     ann.applies(FILES)
+    name = "docs" if way == "other name" else "files"
     with ann.blocked_rollout(monkeypatch):
         assert not ann.types("group remove files --keep-running --yes")["ok"]
         ann.site.lab.cut("n2")
         ann.site.until("n2 has left the cluster", lambda: not n2_has_joined())
         threads.sleep(20)
+        if way == "later change":
+            ann.site.control("n3").ask(op="apply", source=f"{ann.text}# a comment\n")
         ann.site.lab.heal()
         ann.site.until("n2 is back", n2_has_joined)
-        reply = ann.types("rollback --yes")
-        assert not ann.resource("data", "n1").runs
-        assert "n2 does not have configuration 3" in reply["error"]
-    assert ann.types("rollback --yes")["ok"]
-    ann.sees_online("n2")
-    assert ann.stopped() == []
+        ann.file.write_text(ann.text + FILES.replace("files:", f"{name}:"))
+        ann.site.run(applier, "sundog rollback --yes" if way == "rollback" else f"sundog apply {ann.file} --yes")
+        threads.sleep(10)
+    ann.site.until("n2 has the group", lambda: ann.site.status("n3")["groups"][name]["owner"] == "n2", 60)
+    assert ann.stopped() == [] and not ann.site["n1"].resource(name, "data").runs
+
+
+@scenario
+def test_failed_rollback_that_releases_nothing_is_undone(tmp_path):
+    other = "  other:\n    nodes: [n1]\n    resources:\n      ip: {type: floating-ip, address: 10.1.0.78/24}\n"
+    extra = "      extra: {type: floating-ip, address: 10.1.0.79/24}\n"
+    ann = Operator(tmp_path)
+    ann.site.control("n3").ask(op="apply", source=ann.text + other)
+    ann.site.until("other is online", lambda: ann.site.status("n1")["groups"]["other"]["state"] == "online")
+    ann.applies(other + extra + FILES)
+    assert ann.types("group offline files")["ok"]
+    ann.site["n1"].resource("other", "extra").stop_error = "the address is busy"
+    assert ann.types("rollback --yes")["rolled_back"]
 
 
 @scenario
@@ -295,6 +314,38 @@ def test_check_of_a_standby_outlasts_the_removal_of_its_group(tmp_path, monkeypa
         assert ann.types("group remove files --yes")["ok"]
         threads.sleep(10)
     assert standby.run is run
+
+
+@scenario
+def test_confirm_stop_outlasts_the_removal_of_its_group(tmp_path):
+    ann = Operator(tmp_path)
+    ann.applies(FILES + APP)
+    run = ann.site["n2"].run
+    ann.resource("app").stop_s = 3
+    with ann.site.control("n3").open(op="apply", source=ann.text, stop=True):
+        ann.site.until("the group stops", lambda: ann.site.status("n2")["groups"]["files"]["state"] == "stopping")
+        with ann.site.control("n2").open(op="resource-confirm-stop", group="files", resource="app"):
+            threads.sleep(20)
+    assert ann.site["n2"].run is run
+
+
+@scenario
+def test_resource_stop_outlasts_the_removal_of_its_group(tmp_path, monkeypatch):
+    ann = Operator(tmp_path)
+    ann.applies(FILES + APP + "      web: {type: exec, start: /opt/web, needs: [app]}\n")
+    run = ann.site["n2"].run
+    observe = run.daemon.resource_stops._host.observe
+
+    def observe_slowly(*arguments):
+        threads.sleep(1)
+        return observe(*arguments)
+
+    monkeypatch.setattr(run.daemon.resource_stops._host, "observe", observe_slowly)
+    with ann.site.control("n2").open(op="resource-switch", request="stop", group="files", resource="app", wait_s=60):
+        threads.sleep(0.5)
+        assert ann.types("group remove files --yes")["ok"]
+        threads.sleep(10)
+    assert ann.site["n2"].run is run
 
 
 @scenario

@@ -15,6 +15,7 @@ from sundog.daemon.config_changes._release import Releases
 from sundog.daemon.config_changes.node_checks import CHECK_TIMEOUT_S, limit_check_time
 from sundog.daemon.config_changes.plan import ChangePlan
 from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.strays.cluster_scan import StraySurvey
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
@@ -31,12 +32,13 @@ class AdoptionContext(Coordinator, Protocol):
     releases: Releases
     rollout: ConfigRollout
     stray_scanner: StrayScanner
+    stray_survey: StraySurvey
 
 
 async def find_adopted(daemon: AdoptionContext, plan: ChangePlan) -> list[str]:
     """Return the resources that the change adds, and that already run on some node."""
     added = _list_adoptable(plan.old, plan.new)
-    if not added:
+    if not added and daemon.rollout.version is not None:
         return []
     texts = {"source": plan.new.source, "files": dict(plan.new.files)}
     timeout_s = host_speed.scale(CHECK_TIMEOUT_S)
@@ -58,6 +60,9 @@ async def find_adopted(daemon: AdoptionContext, plan: ChangePlan) -> list[str]:
 async def list_running(daemon: AdoptionContext, new: Cluster) -> list[str]:
     """Return the resources that `new` would adopt on this node, and have their new groups start here."""
     await daemon.releases.wait_until_idle()  # `new` may add what this node is still handing back
+    if daemon.rollout.version is None:
+        # This node's configuration may still have released resources, which therefore do not count as added.
+        await daemon.stray_survey.check_here("")
     added = _list_adoptable(daemon.rollout.cluster, new.at_node(daemon.name))
     paths = [path for path in added if daemon.name in new.groups[path.partition(".")[0]].nodes]
     check = in_thread(daemon.loop, partial(daemon.releases.host.check_activity, [(added[path], {}) for path in paths]))

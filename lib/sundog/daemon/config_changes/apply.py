@@ -11,14 +11,12 @@ from sundog._cautions import forcing_a_stop
 from sundog.core.lead import config_change_probation, operator_requests
 from sundog.core.ledger._release import Release
 from sundog.core.ledger.ledger import STOP_FAILED, Ledger
-from sundog.core.member.join import is_member
 from sundog.core.recovery._host_losses import describe_remedy
 from sundog.daemon.config import unit_setup_failures
 from sundog.daemon.config.rollout import LAYOUT_TIMEOUT_S
 from sundog.daemon.config.unit_setup_failures import LayoutReports
 from sundog.daemon.config_changes import group_request_preview, impact, version_list_sync
 from sundog.daemon.config_changes._adopted_resources import AdoptionContext, find_adopted
-from sundog.daemon.config_changes._kept_resources import list_missing
 from sundog.daemon.config_changes._release import Releases
 from sundog.daemon.config_changes.group_restart import GroupRestart, GroupRestartContext
 from sundog.daemon.config_changes.plan import ChangePlan, submit
@@ -208,11 +206,10 @@ class ConfigChange:
         await self.restart.request_starts([*self.plan.diff.removed, *others])
 
     async def _check_owners_are_current(self) -> None:
-        """Raise SundogError unless the owners of the released resources run the active configuration."""
+        """Raise SundogError unless the owners of the released resources run the configuration that names them."""
         daemon = self.daemon
         version = self.plan.ledger.config_version
-        owners = {impact.owner(self.plan.ledger, name) or "" for name in self._released}
-        owners = owners.union(self._list_former_owners()) - {daemon.name}
+        owners = {impact.owner(self.plan.ledger, name) or "" for name in self._released} - {daemon.name}
         if not owners:
             return
         await daemon.layout_reports.wait_for_nodes(version, owners)
@@ -222,18 +219,6 @@ class ConfigChange:
                 raise SundogError(
                     msg("nothing was applied: {reason}", reason=reply.get("error", lag)), msg("see 'sundog status'")
                 )
-
-    def _list_former_owners(self) -> list[str]:
-        """Return the owners from the last release, if this change may add its resources again.
-
-        One that was cut off during the release cannot find them running until it has the configuration without them.
-        """
-        ledger = self.plan.ledger
-        if ledger.release is None or not list_missing(self.plan.new, self.plan.old):
-            return []
-        up = self.daemon.peers.up()
-        parts = ledger.release.groups.values()
-        return [part.node for part in parts if part.node in up and is_member(part.node, part.boot_id, ledger)]
 
     async def _wait_for_dropped_units(self, version: int) -> dict[str, str]:
         """Wait for the owners of the released resources, even if one restarts. Return, by group, why one has failed."""

@@ -65,7 +65,7 @@ async def _apply_previous(change: ConfigChange, version: int, origin: ChangeOrig
     failed_plan = change.plan
     if failed_plan.diff.coming or failed_plan.diff.going:
         raise SundogError(msg("the change adds or removes nodes"))
-    if failed_plan.resources.kept:
+    if failed_plan.list_releases():
         raise SundogError(msg("the change has left resources running outside the cluster"))
     previous = await daemon.rollout.parse_config(failed_plan.old.source, failed_plan.old.files)
     own_groups = {*change.restart.original_nodes, *change.verification.ignored}
