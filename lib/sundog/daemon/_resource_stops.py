@@ -117,7 +117,7 @@ class ResourceStops:
         """
         daemon = self._daemon
         resource = next(resource for resource in group.resources if resource.name == name)
-        status = daemon.group_runner.snapshots.latest[group.name].states.get(resource.unit(group.name))
+        status = daemon.group_runner.snapshots.require(group.name).states.get(resource.unit(group.name))
         trusts_probe = status == UnitStatus(RUNNING) or daemon.stray_scanner.probes.is_trusted(group.name, resource)
         evidence = Evidence(trusts_probe=trusts_probe, known=self._find_entry(group.name).identities)
         observation: Observation = await in_thread(daemon.loop, partial(self._host.observe, group, resource, evidence))
@@ -238,7 +238,7 @@ class ResourceStops:
         daemon = self._daemon
         epoch = self._find_entry(unit.group).epoch
         with suppress(SundogError):
-            group = daemon.group_runner.snapshots.latest[unit.group].group
+            group = daemon.group_runner.snapshots.require(unit.group).group
             is_down = (await self.observe(group, unit.resource)).is_down
             if is_down == (unit.resource in self._find_entry(unit.group).stop_records):
                 return True

@@ -6,6 +6,8 @@ from sundog.config.model import Group
 from sundog.core.messages.events import Activated
 from sundog.daemon.groups._phases import ACTIVE, DEACTIVATING, RESTARTING
 from sundog.daemon.groups.state_machine_types import with_dependents
+from sundog.errors import SundogError
+from sundog.messages import msg
 from sundog.units import FAILED, RUNNING, WAITING, HostServiceProblem, Unit, UnitStates, UnitStatus
 
 
@@ -107,6 +109,12 @@ class SnapshotFeed:
         self._take = take
         self.latest: dict[str, GroupSnapshot] = {}
         self.listeners: list[Callable[[Step], None]] = []
+
+    def require(self, group: str) -> GroupSnapshot:
+        """Return the latest snapshot. Raises SundogError, because a change may remove a group during any await."""
+        if group not in self.latest:
+            raise SundogError(msg("there is no group {group}", group=group), msg("see 'sundog group list'"))
+        return self.latest[group]
 
     def refresh(self, *groups: str) -> None:
         """Replace the snapshots without calling the listeners. Code that changes a `StartHistory` must call this."""

@@ -294,6 +294,8 @@ class GroupRunner:
         self.host.remove_marker(track.group, resource)
         self.direct_stopper.confirmed.add(resource.unit(group))
         await in_thread(self.loop, partial(self.host.accept_stop, track.group, resource))
+        if self.tracks.get(group) is not track:
+            return  # a change has removed or replaced the group, which had stopped
         track.record_accepted_stop(resource.name)
         self.repeat_stops(group, [unit.resource for unit in track.on_request.failures])
         self.carry_out(track, [])
@@ -601,7 +603,8 @@ class GroupRunner:
 
     def record_service_method(self, group: str, resource: str, is_running: bool, is_refresh: bool = False) -> None:
         """Record whether a method runs for the host's service that this resource represents."""
-        self.tracks[group].record_service_method(resource, is_running, is_refresh)
+        if group in self.tracks:
+            self.tracks[group].record_service_method(resource, is_running, is_refresh)
         self.snapshots.refresh(group)
 
     def withhold(self, group: str, resource: str, reason: str) -> bool:
@@ -613,7 +616,8 @@ class GroupRunner:
         return is_withheld
 
     def end_withholding(self, group: str, resource: str) -> None:
-        self.tracks[group].end_withholding(resource)
+        if group in self.tracks:
+            self.tracks[group].end_withholding(resource)
         self.snapshots.refresh(group)
 
     def take_unreported_failures(self, group: str) -> Sequence[Event]:

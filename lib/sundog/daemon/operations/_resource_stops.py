@@ -138,7 +138,7 @@ def _list_switched(group: Group, entry: GroupEntry, resource: str, is_stop: bool
 
 async def _await_stop(daemon: Daemon, group: str, resource: str, wait_s: int, is_repeated: bool) -> Answer:
     """Wait for the stop, and check it. An operator may have started a copy outside a unit that was down already."""
-    configured = daemon.group_runner.snapshots.latest[group].group
+    configured = daemon.group_runner.snapshots.require(group).group
     names = with_dependents(configured, resource)
     if is_repeated:
         daemon.group_runner.repeat_stops(group, names)

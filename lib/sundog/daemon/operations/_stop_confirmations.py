@@ -78,7 +78,7 @@ async def _require_inactive(daemon: Daemon, group: Group, unit: Unit) -> Presenc
 
 
 def _is_settled(daemon: Daemon, unit: Unit) -> bool:
-    snapshot = daemon.group_runner.snapshots.latest[unit.group]
+    snapshot = daemon.group_runner.snapshots.require(unit.group)
     is_moving = unit in snapshot.states and snapshot.states[unit].in_transition
     is_assigned = snapshot.phase == HELD and daemon.node.ledger.groups[unit.group].state == STARTING
     return snapshot.find_phase(unit.resource) in (ACTIVE, HELD) and not (is_moving or is_assigned)

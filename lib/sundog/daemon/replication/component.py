@@ -57,4 +57,8 @@ class ReplicationComponent:
         return {name: self.status(name) for name, group in groups.items() if group.replica is not None}
 
     def knowledge(self, group: str, node: str) -> ReplicaKnowledge:
-        return replica_status.knowledge_of(self._daemon.rollout.cluster.groups[group], node, self.exchange.report_of)
+        """Nothing is known of a group that a change has removed while its reports were fetched."""
+        configured = self._daemon.rollout.cluster.groups.get(group)
+        if configured is None:
+            return ReplicaKnowledge()
+        return replica_status.knowledge_of(configured, node, self.exchange.report_of)
