@@ -185,6 +185,15 @@ class Replica:
     def run(self, *arguments, check=True):
         return self.host.run("zfs", *arguments, check=check)
 
+    def rename(self, name, new_name):
+        """Repeat the command while the dataset is busy, as the manual says."""
+
+        def is_renamed():
+            self.run("rename", name, new_name, check=False)
+            return self.run("list", "-H", new_name, check=False)
+
+        self.until(is_renamed)
+
     def create(self, *children, options=()):
         self.run("create", *options, self.name())
         for child in children:

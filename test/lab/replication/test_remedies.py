@@ -76,13 +76,7 @@ def damage(replica, node):
 
 
 def rename_away(replica, name):
-    """Repeat the command while the dataset is busy, as the manual says."""
-
-    def is_renamed():
-        replica.run("rename", name, f"{name}-old", check=False)
-        return replica.run("list", "-H", f"{name}-old", check=False)
-
-    replica.until(is_renamed)
+    replica.rename(name, f"{name}-old")
 
 
 def preflight(replica, node):
