@@ -55,8 +55,14 @@ def reboot(site, *nodes):
 def nightly_job_meets_an_operators_suspension(site):
     site.type("n1", "sundog group suspend web --for 1h --reason repair")
     site.type("n1", "sundog group suspend web --for 1h --reason backup && sundog group resume web")
-    status = site.type("n2", "sundog status web")
+    status = site.type("n1", "sundog status web")
     assert "repair" in status and "backup" not in status, status
+
+    def has_n2_followed():
+        shown = site.type("n2", "sundog status web")
+        return "repair" in shown and "backup" not in shown
+
+    site.until("n2 shows only the operator's suspension", has_n2_followed, 5)
     site.type("n2", "sundog group resume web")
 
 
@@ -296,6 +302,7 @@ def member_and_leader_lose_different_cables(site):
 @situation("n3")
 def quorum_disk_fails_and_then_a_host(site):
     site.bring_to("db", "n3")
+    site.bring_to("store", "n3")
     site.type("n1", "sundog replica sync store")
     for node in NODES:
         site.lab.disk(node, QUORUM_DISK, "fail")
@@ -307,6 +314,11 @@ def quorum_disk_fails_and_then_a_host(site):
     for node in NODES:
         site.lab.disk(node, QUORUM_DISK, "ok")
     site.until("the disk votes again", lambda: "set aside" not in site.run("n1", "sundog quorum status"))
+    site.settle()
+    site.type("n1", "sundog replica sync store")
+    # Without the property `written`, a source that has crashed cannot prove that it has no later writes.
+    assert {node for node, _ in list_kept_data(site)} <= {"n3"}
+    discard_kept_data(site)
 
 
 @situation("n2", "n3")
