@@ -1,3 +1,3 @@
 """The version number of Sundog, which is defined only here."""
 
-VERSION = "0.7.0"
+VERSION = "0.8.0"

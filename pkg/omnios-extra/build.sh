@@ -4,7 +4,7 @@
 . ../../lib/build.sh
 
 PROG=sundog
-VER=0.7.0
+VER=0.8.0
 PKG=service/high-availability/sundog
 SUMMARY="Sundog high availability"
 DESC="Failover groups of IP addresses, ZFS pools, zones and services between hosts"

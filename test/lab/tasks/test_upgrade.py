@@ -31,6 +31,7 @@ FOURTH = "217b95d7a60746c37b9712b391cfc786df06b738"
 FIFTH = "6100036e5bf564697ec66766ef6a2f2501656c3f"
 SIXTH = "d2152636d295cb5fd17fa7fb2462b63956cd0a38"
 SEVENTH = "15d44a9e79b8c0b2cbff2b8e3eb49bb0fef3c752"
+EIGHTH = "3cdd9130d9e3050d508fd5b032bf40193f26f4bd"
 BUILDS_OF_010 = (FIRST, SECOND)
 NET = 99
 NODES = ("n1", "n2", "n3")
@@ -181,8 +182,17 @@ def missing_reports(site: Site) -> set:
 
 @pytest.mark.parametrize(
     "commit",
-    [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, pytest.param(SEVENTH, marks=[pytest.mark.smoke, pytest.mark.slow])],
-    ids=["first", "second", "third", "fourth", "fifth", "sixth", "seventh"],
+    [
+        FIRST,
+        SECOND,
+        THIRD,
+        FOURTH,
+        FIFTH,
+        SIXTH,
+        SEVENTH,
+        pytest.param(EIGHTH, marks=[pytest.mark.smoke, pytest.mark.slow]),
+    ],
+    ids=["first", "second", "third", "fourth", "fifth", "sixth", "seventh", "eighth"],
 )
 def test_rolling_upgrade_loses_no_client_request(old: Site, commit: str, tmp_path: Path) -> None:
     package = tmp_path / "package"
@@ -370,7 +380,7 @@ def test_release_stops_nothing_while_versions_are_mixed(old: Site, tmp_path: Pat
     assert {"on-n1", "on-n3"} & old.status("n2")["groups"].keys() == {"on-n3"}
 
 
-@pytest.mark.parametrize("commit", [SEVENTH], ids=["seventh"])
+@pytest.mark.parametrize("commit", [EIGHTH], ids=["eighth"])
 def test_requests_and_reports_pass_between_the_versions(old: Site, tmp_path: Path) -> None:
     package = tmp_path / "package"
     image.install_product(package)

@@ -7,7 +7,16 @@ from pathlib import Path
 from typing import Any
 
 #: The commit of each release, by its format.
-COMMITS = {1: "686187b", 2: "f176ad1", 3: "b542f470", 4: "217b95d7", 5: "6100036e", 6: "d2152636", 7: "15d44a9e"}
+COMMITS = {
+    1: "686187b",
+    2: "f176ad1",
+    3: "b542f470",
+    4: "217b95d7",
+    5: "6100036e",
+    6: "d2152636",
+    7: "15d44a9e",
+    8: "3cdd9130",
+}
 
 
 def run_with_library(library: Path, program: str, question: Any) -> Any:

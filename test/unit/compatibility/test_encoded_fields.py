@@ -19,8 +19,8 @@ ENCODED_TYPES = [
     "sundog.core.lead.forced_quorum:Survivor",
     "sundog.quorum.zookeeper:ZnodeContents",
 ]
-#: The classes of private modules that have moved since the latest release.
-MOVED = {"sundog.core.ledger._power_offs:PowerOff": "sundog.core.ledger.fence_records:PowerOff"}
+#: The classes that have moved since the latest release.
+MOVED = {}
 REMEDY = f"""\
 Keep the order of the released fields. Put each new field last, with a default, and in format {LATEST + 1}.
 See docs/developer/formats.md#open-a-format.

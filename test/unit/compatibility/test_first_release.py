@@ -98,7 +98,7 @@ def test_request_explain_is_not_journalled_or_counted_as_an_action(tmp_path, mon
 
 
 def test_a_moved_lab_module_is_the_same_module_under_its_old_path():
-    """test_modules.py imports every old path; a copy of a module would pass there and keep separate state."""
+    """A copy of a module would keep separate state."""
     program = (
         "import sunlab.smf.fmri, sunlab.smf.configd.fmri as moved\n"
         "from sunlab.smf import fmri\n"

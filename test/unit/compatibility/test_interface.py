@@ -1,9 +1,6 @@
-"""Everything in the recorded interface of a release is still there. Additions are allowed.
+"""Everything in the recorded interface of the last release is still there. Additions are allowed.
 
-record.py wrote the lists in test/data/releases/ from the code of each release.
-format-1 is commit 686187b and format-2 is commit f176ad1, both of version 0.1.0. format-3 is b542f470, version 0.2.0.
-format-4 is 217b95d7, version 0.3.0. format-5 is 6100036e, version 0.4.0. format-6 is d2152636, version 0.5.0.
-format-7 is 15d44a9e, version 0.6.0.
+record.py wrote the lists in test/data/interface from the code of that release.
 
     commands    programs, commands, options, and the number of arguments
     columns     the headings of the tables that the scenario in answers.py prints
@@ -20,7 +17,7 @@ Not covered:
 * Fields and columns that the scenario does not produce. It has no failure, fencing, witness, quorum disk,
   monitor result or cluster link, and it runs no command that needs a real host, such as `apply` or `check --here`.
 * The bodies of HTTP answers, the settings files of the console and the witness, and SMF properties.
-* The options of `sunlab`, and Python modules, functions and classes.
+* The options of `sunlab`. test_python_names.py has the Python interface.
 """
 
 from pathlib import Path
@@ -28,27 +25,12 @@ from typing import Iterable
 
 import pytest
 
-from sundog.config import schema
 from unit.compatibility import answers, declared
-from unit.compatibility.releases import COMMITS
 
 TOP = Path(__file__).parents[3]
-RELEASES = TOP / "test/data/releases"
+RECORDED = TOP / "test/data/interface"
 DECLARED = ("commands", "schema", "operations", "routes", "metrics", "services")
 ANSWERED = ("json", "columns")
-
-#: The first release passed any `request` on to the leader, also these internal ones. Its manual did not offer them.
-INTERNAL_REQUESTS = {f"request request = {value}" for value in ("apply", "leave", "quorum")}
-#: `failback` now takes a time window too, so it declares no fixed values. A test below parses these instead.
-FAILBACK_VALUES = {f"groups.*.failback = {value}" for value in ("manual", "automatic")}
-
-
-def recorded_files(names: Iterable[str]) -> list[Path]:
-    return sorted(path for name in names for path in RELEASES.glob(f"*/{name}.txt"))
-
-
-def label(path: Path) -> str:
-    return f"{path.parent.name}-{path.stem}"
 
 
 def missing(recorded: Iterable[str], today: set[str]) -> list[str]:
@@ -60,8 +42,8 @@ def missing(recorded: Iterable[str], today: set[str]) -> list[str]:
     return sorted(set(recorded) - offered)
 
 
-def lost(path: Path, today: dict[str, set[str]]) -> list[str]:
-    return missing(set(path.read_text().splitlines()) - INTERNAL_REQUESTS - FAILBACK_VALUES, today[path.stem])
+def lost(name: str, today: dict[str, set[str]]) -> list[str]:
+    return missing((RECORDED / f"{name}.txt").read_text().splitlines(), today[name])
 
 
 @pytest.fixture(scope="module")
@@ -69,32 +51,19 @@ def declared_today():
     return declared.collect(TOP)
 
 
-@pytest.mark.parametrize("path", recorded_files(DECLARED), ids=label)
-def test_every_released_name_is_still_declared(path, declared_today):
-    gone = lost(path, declared_today)
+@pytest.mark.parametrize("name", DECLARED)
+def test_every_released_name_is_still_declared(name, declared_today):
+    gone = lost(name, declared_today)
     assert not gone, "\n".join(gone)
-
-
-@pytest.mark.parametrize("line", sorted(FAILBACK_VALUES))
-def test_failback_still_accepts_its_released_values(line):
-    value = line.partition(" = ")[2]
-    group = schema.cluster_shape({}).keys["groups"].shape.item
-    assert group.keys["failback"].shape.kind.parse(value) == value
 
 
 @pytest.mark.slow
 def test_every_released_field_and_column_is_still_answered(tmp_path):
     def losses(today):
-        return [f"{label(path)}: {line}" for path in recorded_files(ANSWERED) for line in lost(path, today)]
+        return [f"{name}: {line}" for name in ANSWERED for line in lost(name, today)]
 
     gone = losses(answers.collect(tmp_path, lambda today: not losses(today)))
     assert not gone, "\n".join(gone)
-
-
-def test_all_releases_have_their_lists():
-    expected = {f"format-{release}-{name}" for release in COMMITS for name in DECLARED + ANSWERED}
-    without_console = {"format-1-routes", "format-1-metrics"}
-    assert expected - without_console <= {label(path) for path in recorded_files(DECLARED + ANSWERED)}
 
 
 @pytest.mark.parametrize(

@@ -22,7 +22,7 @@ def test_every_function_and_class_outside_compat_is_used():
     scripts = [path for pattern in ("pkg/*", "pkg/bin/*", "smf/*") for path in TOP.glob(pattern) if path.is_file()]
     sources = [path.read_text(encoding="utf-8") for path in modules]
     unused = find_unused_names(sources, [path.read_text(encoding="utf-8") for path in scripts])
-    assert unused == [], "delete these, or move them to lib/sundog/_compat if they were released"
+    assert unused == [], "delete these"
 
 
 def test_only_names_without_a_use_or_a_mark_are_reported():

@@ -118,6 +118,8 @@ class Feature:
     STOPPED_GROUP_RECORDS = 8  # the history marks a group whose applications are all stopped on request
     FILLING_POOLS = 8  # a pool that is filling up is a problem with a code of its own
 
+    # Version 0.8.0
+
 
 def supports(format_number: int, since: int) -> bool:
     """Return whether a format has what format `since` introduced: a `Feature`, a setting, or another node's ledger."""

@@ -25,7 +25,8 @@ FIFTH = 5
 SIXTH = 6
 SEVENTH = 7
 EIGHTH = 8
-NEWEST = EIGHTH
+NINTH = 9
+NEWEST = NINTH
 #: Metadata for dataclasses.field that names the format which added the field. A field without it belongs to format 1.
 IN_SECOND: Mapping[str, int] = {"format": SECOND}
 IN_THIRD: Mapping[str, int] = {"format": THIRD}
@@ -34,6 +35,7 @@ IN_FIFTH: Mapping[str, int] = {"format": FIFTH}
 IN_SIXTH: Mapping[str, int] = {"format": SIXTH}
 IN_SEVENTH: Mapping[str, int] = {"format": SEVENTH}
 IN_EIGHTH: Mapping[str, int] = {"format": EIGHTH}
+IN_NINTH: Mapping[str, int] = {"format": NINTH}
 
 #: The entries of `Heartbeat.not_ready` with which this node advertises its format and release.
 SHOWN: Mapping[str, str] = encode_version(NEWEST, VERSION)
