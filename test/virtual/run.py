@@ -7,7 +7,7 @@ test/virtual/run --forecast --seeds 20
 test/virtual/run --containment --seeds 20
 test/virtual/run --effects --seeds 20
 test/virtual/run --defects --seeds 20
-test/virtual/run --against 15d44a9e7 --seeds 300 --jobs 2
+test/virtual/run --against 3cdd9130d --seeds 300 --jobs 2
 test/virtual/run --replay seed-client-17.jsonl --trace
 """
 
