@@ -9,6 +9,7 @@ from sundog import _facets
 from sundog._missing_facet import advise_adding
 from sundog.cli.parts import completion
 from sundog.cli.parts.command_context import BAD, EXITS, Session, json_option, pass_session
+from sundog.cli.parts.host_facts import read_host_facts
 from sundog.config.fault_tolerance import describe_fault_tolerance, voters
 from sundog.config.load import ValidationResult
 from sundog.config.model import Cluster, ZooKeeperHolder
@@ -65,7 +66,7 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
     if here and file is None and not os.path.exists(ACTIVE_CONFIG):
         return report_host_check(session, check_host(None))
     file = file or ACTIVE_CONFIG
-    reading = read_configuration(file, asks_host=True)
+    reading = read_configuration(file, asks_host=True, hosts=read_host_facts(session, asks_cluster=not offline))
     host = check_host(reading.cluster) if here else HostCheckResult()
     # Not an error, because the file may be meant for other hosts. With --here, they are missing prerequisites.
     limits = describe_host_limits(reading.cluster) if reading.cluster else []

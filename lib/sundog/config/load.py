@@ -23,6 +23,7 @@ from sundog.config import (
     host_review,
     implied_needs,
     replicas,
+    risks,
     schema,
     site_values,
     size_limits,
@@ -92,14 +93,20 @@ def parse(text: str, *, name: str, types: Mapping[str, type], files: Mapping[str
 
 
 def validate_file(
-    path: str, types: Mapping[str, type], in_force: bool = False, asks_host: bool = False
+    path: str,
+    types: Mapping[str, type],
+    in_force: bool = False,
+    asks_host: bool = False,
+    hosts: risks.HostFacts = risks.NO_HOST_FACTS,
 ) -> ValidationResult:
     """Validate the YAML file or tar archive at `path`. A missing or invalid file is reported, and never raises."""
     try:
         if tar_archive.is_archive(path):
             fetch_member = partial(_decode_member, read_archive(Path(path)))
             text = fetch_member(FILE)
-            return validate(text, name=path, types=types, fetch=fetch_member, in_force=in_force, asks_host=asks_host)
+            return validate(
+                text, name=path, types=types, fetch=fetch_member, in_force=in_force, asks_host=asks_host, hosts=hosts
+            )
         text = read_text_file(Path(path))
     except BadValue as error:
         return ValidationResult(None, (Problem(ERROR, path, SourcePosition(1, 1), error.what, error.remedy),))
@@ -107,7 +114,7 @@ def validate_file(
     def fetch(file: str) -> str:
         return read_referenced_file(str(Path(path).parent), file)
 
-    result = validate(text, name=path, types=types, fetch=fetch, in_force=in_force, asks_host=asks_host)
+    result = validate(text, name=path, types=types, fetch=fetch, in_force=in_force, asks_host=asks_host, hosts=hosts)
     directory = str(Path(path).parent)
     shadowed = shadowed_files(directory, result.cluster.files) if result.cluster else ()
     return result._replace(
@@ -137,12 +144,13 @@ def validate(
     fetch: group_checks.Fetch,
     in_force: bool = False,
     asks_host: bool = False,
+    hosts: risks.HostFacts = risks.NO_HOST_FACTS,
 ) -> ValidationResult:
     """Validate `text`, and build the model if there is no error.
 
     `fetch` returns the contents of a referenced file, or raises BadValue. Set `in_force` for the active configuration:
     settings that only earlier versions accepted are then warnings instead of errors. `asks_host` adds the
-    checks of config/host_review.py.
+    checks of config/host_review.py. Some risks exist only on certain `hosts`.
     """
     shape = schema.cluster_shape(types)
     report = ProblemCollector(name, lru_cache(None)(lambda: schema.key_locations(shape)), in_force)
@@ -189,6 +197,7 @@ def validate(
         return ValidationResult(None, problems)
     cluster = replace(build_cluster(top, types, text, files), setting_formats=report.setting_formats)
     _monitor_targets.check(top, cluster, report)
+    risks.report_unaccepted_risks(top, cluster, hosts, report)
     if asks_host:
         report.problems += host_review.review_resources(top, cluster, name)
         if host_review.is_solaris_host():

@@ -2,8 +2,10 @@
 
 from typing import Callable, Iterator, NamedTuple
 
+from sundog.config.risks import HostFacts, find_unaccepted_risks
 from sundog.core.lead import cluster_stop
 from sundog.core.ledger import _patch_run, maintenance, timeouts
+from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._suspensions import describe_active, list_active
 from sundog.health import (
     diagnosis,
@@ -12,7 +14,6 @@ from sundog.health import (
     replica_problems,
     service_state,
     silent_sites,
-    unfenced_vms,
 )
 from sundog.health._slow_disks import find_slow_disk_problems
 from sundog.health.evidence import Evidence
@@ -55,7 +56,7 @@ def assess_health(evidence: Evidence) -> list[Problem]:
         *_node_problems(evidence),
         *_layout_problems(evidence),
         *_maintenance_problems(evidence),
-        *unfenced_vms.find_warnings(evidence),
+        *_risk_problems(evidence),
     ]
     if evidence.has_quorum:
         problems += group_problems.find_group_problems(evidence)
@@ -76,6 +77,15 @@ def _lasting_problems(evidence: Evidence) -> Iterator[Problem]:
             group = evidence.cluster.groups.get(problem.group or "")
             if group is not None and node in group.nodes and _is_resource(evidence, problem.name):
                 yield problem
+
+
+def _risk_problems(evidence: Evidence) -> Iterator[Problem]:
+    """Yield the risks that the user has not accepted. Until all nodes are upgraded, `apply` refuses their lines."""
+    if not supports(evidence.ledger.format, Feature.CONSENT):
+        return
+    for risk in find_unaccepted_risks(evidence.cluster, HostFacts(frozenset(evidence.virtual_machines))):
+        step = {"action": "accept-risk", "section": ".".join(risk.section), "line": risk.line}
+        yield Problem(risk.code, risk.name, None, risk.message, risk.remedy, risk.group, next_step=step)
 
 
 def _cluster_problems(evidence: Evidence) -> Iterator[Problem]:

@@ -65,7 +65,7 @@ _ROUTINE_STEPS = {
 def choose_routine_step(problem: Problem) -> Optional[NextStep]:
     """Return the step that follows from the problem alone, also under another cluster manager."""
     if problem.code not in _ROUTINE_STEPS:
-        return None
+        return problem.next_step
     action, *names = _ROUTINE_STEPS[problem.code]
     known = {"group": problem.group, "node": problem.node, "alert": problem.name, "what": problem.name}
     fields = {name: known[name] or "" for name in names}

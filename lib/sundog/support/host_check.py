@@ -6,6 +6,7 @@ from typing import Any, NamedTuple, Optional
 from sundog import platforms
 from sundog.config.load import ValidationResult, validate_file
 from sundog.config.model import Cluster
+from sundog.config.risks import NO_HOST_FACTS, HostFacts
 from sundog.errors import SundogError
 from sundog.messages import msg, msg_plural
 from sundog.resource import names as type_names
@@ -80,7 +81,7 @@ def of_this_host() -> dict[str, Any]:
     return {"lacks": host.lacks, "warnings": [*map(str, reading.problems), *host.warnings], "text": host.summary}
 
 
-def read_configuration(file: str, asks_host: bool = False) -> ValidationResult:
+def read_configuration(file: str, asks_host: bool = False, hosts: HostFacts = NO_HOST_FACTS) -> ValidationResult:
     from sundog.resource import parameters
 
-    return validate_file(file, parameters(), asks_host=asks_host)
+    return validate_file(file, parameters(), asks_host=asks_host, hosts=hosts)

@@ -18,9 +18,13 @@ def test_the_manual_has_every_code_as_the_catalogue_has_it():
 
 
 def test_every_code_is_reported_somewhere_and_no_other():
-    packages = ("health", "daemon/health_reports", "pacemaker", "alertd")
+    packages = ("config", "health", "daemon/health_reports", "pacemaker", "alertd")
     sources = [path for package in packages for path in (TOP / "lib/sundog" / package).glob("*.py")]
-    reported = {code for path in sources for code in re.findall(r'\bProblem\(\s*"([^"]+)"', path.read_text("utf-8"))}
+    reported = {
+        code
+        for path in sources
+        for code in re.findall(r'\b(?:Problem|UnacceptedRisk)\(\s*"([^"]+)"', path.read_text("utf-8"))
+    }
     assert reported == PROBLEM_TYPES.keys()
 
 

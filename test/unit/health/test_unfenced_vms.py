@@ -1,4 +1,4 @@
-"""Shared storage on unfenced virtual machines is a warning or a notice, and the offered fence devices end it."""
+"""Shared storage on unfenced virtual machines needs the user's consent, and the offered fence devices end it."""
 
 import asyncio
 from types import SimpleNamespace
@@ -8,13 +8,13 @@ import pytest
 from sundog.config.fence_offers import format_offers
 from sundog.config.hypervisors import KVM, VMWARE, VirtualMachine
 from sundog.config.load import parse
+from sundog.config.risks import HostFacts, find_unaccepted_risks
 from sundog.config.validation_errors import ConfigError
 from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
 from sundog.daemon.health_reports import local_report
 from sundog.errors import ConfigProblem
-from sundog.health.evidence import Evidence, NodeReport
+from sundog.health.evidence import NodeReport
 from sundog.health.evidence_codec import read_report
-from sundog.health.unfenced_vms import find_notices, find_warnings
 from sundog.resource import parameters
 from virtual.cluster import run_cluster
 
@@ -46,11 +46,10 @@ def load(text):
         pytest.param(SOURCE.replace("zpool, pool: tank", "zfs-replica, dataset: tank/a"), ["n1"], False, id="replica"),
     ],
 )
-def test_key_decides_how_the_risk_shows(policy, text, guests, is_at_risk):
+def test_only_accept_ends_the_risk(policy, text, guests, is_at_risk):
     cluster = load(text + (policy and f"unfenced_vms: {policy}"))
-    evidence = Evidence(cluster, None, "n1", True, None, {}, virtual_machines=dict.fromkeys(guests, GUEST))
-    assert bool(find_warnings(evidence)) == (is_at_risk and policy == "warn")
-    assert bool(find_notices(evidence)) == (is_at_risk and policy in ("", "notice"))
+    codes = [risk.code for risk in find_unaccepted_risks(cluster, HostFacts(frozenset(guests)))]
+    assert codes == ["vm-unfenced"] * (is_at_risk and policy != "accept")
 
 
 def test_report_of_an_earlier_release_is_read():
@@ -84,7 +83,7 @@ def test_offer_is_valid_once_completed_and_needs_format_4(offer):
 
 
 @pytest.mark.slow
-def test_running_cluster_keeps_its_exit_status_until_the_key_asks_for_a_warning(tmp_path):
+def test_running_cluster_is_degraded_until_the_named_line_is_added(tmp_path):
     source = SOURCE + f"key_file: {tmp_path}/key\n"
 
     async def scene(cluster):
@@ -97,9 +96,11 @@ def test_running_cluster_keeps_its_exit_status_until_the_key_asks_for_a_warning(
 
         await cluster.until(cluster.is_online)
         health = await health_after("recovery: {window: 2h}\n")
-        assert health.status == 0 and "[notice] vm-unfenced" in health.out
-        assert "NOTICES" in (await cluster["n2"].sundog("status")).out
-        health = await health_after("unfenced_vms: accept\n")
+        assert health.status == 1 and "[warning] vm-unfenced" in health.out
+        (problem,) = (await cluster["n2"].status())["problems"]
+        assert problem["next_step"] == {"action": "accept-risk", "section": "", "line": "unfenced_vms: accept"}
+        assert problem["remedy"] in (await cluster["n2"].sundog("check", str(tmp_path / "new.yaml"))).out
+        health = await health_after(problem["next_step"]["line"])
         assert health.status == 0 and "vm-unfenced" not in health.out
         health = await health_after("unfenced_vms: warn\n")
         assert health.status == 1 and "[warning] vm-unfenced" in health.out

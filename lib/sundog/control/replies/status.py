@@ -266,7 +266,7 @@ class ClusterState(ClusterExtras):
 class HealthNotice(TypedDict):
     """A risk that does not change the health."""
 
-    code: Annotated[str, "`vm-unfenced` or `failover-blocked`."]
+    code: Annotated[str, "`failover-blocked`. Releases before 0.8.0 also have `vm-unfenced`."]
     message: Annotated[str, "The risk."]
     remedy: Annotated[str, "The next step."]
 

@@ -119,6 +119,7 @@ class Feature:
     FILLING_POOLS = 8  # a pool that is filling up is a problem with a code of its own
 
     # Version 0.8.0
+    CONSENT = 9  # a risk that cluster.yaml does not accept is a problem in health, and Sundog does not take it
 
 
 def supports(format_number: int, since: int) -> bool:

@@ -22,12 +22,12 @@ from sundog.daemon.health_reports.groups_without_standby_cache import StandbySea
 from sundog.daemon.health_reports.local_report import LocalReportBuilder
 from sundog.daemon.status.quorum import QuorumContext, explain_no_leader, list_missing_votes
 from sundog.daemon.timestamps.service_times import ServiceTimes
-from sundog.health import assessment, core_evidence, evidence_codec, redundancy, service_state, unfenced_vms
+from sundog.health import assessment, core_evidence, evidence_codec, redundancy, service_state
 from sundog.health._takeover_state import find_takeover_state
 from sundog.health.assessment import Assessment
 from sundog.health.evidence import ClusterView, Evidence, NodeReport
 from sundog.health.group_problems import is_planned_interruption
-from sundog.health.problem import Notice, Problem, overall_health, sort_worst_first
+from sundog.health.problem import Problem, overall_health, sort_worst_first
 from sundog.health.problem_start_times import INTERRUPTION, Onset, Onsets
 from sundog.incident._application_records import name_subject
 from sundog.json_types import Plain
@@ -311,11 +311,7 @@ class HealthAggregator:
                 name: {"hypervisor": machine.hypervisor, "uuid": machine.uuid, "fence_offers": offer_devices(machine)}
                 for name, machine in sorted(assessment.evidence.virtual_machines.items())
             }
-        notices = [
-            Notice(notice.code, notice.message, notice.remedy)
-            for notice in unfenced_vms.find_notices(assessment.evidence)
-        ]
-        notices += redundancy.find_blocked_failovers(assessment.evidence)
+        notices = redundancy.find_blocked_failovers(assessment.evidence)
         if notices:
             status["notices"] = [
                 {"code": notice.code, "message": notice.message, "remedy": notice.remedy} for notice in notices

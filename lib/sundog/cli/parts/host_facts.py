@@ -1,0 +1,18 @@
+"""Collects what this host and its running cluster know about the nodes' hosts, for the validation of a file."""
+
+import os
+from contextlib import suppress
+
+from sundog.cli.parts.command_context import Session
+from sundog.config.risks import HostFacts
+from sundog.errors import SundogError
+from sundog.solaris.virtual_machine import detect_virtual_machine
+from sundog.system.run import run
+
+
+def read_host_facts(session: Session, asks_cluster: bool = True) -> HostFacts:
+    guests = {os.uname().nodename.split(".")[0]} if detect_virtual_machine(run) else set()
+    if asks_cluster:
+        with suppress(SundogError):
+            guests.update(session.control.status().get("virtual_machines", {}))
+    return HostFacts(frozenset(guests))
