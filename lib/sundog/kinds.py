@@ -31,10 +31,11 @@ Part = TypeVar("Part")
 class Permit(NamedTuple):
     """The cluster's permission for this node to start a group (rule 7).
 
-    `force` means that the previous owner can no longer write. `known` holds the group's resource identities, such as
-    "pool tank" -> its GUID. `replica` has the terms on which a replicated dataset is taken over, with the fields of
-    `ReplicaTerms` in control/replies/methods.py; it is empty if none may be taken over. `may_finish_later` means
-    that health checks will follow, so that the type's `maintain_resource` can finish the start's work.
+    `force` means that a previous owner has held this resource, and can no longer write. `known` holds the group's
+    resource identities, such as "pool tank" -> its GUID. `replica` has the terms on which a replicated dataset is taken
+    over, with the fields of `ReplicaTerms` in control/replies/methods.py; it is empty if none may be taken over.
+    `may_finish_later` means that health checks will follow, so that the type's `maintain_resource` can finish the
+    start's work.
     """
 
     epoch: int

@@ -6,6 +6,9 @@ its own configuration.
 A running group whose resources change holds both the old and the new ones until its owner has shown that it runs the
 new configuration. An owner adopts a configuration only after it has stopped the resources that the configuration
 changes or removes.
+
+The loss of an owner proves only that this owner has ended. A pool that the group gains afterwards may be in use on any
+host, so it is listed as `unforced` until an owner has held it, and ZFS keeps its own protection.
 """
 
 from dataclasses import replace
@@ -76,9 +79,13 @@ def reserve_added(groups: Mapping[str, tuple[str, ...]], ledger: Ledger) -> Ledg
     """Record the added resources in the ledger before any owner starts them, so that no other group can get them."""
     for name, holds in groups.items():
         entry = ledger.groups[name]
-        ledger = ledger.with_group(
-            name, replace(entry, exclusive_resources=tuple(sorted({*entry.exclusive_resources, *holds})))
+        added = set(holds).difference(entry.exclusive_resources)
+        entry = replace(
+            entry,
+            exclusive_resources=tuple(sorted(added.union(entry.exclusive_resources))),
+            unforced=tuple(sorted(added.union(entry.unforced))),  # the owner may have been lost already
         )
+        ledger = ledger.with_group(name, entry)
     return ledger
 
 
@@ -90,6 +97,14 @@ def has_released(beat: LastHeartbeat, ledger: Ledger) -> bool:
     digest.
     """
     return (beat.config, beat.version) == (ledger.config_digest, ledger.version)
+
+
+def with_added_held(entry: GroupEntry, beat: LastHeartbeat, ledger: Ledger) -> GroupEntry:
+    """Return the entry of a group that its owner, the sender of `beat`, reports as online.
+
+    That owner holds what the group has gained, as soon as it has the active configuration.
+    """
+    return replace(entry, unforced=()) if entry.unforced and beat.config == ledger.config_digest else entry
 
 
 def without_released(name: str, beat: LastHeartbeat, cluster: Cluster, ledger: Ledger) -> GroupEntry:
@@ -159,23 +174,30 @@ def follow_configuration(cluster: Cluster, ledger: Ledger, agreed: bool) -> Ledg
     identities = {thing: identity for entry in sources for thing, identity in entry.identities.items()}
     devices = {thing: record for entry in sources for thing, record in entry.devices.items()}
     configured = _configured_resources(cluster)
-    orphaned = {
-        thing
-        for entry in groups.values()
-        if entry.state == OFFLINE and entry.force
-        for thing in entry.exclusive_resources
-    }
+    lost = [entry for entry in groups.values() if entry.state == OFFLINE and entry.force]
+    orphaned = {key for entry in lost for key in entry.exclusive_resources}
+    unforced = {key for entry in groups.values() for key in entry.unforced}
+    held = {key for entry in groups.values() for key in entry.exclusive_resources} - unforced
+    forceable = orphaned - unforced
     for name in {**groups, **cluster.groups}:
         holds = cluster.groups[name].holds if name in cluster.groups else ()
         entry = groups.get(name, NEW_ENTRY)
         force = bool(orphaned.intersection(holds)) or (entry.force and not entry.exclusive_resources)
+        unheld = unforced.intersection(holds)
+        if entry.force and not (entry.epoch or entry.exclusive_resources):
+            force = bool(holds)  # the nodes that a forced quorum has left behind may have started the group
+        elif force:
+            unheld = set(holds) - forceable
+        elif entry.force:
+            unheld = set(holds) - held
         # A new or renamed group has never run, but its pool may have a record from another group.
-        inherits = force or any(key in identities or key in devices for key in holds)
+        inherits = force or entry.force or unheld or any(key in identities or key in devices for key in holds)
         if entry.state == OFFLINE and (entry.changed or entry.epoch or entry.exclusive_resources or inherits):
             entry = replace(
                 entry,
                 exclusive_resources=holds,
                 force=force,
+                unforced=tuple(sorted(unheld)),
                 identities={key: identities[key] for key in holds if key in identities}
                 | (start_records(entry) if name in cluster.groups else {}),
                 devices={key: devices[key] for key in holds if key in devices},

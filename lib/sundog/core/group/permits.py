@@ -2,7 +2,7 @@
 
 from typing import Callable, Mapping, Optional
 
-from sundog.config.model import Group
+from sundog.config.model import Group, Resource
 from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group import pool_device_records
 from sundog.core.ledger import replicas
@@ -52,9 +52,12 @@ def stop_refusal(entry: GroupEntry, group: Optional[Group], resource: str) -> Op
     return None if record is None else msg("{resource} is stopped on request: {record}", resource=origin, record=record)
 
 
-def make_permit(group: str, node: str, entry: GroupEntry) -> Permit:
+def make_permit(group: str, node: str, entry: GroupEntry, resource: Optional[Resource] = None) -> Permit:
+    """Return the permit for one resource, or else for the whole group. It forces only what a lost owner has held."""
+    holds = entry.exclusive_resources if resource is None else resource.local_holds
+    force = entry.force and set(entry.unforced).isdisjoint(holds)
     identities = pool_device_records.identities_with_devices(entry)
-    return Permit(group, node, entry.epoch, entry.force, entry.reason, identities, _replica_permit(node, entry))
+    return Permit(group, node, entry.epoch, force, entry.reason, identities, _replica_permit(node, entry))
 
 
 def _replica_permit(node: str, entry: GroupEntry) -> Optional[ReplicaPermit]:
@@ -112,7 +115,8 @@ class PermitQueue:
             refusal = refusal or stop_refusal(entry, groups.get(event.group), event.resource)
             refusal = refusal or copy_refusal(entry, event.resource, groups.get(event.group))
             if refusal is None:
-                effects.append(AnswerPermit(event.request_id, make_permit(event.group, self._node, entry)))
+                resource = groups[event.group].find_resource(event.resource) if event.group in groups else None
+                effects.append(AnswerPermit(event.request_id, make_permit(event.group, self._node, entry, resource)))
             elif (
                 lease_until is None
                 and now < deadline

@@ -571,6 +571,7 @@ def _record_reports(view: LeaderView, draft: PlanDraft) -> None:
             ):
                 draft.stop_aborted.add(group)
             if (report.state, report.epoch) == ("online", entry.epoch):
+                draft.put(group, exclusive_resources.with_added_held(draft.entry(group), peer.beat, draft.ledger))
                 draft.put(group, exclusive_resources.without_released(group, peer.beat, view.cluster, draft.ledger))
         elif current and entry.state == STARTING and group in peer.beat.unfit.objections:
             # The owner knows of the assignment but cannot start the group, which would otherwise stay in this state for

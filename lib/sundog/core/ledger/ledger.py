@@ -213,6 +213,8 @@ class GroupEntry:
     unproven: tuple[str, ...] = field(default=(), metadata=formats.IN_EIGHTH)
     # While stopping: an operator has agreed that applications may not start again.
     accepts_outage: bool = field(default=False, metadata=formats.IN_EIGHTH)
+    # The exclusive resources that the group has gained, and that no owner has held yet. `force` does not cover them.
+    unforced: tuple[str, ...] = field(default=(), metadata=formats.IN_NINTH)
 
     @property
     def causes(self) -> Causes:
