@@ -1,5 +1,7 @@
 """The format of a heartbeat datagram: header, body, and an HMAC-SHA256 over both.
 
+In version 2, the body is encrypted after the HMAC was computed (net/cipher.py).
+
 The header names the cluster, the sender and its boot ID, and two sessions. `session` is the sender's own, chosen at
 random whenever its daemon starts. `echo` is the receiver's session, as far as the sender knows it.
 
@@ -14,11 +16,13 @@ from functools import lru_cache
 from typing import NamedTuple, Optional
 
 from sundog.core.messages.frames import Body
+from sundog.net.cipher import apply_key_stream
 from sundog.net.codec import FrameError, malformed_frame_error, unpack_body
 from sundog.net.key_files import accepted_keys
 
 MAGIC = b"SDOG"
-VERSION = 1
+_PLAIN_VERSION = 1
+_ENCRYPTED_VERSION = 2
 _HEADER = struct.Struct(">4sB8sI8s8sQBB")
 _MAC_BYTES = 32
 NO_SESSION = bytes(8)
@@ -55,15 +59,17 @@ def mac(key: bytes, text: bytes) -> bytes:
     return keyed.digest()
 
 
-def encode_frame(frame: Frame, cluster: bytes, key: bytes) -> bytes:
+def encode_frame(frame: Frame, cluster: bytes, key: bytes, is_encrypted: bool = False) -> bytes:
     """Return the authenticated datagram for `frame`."""
     sender = frame.sender.encode()
     boot_id = frame.boot_id.encode()
+    version = _ENCRYPTED_VERSION if is_encrypted else _PLAIN_VERSION
     head = _HEADER.pack(
-        MAGIC, VERSION, cluster, frame.incarnation, frame.session, frame.echo, frame.seq, len(sender), len(boot_id)
+        MAGIC, version, cluster, frame.incarnation, frame.session, frame.echo, frame.seq, len(sender), len(boot_id)
     )
-    text = head + sender + boot_id + frame.packed
-    return text + mac(key, text)
+    head += sender + boot_id
+    signature = mac(key, head + frame.packed)
+    return head + (apply_key_stream(key, signature, frame.packed) if is_encrypted else frame.packed) + signature
 
 
 def frame_overhead_bytes(sender: str, boot_id: str) -> int:
@@ -84,17 +90,21 @@ def decode_frame(datagram: bytes, cluster: bytes, key: bytes) -> Frame:
     if len(datagram) < _HEADER.size + _MAC_BYTES or datagram[:4] != MAGIC:
         raise malformed_frame_error("not a Sundog frame")
     _, version, sender_cluster, incarnation, session, echo, seq, name_size, boot_size = _HEADER.unpack_from(datagram)
-    if version != VERSION:
+    if version not in (_PLAIN_VERSION, _ENCRYPTED_VERSION):
         raise malformed_frame_error(f"frame version {version}")
     if sender_cluster != cluster:
         raise FrameError("unknown", "frame of another cluster")
     text = datagram[:-_MAC_BYTES]
+    signature = datagram[-_MAC_BYTES:]
+    body_at = _HEADER.size + name_size + boot_size
+    head = text[:body_at]
+    body = text[body_at:]
     for candidate in accepted_keys(key):
-        if hmac.compare_digest(mac(candidate, text), datagram[-_MAC_BYTES:]):
+        packed = apply_key_stream(candidate, signature, body) if version == _ENCRYPTED_VERSION else body
+        if hmac.compare_digest(mac(candidate, head + packed), signature):
             break
     else:
         raise FrameError("key", "the frame's authentication does not match")
-    body_at = _HEADER.size + name_size + boot_size
     if body_at > len(text):
         raise malformed_frame_error("frame shorter than its header says")
     try:
@@ -102,4 +112,4 @@ def decode_frame(datagram: bytes, cluster: bytes, key: bytes) -> Frame:
         boot_id = text[_HEADER.size + name_size : body_at].decode()
     except UnicodeDecodeError:
         raise malformed_frame_error("name is not UTF-8") from None
-    return Frame(sender, boot_id, incarnation, session, echo, seq, text[body_at:])
+    return Frame(sender, boot_id, incarnation, session, echo, seq, packed)

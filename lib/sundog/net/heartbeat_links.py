@@ -458,9 +458,10 @@ class HeartbeatLinks:
 
     def _wire_format(self, to: str, body: Body) -> int:
         """Return the format of a frame. A node that is too old to be admitted must still be able to read why."""
-        if isinstance(body, (Refused, Told)):
-            return min(self.ledger_format, self._peer_formats.get(to, self.ledger_format))
-        return self.ledger_format
+        return self._find_common_format(to) if isinstance(body, (Refused, Told)) else self.ledger_format
+
+    def _find_common_format(self, peer: str) -> int:
+        return min(self.ledger_format, self._peer_formats.get(peer, self.ledger_format))
 
     def send_final_log(self, kind: str, packed: bytes) -> None:
         """Send final log lines to every node, bypassing the core (daemon/protection/log_transfer_before_reset.py).
@@ -537,8 +538,9 @@ class HeartbeatLinks:
         self._transmit(link, address, "", self._encode(to, echo, b""))
 
     def _encode(self, to: str, echo: bytes, packed: bytes) -> bytes:
-        """Return the signed datagram of the next frame."""
-        return encode_frame(self._next_frame(echo, packed), self.ids.id_for_peer(to), self.key)
+        """Return the signed datagram of the next frame. A hello has nothing to encrypt, and any version can read it."""
+        is_encrypted = bool(packed) and supports(self._find_common_format(to), Feature.ENCRYPTION)
+        return encode_frame(self._next_frame(echo, packed), self.ids.id_for_peer(to), self.key, is_encrypted)
 
     def _next_frame(self, echo: bytes, packed: bytes) -> Frame:
         self._seq += 1

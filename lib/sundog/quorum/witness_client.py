@@ -9,9 +9,11 @@ import time
 from typing import Optional
 
 from sundog._cautions import costing_a_vote
+from sundog.core.ledger._features import Feature, supports
 from sundog.core.messages.frames import Block
 from sundog.errors import SundogError
 from sundog.messages import msg, strerror
+from sundog.net.cipher import decrypt_stored, encrypt_stored
 from sundog.net.codec import FrameError, pack, unpack
 from sundog.net.frame import mac
 from sundog.net.key_files import accepted_keys, derive_witness_key
@@ -33,8 +35,8 @@ class WitnessClient(QuorumDeviceClient):
     configuration.
 
     A witness normally has its own key, derived from the cluster key; a witness of the first release has the cluster key
-    itself. For a witness with its own key, blocks are signed with a further key that the witness lacks, so it can store
-    blocks but cannot forge them.
+    itself. For a witness with its own key, blocks are signed and encrypted with a further key that the witness lacks,
+    so it can store blocks but can neither forge nor read them.
     """
 
     def __init__(
@@ -48,6 +50,7 @@ class WitnessClient(QuorumDeviceClient):
         self.within_s = within_s
         self.holder = holder
         self._block_key = b""  # signs the blocks; b"" if they are unsigned
+        self._ledger_format = 0  # the newest among the blocks so far; a block with only a note has no ledger
         self.where = msg("witness {address} port {port}", address=address, port=port)
         self._sock: Optional[socket.socket] = None
         self._out: MessageSigner
@@ -89,7 +92,7 @@ class WitnessClient(QuorumDeviceClient):
             if self._sock is None:
                 self._connect(deadline)
                 is_greeted = True
-            written = None if block is None else self._sign_block(pack(block))
+            written = None if block is None else self._sign_block(self._pack_block(block))
             request = witness_messages.encode_request(self._highest_number | flag, written)
             self._send(witness_handshake.prefix_length(self._out.seal(request)), deadline)
             raw = self._receive(deadline)
@@ -134,6 +137,16 @@ class WitnessClient(QuorumDeviceClient):
         self._highest_number = state.number
         return tuple(self._verify_block(name, raw) for name, raw in state.blocks.items())
 
+    def _pack_block(self, block: Block) -> bytes:
+        self._record_format(block)
+        if self._block_key and supports(self._ledger_format, Feature.ENCRYPTION):
+            return encrypt_stored(self._block_key, pack(block))
+        return pack(block)
+
+    def _record_format(self, block: Block) -> None:
+        if block.ledger is not None:
+            self._ledger_format = max(self._ledger_format, block.ledger.format)
+
     def _sign_block(self, text: bytes) -> bytes:
         return mac(self._block_key, text) + text if self._block_key else text
 
@@ -151,7 +164,7 @@ class WitnessClient(QuorumDeviceClient):
                 ),
             )
         try:
-            block: Block = unpack(Block, text)
+            block: Block = unpack(Block, decrypt_stored(self._block_key, text))
         except FrameError as error:
             raise QuorumDeviceRefused(
                 msg(
@@ -171,6 +184,7 @@ class WitnessClient(QuorumDeviceClient):
                     writer=block.writer,
                 )
             )
+        self._record_format(block)
         return block
 
     # ---- the connection

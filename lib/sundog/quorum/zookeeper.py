@@ -17,10 +17,12 @@ from dataclasses import replace
 from typing import Any, Optional
 
 from sundog.config.model import ZooKeeperHolder
+from sundog.core.ledger._features import Feature, supports
 from sundog.core.messages.frames import Block
 from sundog.core.vote import paxos
 from sundog.errors import ConfigProblem
 from sundog.messages import msg, text_of
+from sundog.net.cipher import decrypt_stored, encrypt_stored
 from sundog.net.codec import FrameError, pack, unpack
 from sundog.net.key_files import accepted_keys
 from sundog.quorum.device import QuorumDeviceClient, QuorumDeviceFailed, QuorumDeviceRefused
@@ -238,6 +240,8 @@ class ZooKeeperClient(QuorumDeviceClient):
 
     def _encode_blocks(self, blocks: dict[str, Block]) -> bytes:
         text = pack(ZnodeContents(tuple(blocks.values())))
+        if any(block.ledger and supports(block.ledger.format, Feature.ENCRYPTION) for block in blocks.values()):
+            text = encrypt_stored(self.key, text)
         if len(text) + _MAC_BYTES > MAX_ZNODE_BYTES:
             raise QuorumDeviceFailed(
                 msg("{where}: {count} bytes exceed the size limit of a znode", where=self.where, count=len(text)),
@@ -248,13 +252,14 @@ class ZooKeeperClient(QuorumDeviceClient):
     def _decode_blocks(self, raw: bytes) -> ZnodeContents:
         mac = raw[:_MAC_BYTES]
         text = raw[_MAC_BYTES:]
-        if not any(hmac.compare_digest(self._mac(text, candidate), mac) for candidate in accepted_keys(self.key)):
+        keys = [key for key in accepted_keys(self.key) if hmac.compare_digest(self._mac(text, key), mac)]
+        if not keys:
             raise QuorumDeviceRefused(
                 msg("{where}: {path} was written with another key", where=self.where, path=self._blocks_at),
                 msg("put the same key file on every node; check who else may write to that path"),
             )
         try:
-            slots: ZnodeContents = unpack(ZnodeContents, text)
+            slots: ZnodeContents = unpack(ZnodeContents, decrypt_stored(keys[0], text))
         except FrameError as error:
             raise QuorumDeviceRefused(
                 msg(

@@ -173,7 +173,9 @@ def test_receiver_checks_the_signature_of_the_first_sender():
     wire.send(ASK, 3)
     _, datagram = unpack_envelope(wire.list_envelopes(wire.first)[-1][1])
     wire.events[wire.second].clear()
-    wire.lans[wire.third]._send_envelopes((wire.first, wire.third, wire.second), datagram.replace(b"web", b"www"))
+    forged = bytearray(datagram)
+    forged[-40] ^= 1  # in the body
+    wire.lans[wire.third]._send_envelopes((wire.first, wire.third, wire.second), bytes(forged))
     wire.flush()
     assert wire.events[wire.second] == [] and wire.lans[wire.second].dropped == {"key": 1}
 

@@ -98,9 +98,17 @@ def reason(datagram: bytes, key: bytes = KEY, cluster: bytes = SHOP) -> str:
     return caught.value.reason
 
 
-@given(sealed)
-def test_frame_round_trip(sent):
-    assert decode_frame(encode_frame(sent, SHOP, KEY), SHOP, KEY) == sent
+@given(sealed, st.booleans())
+def test_frame_round_trip(sent, is_encrypted):
+    assert decode_frame(encode_frame(sent, SHOP, KEY, is_encrypted), SHOP, KEY) == sent
+
+
+def test_encrypted_frames_are_no_longer_and_share_no_key_stream():
+    """Both frames have the same header, as after a virtual machine has returned to a snapshot."""
+    texts = (b"a" * 64, b"a" * 63 + b"b")
+    one, other = (encode_frame(frame()._replace(packed=text), SHOP, KEY, True) for text in texts)
+    assert len(one) == len(encode_frame(frame()._replace(packed=texts[0]), SHOP, KEY))
+    assert b"aaaa" not in one and one[-96:-64] != other[-96:-64]
 
 
 @given(bodies)
@@ -115,9 +123,9 @@ def test_any_bytes_are_a_frame_error_and_nothing_else(datagram):
     assert reason(datagram) in ("garbage", "unknown", "key")
 
 
-@given(sealed, st.data())
-def test_a_flipped_bit_anywhere_is_dropped(sent, data):
-    datagram = bytearray(encode_frame(sent, SHOP, KEY))
+@given(sealed, st.booleans(), st.data())
+def test_a_flipped_bit_anywhere_is_dropped(sent, is_encrypted, data):
+    datagram = bytearray(encode_frame(sent, SHOP, KEY, is_encrypted))
     bit = data.draw(st.integers(0, len(datagram) * 8 - 1))
     datagram[bit // 8] ^= 1 << bit % 8
     assert reason(bytes(datagram)) in ("garbage", "unknown", "key")

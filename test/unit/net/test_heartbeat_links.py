@@ -15,6 +15,7 @@ from typing import Any, Callable, Iterator, NamedTuple
 import pytest
 
 from sundog.config.model import Cluster, LanLink, NodeSpec, Timing
+from sundog.core.ledger import formats
 from sundog.core.messages.events import FrameReceived
 from sundog.core.messages.frames import Ask, Elected, Heartbeat, Refused, Told
 from sundog.messages import Message, msg
@@ -393,5 +394,33 @@ def test_refusal_has_its_id_only_if_the_refused_node_can_read_it(cluster, ledger
             await one.body()
             one.lan.send("n2", Refused(msg("too old"), "", False))
             assert isinstance((await two.body()).body.reason, Message) == has_id
+
+    asyncio.run(scene())
+
+
+@pytest.mark.parametrize(
+    "ledger_format, peer_format, is_readable",
+    [
+        (formats.NEWEST, formats.NEWEST, False),
+        (formats.EIGHTH, formats.NEWEST, True),
+        (formats.NEWEST, formats.EIGHTH, True),  # that node must be able to read why it is refused
+    ],
+)
+def test_output_of_a_check_is_encrypted_once_every_node_can_read_that(cluster, ledger_format, peer_format, is_readable):
+    async def scene() -> None:
+        one = LinkEndpoint(cluster, "n1")
+        two = LinkEndpoint(cluster, "n2")
+        one.lan.ledger_format = ledger_format
+        datagrams = []
+        verify = two.lan._verify
+        two.lan._verify = lambda datagram: datagrams.append(datagram) or verify(datagram)
+        with opened(one, two):
+            await wait_for_sessions(one, two)
+            two.lan.send("n1", Heartbeat(1, 1.5, 1, "host", (), {"/format": str(peer_format)}))
+            await one.body()
+            beat = Heartbeat(1, 1.5, 1, "host", (), {"shop": "no row for customer 4711"})
+            one.lan.send("n2", beat)
+            assert (await two.body()).body.not_ready == beat.not_ready
+        assert any(b"customer 4711" in datagram for datagram in datagrams) == is_readable
 
     asyncio.run(scene())

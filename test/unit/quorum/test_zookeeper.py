@@ -12,6 +12,7 @@ import pytest
 
 from sundog.backup import clear_quorum_devices
 from sundog.config.model import Cluster, ZooKeeperHolder
+from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.messages.frames import Block
 from sundog.quorum.device import QuorumDeviceFailed, QuorumDeviceRefused
@@ -242,6 +243,15 @@ def test_another_key_is_refused_and_overwrites_nothing(nodes: Nodes) -> None:
     with pytest.raises(QuorumDeviceRefused, match="another key"):
         nodes.node(key=bytes(32)).exchange(block("n2", 5))
     assert one.exchange(None) == (block("n1", 1),)
+
+
+@pytest.mark.parametrize("ledger_format, is_readable", [(formats.EIGHTH, True), (formats.NEWEST, False)])
+def test_znode_is_encrypted(nodes: Nodes, ledger_format: int, is_readable: bool) -> None:
+    written = replace(block("n1", 1), ledger=Ledger(format=ledger_format, config_digest="customer 4711"))
+    one = nodes.node()
+    one.exchange(written)
+    assert (b"customer 4711" in one._client.get(one._blocks_at)[0]) == is_readable
+    assert written in exchange_with_retries(nodes.node(), block("n2", 0))
 
 
 def test_foreign_path_is_refused_and_left_unchanged(nodes: Nodes) -> None:

@@ -17,10 +17,12 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from sundog.config.witness_config import WitnessConfig
+from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Block
 from sundog.errors import ConfigProblem, SundogError
 from sundog.net.codec import pack
+from sundog.net.key_files import derive_witness_key
 from sundog.net.tcp import witness_handshake
 from sundog.quorum import witness_messages
 from sundog.quorum.device import QuorumDeviceFailed, QuorumDeviceRefused
@@ -400,3 +402,21 @@ def test_a_timeout_after_the_handshake_suggests_the_mtu(site: Site, monkeypatch:
     monkeypatch.setattr(node, "_connect", connect_and_lose_the_request)
     with pytest.raises(QuorumDeviceFailed, match="MTU"):
         node.exchange(block("n1", 1))
+
+
+@pytest.mark.parametrize("ledger_format, is_readable", [(formats.EIGHTH, True), (formats.NEWEST, False)])
+def test_witness_with_its_own_key_cannot_read_the_blocks(tmp_path: Path, ledger_format: int, is_readable: bool) -> None:
+    site = Site(tmp_path)
+    site.serve("shop", derive_witness_key(KEY, ""))
+    site.start()
+    try:
+        written = Block("n1", ledger=Ledger(format=ledger_format, config_digest="customer 4711"))
+        site.node("n1").exchange(written)
+        follower = site.node("n2")
+        assert follower.exchange(None) == (written,)
+        without_ledger = Block("n2", (1, "customer 4711"))
+        assert follower.exchange(without_ledger) == (written, without_ledger)
+    finally:
+        site.end()
+    stored = b"".join(path.read_bytes() for path in site.store.rglob("*") if path.is_file())
+    assert (b"customer 4711" in stored) == is_readable

@@ -119,6 +119,8 @@ class Feature:
     FILLING_POOLS = 8  # a pool that is filling up is a problem with a code of its own
 
     # Version 0.8.0
+    ENCRYPTION = 9  # frames, and the blocks on witnesses and in ZooKeeper, are encrypted
+    SHARE_ACCESS = 9  # the configuration says `access: all` for each share and target without an access list
     CONSENT = 9  # a risk that cluster.yaml does not accept is a problem in health, and Sundog does not take it
 
 
