@@ -13,7 +13,7 @@ from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Block
 from sundog.daemon._vote_file.vote_store import VoteStore
-from sundog.daemon.config.bundle_store_and_transfer import BundleStore
+from sundog.daemon.config.bundle_store_and_transfer import Bundle, BundleStore
 from sundog.directories import RUN
 from sundog.errors import SundogError
 from sundog.resource import parameters
@@ -61,6 +61,11 @@ def stored_configuration(digest: str, var: str = VAR) -> Optional[Cluster]:
         if bundle is not None:
             return parse(bundle.source, name=FILE, types=parameters(), files=bundle.files)
     return None
+
+
+def store_configuration(cluster: Cluster, var: str = VAR) -> None:
+    """Give the coordinator its copy, so that it accepts the configuration as one that has run. Raises SundogError."""
+    BundleStore(os.path.join(var, "bundles"), DIRECTORY).put(Bundle(cluster.source, cluster.files))
 
 
 def move_votes_aside(var: str = VAR, run: str = RUN) -> bool:

@@ -277,6 +277,8 @@ def execute_plan(plan: RestorePlan, run: Run, record_change: Callable[[bool], No
                 msg("{filename}: {error}", filename=error.filename, error=strerror(error)),
                 msg("correct that, then repeat the restore"),
             ) from None
+        if plan.cluster.unconfirmed_shares:
+            ledger_and_vote_files.store_configuration(plan.cluster)
         record_change(bool(SecretStore().apply(contents.secrets)))
         record_change(bool(plan.files))
         staging.commit()

@@ -239,6 +239,13 @@ HOSTS: dict[str, JournalCode] = {
         "instances of some groups; the entry gives the reason. The node keeps retrying",
         msg("follow the advice in the message, then run 'sundog apply' again"),
     ),
+    "CONFIG-NOT-MIGRATED": JournalCode(
+        990,
+        WARNING,
+        "the leader",
+        "after an upgrade, the change that adds `access: all` to cluster.yaml was refused; the leader keeps retrying",
+        msg("remove the cause that the entry gives, or add the key yourself"),
+    ),
     "CONFIG-EDITED": JournalCode(
         98,
         ERROR,

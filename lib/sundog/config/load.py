@@ -25,6 +25,7 @@ from sundog.config import (
     replicas,
     risks,
     schema,
+    share_access,
     site_values,
     size_limits,
     tar_archive,
@@ -196,6 +197,7 @@ def validate(
     if top is None or report.failed:
         return ValidationResult(None, problems)
     cluster = replace(build_cluster(top, types, text, files), setting_formats=report.setting_formats)
+    cluster = replace(cluster, unconfirmed_shares=share_access.check(top, cluster, report))
     _monitor_targets.check(top, cluster, report)
     risks.report_unaccepted_risks(top, cluster, hosts, report)
     if asks_host:
@@ -382,6 +384,7 @@ def build_resource(
 ) -> Resource:
     kind = model_value(params.value("type"))
     kept_apart = (*schema.COMMON_RESOURCE_KEYS, *(replicas.SETTINGS if replicas.is_replica(params) else ()))
+    kept_apart += tuple(getattr(types[kind], "nested_keys", dict)())
     type_params = {key: param_value(found.value) for key, found in params.items() if key not in kept_apart}
     built = types[kind](**type_params)
     resource_type = ResourceType(find_resource_module(kind))

@@ -713,6 +713,8 @@ class Cluster:
     # each setting in `source` that the first release cannot read, as "PATH" or "PATH: VALUE" -> its format
     setting_formats: Mapping[str, int] = field(default_factory=dict, compare=False, repr=False)
     silent_site: str = "wait"  # or "ignore"
+    # the group and name of each share and target with neither an access list nor `access: all`
+    unconfirmed_shares: tuple[tuple[str, str], ...] = field(default=(), compare=False)
 
     @cached_property
     def subnets(self) -> Mapping[str, tuple[str, ...]]:

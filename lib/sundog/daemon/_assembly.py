@@ -20,6 +20,7 @@ from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.config.unit_setup_failures import LayoutReports
 from sundog.daemon.config_changes._release import Releases
+from sundog.daemon.config_changes.access_migration import AccessMigration
 from sundog.daemon.config_changes.target_checks import TargetChecker
 from sundog.daemon.control_server import ControlServer
 from sundog.daemon.drills.controller import DrillController
@@ -344,6 +345,7 @@ def _attach_strays(run: OpenedRun, daemon: Daemon) -> None:
     daemon.stray_survey = StraySurvey(daemon, daemon.stray_scanner, daemon.peers)
     daemon.early_copies = EarlyCopies(daemon, daemon.stray_scanner)
     daemon.stop_confirmer = StopConfirmer(daemon, daemon.stray_scanner)
+    daemon.access_migration = AccessMigration(daemon)
     daemon.releases = Releases(daemon, run.host, run.paths.run, run.paths.var)
 
 

@@ -33,6 +33,7 @@ from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.config.unit_setup_failures import LayoutReports
 from sundog.daemon.config_changes._release import Releases
+from sundog.daemon.config_changes.access_migration import AccessMigration
 from sundog.daemon.config_propagation import propagate_config
 from sundog.daemon.coordinator_interface import ControlSocket
 from sundog.daemon.drills.controller import DrillController
@@ -122,6 +123,7 @@ class Daemon(LocalNode):
     stray_survey: StraySurvey
     stop_confirmer: StopConfirmer
     early_copies: EarlyCopies
+    access_migration: AccessMigration
     releases: Releases
     resource_stops: ResourceStops
     patching: PatchScheduler

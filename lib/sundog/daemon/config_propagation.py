@@ -6,6 +6,7 @@ from sundog.config.model import Cluster
 from sundog.daemon._resource_stops import ResourceStops
 from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.config_changes._release import Releases
+from sundog.daemon.config_changes.access_migration import AccessMigration
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.methods.host_service_restarts import HostServices
 from sundog.daemon.methods.suspensions import Suspensions
@@ -18,6 +19,7 @@ from sundog.net.heartbeat_links import HeartbeatLinks
 
 
 class PropagationContext(Coordinator, Protocol):
+    access_migration: AccessMigration
     host_services: HostServices
     heartbeat_links: HeartbeatLinks
     node_timestamps: NodeTimestamps
@@ -42,6 +44,7 @@ def propagate_config(daemon: PropagationContext, old: Cluster) -> None:
     daemon.resource_stops.follow()
     daemon.releases.follow()
     daemon.host_services.follow()
+    daemon.access_migration.follow()
     daemon.secret_replicator.wake()
     daemon.ledger_changed()
     daemon.pinger.configure(daemon.cluster)

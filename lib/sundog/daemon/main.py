@@ -20,6 +20,7 @@ from sundog.alert.syslog import Syslog
 from sundog.atomic_files import write_atomically
 from sundog.config.install import restrict_permissions
 from sundog.config.model import Cluster
+from sundog.config.share_access import require_access_lists
 from sundog.config.shared_pools import has_own_pool
 from sundog.core.ledger import incarnation
 from sundog.core.member.join import is_member
@@ -131,6 +132,8 @@ class DaemonRun:
         stored = load_stored_state(
             self.store, *(os.path.join(directory, "incarnation") for directory in (paths.var, paths.run))
         )
+        if not stored.ledger.config_digest and self.bundle_store.get(self.cluster.digest) is None:
+            require_access_lists(self.cluster)  # no cluster has run this file, so the migration must not complete it
         set_aside_abandoned_records(paths.var, stored)
         active = _heartbeat_settings.find_replacement(
             self.cluster,

@@ -15,7 +15,7 @@ import hashlib
 import os
 import shutil
 import time
-from typing import Annotated, Mapping, NamedTuple, Optional
+from typing import Annotated, Any, Mapping, NamedTuple, Optional
 
 from sundog._interfaces.resource_type import ResourceType
 from sundog.config.fields import AbsPath, Fmri
@@ -107,9 +107,9 @@ class ClientsDirectory(AbsPath):
 
 class Params(NamedTuple):
     path: Annotated[Optional[SharedDirectory], "the directory to share", "none; set `dataset`"] = None
-    options: Annotated[Optional[ShareOptions], "options of share_nfs(8)", "read and write access for all clients"] = (
-        None
-    )
+    options: Annotated[
+        Optional[ShareOptions], "options of share_nfs(8), with the clients in `rw=` or `ro=`", "none"
+    ] = None
     clients: Annotated[
         Optional[ClientsDirectory],
         "the directory for the NFSv4 client records",
@@ -122,6 +122,15 @@ class Params(NamedTuple):
     @staticmethod
     def one_of() -> tuple[str, ...]:
         return ("path", "dataset")
+
+    @staticmethod
+    def nested_keys() -> Mapping[str, Any]:
+        from sundog.config.share_access import KEYS
+
+        return KEYS
+
+    def find_missing_access_list(self) -> str:
+        return share_operations.find_missing_access_list(self.options) if self.path else ""
 
     def defaults(self) -> Mapping[str, str]:
         return {"clients": f"{self.path}/{CLIENTS_DIR_NAME}"} if self.path else {}

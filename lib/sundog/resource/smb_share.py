@@ -4,7 +4,7 @@ The share starts after its file system and before its address. The SMB server an
 host. Clients reconnect automatically after a switchover or failover, but must reopen their files.
 """
 
-from typing import Annotated, Mapping, NamedTuple, Optional
+from typing import Annotated, Any, Mapping, NamedTuple, Optional
 
 from sundog._interfaces.resource_type import ResourceType
 from sundog.config.fields import Field, Fmri
@@ -19,7 +19,7 @@ from sundog.solaris.host import Host
 from sundog.solaris.storage import shares
 
 TITLE = "SMB share"
-EXAMPLE = "{type: smb-share, path: /shop/files, name: files}"
+EXAMPLE = "{type: smb-share, path: /shop/files, name: files, options: 'rw=@10.0.0.0/24'}"
 SINCE = 2
 STARTING_TEXT = msg("is being shared")
 STOPPING_TEXT = msg("is being unshared")
@@ -63,7 +63,18 @@ class SmbDirectory(SharedDirectory):
 class Params(NamedTuple):
     path: Annotated[SmbDirectory, "the directory to share"]
     name: Annotated[ShareName, "the share name that clients use"]
-    options: Annotated[Optional[ShareOptions], "options of share_smb(8)", "none"] = None
+    options: Annotated[
+        Optional[ShareOptions], "options of share_smb(8), with the clients in `rw=` or `ro=`", "none"
+    ] = None
+
+    @staticmethod
+    def nested_keys() -> Mapping[str, Any]:
+        from sundog.config.share_access import KEYS
+
+        return KEYS
+
+    def find_missing_access_list(self) -> str:
+        return share_operations.find_missing_access_list(self.options)
 
 
 def get_smf_properties(params: Params) -> Mapping[str, Mapping[str, str]]:

@@ -16,7 +16,7 @@ MAX_LOSS_S = 90
 TIMING = f"every: 4s, max_loss: {MAX_LOSS_S}s"
 TIGHT_TIMING = "max_loss: 10s"
 DATA = f"""      data: {{type: zfs-replica, dataset: tank/shop, link: data, {TIMING}}}
-      files: {{type: nfs-share, path: /tank/shop/public, needs: [data]}}
+      files: {{type: nfs-share, path: /tank/shop/public, access: all, needs: [data]}}
 """
 GROUPS = f"""  shop:
     nodes: [n1, n2]

@@ -217,7 +217,7 @@ groups:
       pool:   {type: zpool, pool: tank}
       orders: {type: dataset, dataset: tank/orders, mountpoint: /orders, quota: 16M, needs: [pool]}
       files:  {type: nfs-share, path: /orders, options: 'rw=@10.0.0.0/24', needs: [orders]}
-      win:    {type: smb-share, path: /shop, name: shop, needs: [disk]}
+      win:    {type: smb-share, path: /shop, name: shop, access: all, needs: [disk]}
       nic:    {type: vnic, vnic: shop0, over: net0, mac: '2:8:20:1:2:3'}
       ip:     {type: floating-ip, address: 10.0.0.100/24, interface: shop0, needs: [nic, files, win]}
 """

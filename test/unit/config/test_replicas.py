@@ -123,9 +123,9 @@ def test_a_ping_tie_breaker_voids_the_bound():
     "keys",
     [
         "type: zone, zone: z, config: z.cfg",
-        "type: nfs-share, path: /tank/shop/home",
+        "type: nfs-share, access: all, path: /tank/shop/home",
         "type: dataset, dataset: tank/shop/db",
-        "type: iscsi-target, target: 'iqn.2024-01.com.example:shop', volumes: [tank/shop/disk1]",
+        "type: iscsi-target, access: all, target: 'iqn.2024-01.com.example:shop', volumes: [tank/shop/disk1]",
         "type: exec, start: /tank/shop/bin/start",
     ],
 )
@@ -147,7 +147,7 @@ def test_the_type_is_refused_while_a_node_may_run_an_earlier_version():
 
 
 def test_an_nfs_share_on_a_replica_gets_a_warning_about_stale_handles():
-    share = "type: nfs-share, path: /tank/shop/files"
+    share = "type: nfs-share, access: all, path: /tank/shop/files"
     cluster, problems = read(config(SHOP, f"{share}, needs: [r0]"))
     assert cluster is not None
     assert ["stale file handles" in problem.text for problem in problems] == [True]

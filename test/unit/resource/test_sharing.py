@@ -359,14 +359,15 @@ links: {{public: {{type: lan, network: 10.0.0.0/24}}}}
 groups: {{web: {{nodes: [n1, n2], resources: {{{resources}}}}}}}
 """
 IP = "ip: {{type: floating-ip, address: 10.0.0.9/24{}}}"
-FILES = "files: {type: nfs-share, path: /shop}"
+FILES = "files: {type: nfs-share, access: all, path: /shop}"
 
 
 @pytest.mark.parametrize(
     ("resources", "said"),
     [
         (
-            "a: {type: smb-share, path: /u, name: a}, b: {type: smb-share, path: /u, name: b}",
+            "a: {type: smb-share, access: all, path: /u, name: a}, "
+            "b: {type: smb-share, access: all, path: /u, name: b}",
             ["is already used by web.a"],
         ),
         (f"{FILES}, {IP.format('')}", ["web.ip may be up before files"]),
@@ -412,25 +413,28 @@ def test_resource_on_top_of_another_must_depend_on_it(base: str, upper: str) -> 
 
 
 OTHER_GROUP = "}}, other: {nodes: [n1, n2], resources: {"
-NFS_U = "a: {type: nfs-share, path: /u}"
-SMB_UV = "b: {type: smb-share, path: /u/v, name: v"
+NFS_U = "a: {type: nfs-share, access: all, path: /u}"
+SMB_UV = "b: {type: smb-share, access: all, path: /u/v, name: v"
 
 
 @pytest.mark.parametrize(
     ("resources", "remedy"),
     [
-        (f"{NFS_U}, b: {{type: nfs-share, path: /u/v}}", "share only /u, or make /u/v a separate file system"),
         (
-            f"{NFS_U}{OTHER_GROUP} b: {{type: nfs-share, path: /u/v}}",
+            f"{NFS_U}, b: {{type: nfs-share, access: all, path: /u/v}}",
+            "share only /u, or make /u/v a separate file system",
+        ),
+        (
+            f"{NFS_U}{OTHER_GROUP} b: {{type: nfs-share, access: all, path: /u/v}}",
             "share only /u, or make /u/v a separate file system",
         ),
         (f"{NFS_U}, {SMB_UV}}}", "add a to the needs of b"),
         (f"{NFS_U}{OTHER_GROUP} {SMB_UV}}}", "make /u/v a separate file system"),
         (f"{NFS_U}, {SMB_UV}, needs: [a]}}", None),
-        (f"{NFS_U}, b: {{type: nfs-share, path: /uv}}", None),
-        (f"{NFS_U}, b: {{type: smb-share, path: /u, name: u}}", None),
-        (f"a: {{type: smb-share, path: /u, name: u}}, {SMB_UV}}}", None),
-        (f"{NFS_U}, b: {{type: nfs-share, path: /u/v/w}}, c: {{type: dataset, dataset: u/v}}", None),
+        (f"{NFS_U}, b: {{type: nfs-share, access: all, path: /uv}}", None),
+        (f"{NFS_U}, b: {{type: smb-share, access: all, path: /u, name: u}}", None),
+        (f"a: {{type: smb-share, access: all, path: /u, name: u}}, {SMB_UV}}}", None),
+        (f"{NFS_U}, b: {{type: nfs-share, access: all, path: /u/v/w}}, c: {{type: dataset, dataset: u/v}}", None),
     ],
 )
 def test_nested_shares_cause_a_warning_but_are_accepted(resources: str, remedy: Any) -> None:

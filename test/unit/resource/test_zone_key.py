@@ -231,5 +231,5 @@ def test_another_zone_cannot_fail_the_drill_of_a_zone(monkeypatch):
 @pytest.mark.parametrize(("delegated", "is_warned"), [("tank/disks/web", True), ("tank", True), ("tank/disks2", False)])
 def test_a_zone_that_can_add_disks_to_an_iscsi_target_is_reported(delegated, is_warned, monkeypatch):
     monkeypatch.setitem(FILES, "native.cfg", f"create -b\nadd dataset\nset name={delegated}\nend\n")
-    result = check("type: iscsi-target, target: 'iqn.2010-08.org.example:a', volumes_below: tank/disks")
+    result = check("type: iscsi-target, target: 'iqn.2010-08.org.example:a', volumes_below: tank/disks, access: all")
     assert result.cluster is not None and ("volumes_below overlaps" in str(result.problems)) == is_warned

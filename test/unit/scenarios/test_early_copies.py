@@ -16,8 +16,8 @@ SERVICE = "{type: service, fmri: 'svc:/site/store:default', needs: [pool]}"
 COPIES = {
     "service": SERVICE,
     "ocf": "{type: ocf, agent: /opt/agent, needs: [pool]}",
-    "nfs-share": "{type: nfs-share, path: /tank/files, needs: [pool]}",
-    "smb-share": "{type: smb-share, path: /tank/files, name: files, needs: [pool]}",
+    "nfs-share": "{type: nfs-share, path: /tank/files, access: all, needs: [pool]}",
+    "smb-share": "{type: smb-share, path: /tank/files, access: all, name: files, needs: [pool]}",
     "postgresql": "{type: postgresql, data: /tank/db, needs: [pool]}",
     "nginx": "{type: nginx, config: /tank/nginx.conf, needs: [pool]}",
 }

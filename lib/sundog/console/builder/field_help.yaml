@@ -422,6 +422,7 @@ resource.recovery:
   manual: reference/monitors.html#keys
 resource.address: Address
 resource.agent: Agent
+resource.access: Access for every client
 resource.background: Runs in the background
 resource.bin: Program directory
 resource.clients: Client records

@@ -3,7 +3,7 @@
 from dataclasses import replace
 from typing import Optional
 
-from sundog.config import shared_pools, size_limits
+from sundog.config import share_access, shared_pools, size_limits
 from sundog.config.diff import ConfigDiff
 from sundog.config.model import Cluster, DiskHolder, PassiveHolder, ZooKeeperHolder
 from sundog.config.smf_values import length_problem
@@ -67,6 +67,7 @@ def validate_change(
     check_size_limits(new, active, ledger)
     ledger_size.check_room(new, active, ledger, measure_ledger)
     check_readable_by_all_nodes(new, ledger, active)
+    share_access.require_access_lists(new, active)
     check_live_keys(new, ledger, active)
     check_notation_is_kept(new, ledger, active)
     shared_pools.check_change(active, new)

@@ -17,6 +17,8 @@ from sundog.solaris.host import Host
 from sundog.solaris.storage import shares
 from sundog.system.run import CommandFailed
 
+_CLAUSE_OPTIONS = ("rw", "ro", "rw=", "ro=", "root=", "none=", "root_mapping=", "window=", "uidmap=", "gidmap=")
+
 
 class SharedDirectory(TablePath):
     """A directory that clients access. It must be shared before they connect, so the group's address depends on it."""
@@ -36,6 +38,24 @@ class ShareOptions(Field):
     def objection(cls, text: str) -> str:
         # An IPv6 client is in brackets (inet_matchaddr.c); "~" separates the mappings of uidmap (share_nfs(8)).
         return strangers(text, ",=_-.:/@*[]~") if text else msg("it is empty")
+
+
+def find_missing_access_list(options: Optional[str]) -> str:
+    """Return an example of an access list if the options admit a client that they do not name, and else "".
+
+    Each `sec=` begins a clause with lists of its own. A clause without a list gives all clients write access, and so
+    does a bare `rw`; a bare `ro` lets all of them read (share_nfs(8)).
+    """
+    clauses: list[set[str]] = [set()]
+    for option in (options or "").split(","):
+        name, equals, _ = option.partition("=")
+        if name == "sec":
+            clauses.append(set())
+        clauses[-1].add(name + equals)
+    if len(clauses) > 1 and clauses[0].isdisjoint(_CLAUSE_OPTIONS):
+        del clauses[0]  # options such as anon= apply to all clauses, and do not begin one for the default sec=sys
+    is_limited = all(clause & {"rw=", "ro="} and clause.isdisjoint(("rw", "ro")) for clause in clauses)
+    return "" if is_limited else "options: 'rw=@10.0.0.0/24'"
 
 
 def find_share(kind: str, path: str, name: str = "") -> Optional[shares.Share]:

@@ -96,7 +96,7 @@ def describe_target(slot: Slot) -> Subject:
     list_target = f"itadm list-target | grep '^{target} '"
     return Subject(
         slot,
-        {"type": "iscsi-target", "target": target, "volumes": [volume]},
+        {"type": "iscsi-target", "target": target, "volumes": [volume], "access": "all"},
         populate=f"zfs create -V 8M {volume} && {enable} && stmfadm create-lu {device} && "
         f"stmfadm delete-lu $({find_unit})",
         find_traces=lambda host: [f"unit on {volume}"] * host.read_file("/run/stmf/open").split().count(device),

@@ -236,13 +236,13 @@ class _GroupBuilder:
 
     def _add_shares(self, storage: list[str]) -> list[str]:
         clients = split_list(self._values.get("clients", ""))
-        options = "rw=" + ":".join(map(_access_entry, clients)) if clients else ""
+        access = {"access": "all"} if clients == ["all"] else {"options": "rw=" + ":".join(map(_access_entry, clients))}
         shares = []
         if self._values["protocol"] != "smb":
-            shares += self._add("resources", "nfs", "nfs-share", {"path": "path"}, storage, options=options)
+            shares += self._add("resources", "nfs", "nfs-share", {"path": "path"}, storage, **access)
         if self._values["protocol"] != "nfs":
             asked = {"path": "path", "name": "share_name"}
-            shares += self._add("resources", "smb", "smb-share", asked, [*storage, *shares], options=options)
+            shares += self._add("resources", "smb", "smb-share", asked, [*storage, *shares], **access)
         self.paths.update({("groups", self.name, "resources", share, "options"): "clients" for share in shares})
         return shares
 

@@ -75,6 +75,8 @@ class GroupAnswers:
             return
         self._ask_for_storage()
         self._ask_for_address()
+        if self.kind == "files":
+            self._ask_for_clients()
         self._ask_for_check()
         self._ask_for_placement()
 
@@ -303,8 +305,10 @@ class GroupAnswers:
             return
         self.host = address
         self.cidr = text if "/" in text else f"{address}/{network.prefixlen}"
-        if self.kind == "files":
-            self._take("clients", str(network) if network.version == 4 else "")
+
+    def _ask_for_clients(self) -> None:
+        network = self.network.network if self.network is not None else ""
+        self._require("clients", "" if ":" in network else network)
 
     # ---- health check
 

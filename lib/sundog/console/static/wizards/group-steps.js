@@ -203,7 +203,7 @@ export function networkStep(wizard) {
     radioField(wizard, "network", t("Network of the clients"), [...networks, none], { resets: ["address"] }),
     textField(wizard, "address", t("Floating IP address"), { hint }),
     textField(wizard, "clients", t("Clients that may read and write"), {
-      hint: t("Networks, addresses or host names, separated by commas. Empty means every client."),
+      hint: t("Networks, addresses or host names, separated by commas. Enter all to admit every client."),
     }),
   ];
 }

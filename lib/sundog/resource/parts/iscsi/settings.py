@@ -1,7 +1,7 @@
 """The keys of an iscsi-target in cluster.yaml, and the types of their values."""
 
 import re
-from typing import Annotated, Mapping, NamedTuple, Optional
+from typing import Annotated, Any, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import Field, Word, strangers
 from sundog.config.monitor_fields import PasswordFile
@@ -122,7 +122,7 @@ class Params(NamedTuple):
         Optional[tuple[VolumeName, ...]], "the volumes to serve; each keeps its first LUN", "set `volumes_below`"
     ] = None
     initiators: Annotated[
-        Optional[tuple[IscsiName, ...]], "the initiators that may access the volumes", "every initiator"
+        Optional[tuple[IscsiName, ...]], "the initiators that may access the volumes", "set `host_groups` or `access`"
     ] = None
     sync: Annotated[
         Optional[SyncMode],
@@ -154,6 +154,15 @@ class Params(NamedTuple):
     @staticmethod
     def live_keys() -> tuple[str, ...]:
         return ("volumes", "volumes_below")
+
+    @staticmethod
+    def nested_keys() -> Mapping[str, Any]:
+        from sundog.config.share_access import KEYS
+
+        return KEYS
+
+    def find_missing_access_list(self) -> str:
+        return f"initiators: [{IscsiName.example}]" if self.initiators is None and self.host_groups is None else ""
 
     def covers(self, volume: str) -> bool:
         return is_in_tree(volume, self.volumes_below) if self.volumes_below else volume in (self.volumes or ())
