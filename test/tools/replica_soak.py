@@ -269,14 +269,12 @@ def main() -> None:
     parser.add_argument("--compare", action="store_true", help="also switch a database on a shared disk over")
     parser.add_argument("--idle-hosts", action="store_true", help="do no administration in the background")
     parser.add_argument("--timeout", type=int, default=2, help="timing.timeout in seconds")
-    parser.add_argument("--max-loss", type=int, help="max_loss in seconds, in place of its default")
+    parser.add_argument("--max-loss", type=int, default=5, help="max_loss in seconds")
     parser.add_argument("--seed", type=int, default=1)
     options = parser.parse_args()
     sys.stdout.reconfigure(line_buffering=True)
     subprocess.run([TOP / "lib/sunlab/packages", "lab", "postgresql"], check=True)
-    storage = {"shop": "type: zfs-replica, dataset: tank/shop, link: data"}
-    if options.max_loss:
-        storage["shop"] += f", max_loss: {options.max_loss}s"
+    storage = {"shop": f"type: zfs-replica, dataset: tank/shop, link: data, max_loss: {options.max_loss}s"}
     if options.compare:
         storage["shared"] = "type: zpool, pool: san"
     groups = "".join(

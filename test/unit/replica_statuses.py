@@ -2,8 +2,8 @@
 
 from dataclasses import replace
 
-from sundog.config.model import Group, ReplicaSpec
-from sundog.core.ledger.ledger import GroupEntry
+from sundog.config.model import Group, ReplicaSpec, Timing
+from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.daemon.replication.peer_reports import NodeReplicas
 from sundog.daemon.replication.replica_status import build_replica_status
@@ -47,4 +47,5 @@ def replica(
         "n2": (NodeReplicas((replace(report, role=duties.ReplicaRole.STANDBY, copy=copy),), silent_s, damaged), 0.0),
     }
     group = Group("web", ("n1", "n2"), (), replica=spec, manual_nodes=manual_nodes)
-    return build_replica_status(group, GroupEntry(state=state, replica=record), messages.get, down)
+    ledger = Ledger(groups={"web": GroupEntry(state=state, replica=record)})
+    return build_replica_status(group, ledger, Timing(), messages.get, down)

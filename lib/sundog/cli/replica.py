@@ -91,11 +91,12 @@ def list_replicas(session: Session, groups: Sequence[str]) -> None:
     GROUP is a name or a shell pattern. The default is all replicated groups.
 
     LAG is the age of a standby's newest data, and UNSENT the amount that it lacks. Both are '-' if they are unknown.
+    TOLERATED is the highest lag at which the standby stays in step: max_loss, less the owner's lease and a margin.
 
     \b
     States of a standby:
       in step           the group can fail over to it automatically
-      following         it is up to date, but max_loss is 0s
+      following         it is up to date, but max_loss is 0s or not set
       behind            a failover to it needs --accept-loss
       full copy         it is receiving all data
       no complete copy  the group cannot start there

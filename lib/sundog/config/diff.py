@@ -206,6 +206,7 @@ def _check_and_recovery_settings(group: Group) -> Mapping[str, tuple[object, ...
             resource.critical,
             resource.only_processes,
             resource.on_unproven_stop,
+            resource.lost_half,
         )
         for resource in group.resources
     }

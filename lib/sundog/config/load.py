@@ -314,7 +314,7 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
         links=heartbeat_links.build(top.record("links"), top),
         groups=placement.resolve_rules(
             {
-                name: replicas.with_routes(build_group(name, spec, types, steps, timing, files), top, timing)
+                name: replicas.with_routes(build_group(name, spec, types, steps, files), top)
                 for name, spec in top.record("groups").records()
             }
         ),
@@ -355,7 +355,6 @@ def build_group(
     spec: ParsedSection,
     types: Mapping[str, type],
     inherited: Steps,
-    timing: Timing,
     files: Mapping[str, str] = {},
 ) -> Group:
     steps = recovery.build_recovery_policy(spec.record("recovery"), inherited)
@@ -372,7 +371,7 @@ def build_group(
         model_value(spec.value("failback", Group.failback)),
         monitors.build(spec.record("monitors"), at_all_sites, files),
         placement.build(spec),
-        replicas.build(name, spec, timing),
+        replicas.build(name, spec),
         drills.build(spec),
         model_value(spec.value("manual_nodes", ())),
     )
@@ -397,6 +396,7 @@ def build_resource(
         recovery.build_recovery_policy(params.record("recovery"), inherited),
         recovery_role=resource_type.RECOVERY_ROLE,
         can_stop_alone=resource_type.can_stop_alone(built),
+        lost_half=str(params.value("lost_half", "")),
         only_processes=params.value("only_processes") == "true",
         on_unproven_stop=str(params.value("on_unproven_stop", Resource.on_unproven_stop)),
     )

@@ -296,6 +296,8 @@ class Resource:
     # The operator declares that the end of its processes proves its stop (resource/_callers/observation.py).
     only_processes: bool = field(default=False, compare=False, repr=False)
     on_unproven_stop: str = field(default="wait", compare=False, repr=False)  # "reset": it counts as a failed stop
+    # Of a pool: "accept" or "wait" if a half of a mirror vanishes with the owner; "" if the user has not chosen.
+    lost_half: str = field(default="", compare=False, repr=False)
 
     def at_site(self, site: str) -> "Resource":
         params = self.site_params.get(site, next(iter(self.site_params.values()), self.params))
@@ -452,6 +454,7 @@ class ReplicaSpec:
     standbys: tuple[str, ...] = ()  # the names of the entries of that key
     # By source and standby: the routes that differ from the settings above.
     routes: Mapping[tuple[str, str], ReplicaRoute] = field(default_factory=dict)
+    lacks_max_loss: bool = False  # the bound of some standby is 0 only because the user has not chosen one
 
     @cached_property
     def default_route(self) -> ReplicaRoute:

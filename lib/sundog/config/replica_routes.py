@@ -9,6 +9,7 @@ Each setting comes from the first of these that has it:
 The source's `link` also counts without sites, because it may be the only link that reaches the source.
 """
 
+import math
 from typing import Optional
 
 from sundog.config.model import ReplicaRoute, Timing
@@ -18,6 +19,8 @@ from sundog.config.sections.sites import node_sites
 from sundog.messages import msg
 
 DEFAULT_EVERY_S = 1.0
+#: With the default timing, it tolerates a lag of 44 s, so a busy moment does not cost the automatic failover.
+SUGGESTED_MAX_LOSS = "60s"
 _INHERITED = msg("the resource's value")
 _ENTRY = Section(
     {
@@ -32,20 +35,20 @@ STANDBYS = Key(
 )
 
 
-def default_max_loss_s(every_s: float, timing: Timing) -> float:
-    """Return a `max_loss` that allows a round to be late by one interval."""
-    return timing.smallest_max_loss_s(every_s) + every_s
+def suggest_max_loss(every_s: float, timing: Timing) -> str:
+    """Return SUGGESTED_MAX_LOSS, or the next multiple of it that allows a round to be late by one interval."""
+    step_s = MaxLoss(SUGGESTED_MAX_LOSS).seconds
+    return f"{math.ceil((timing.smallest_max_loss_s(every_s) + every_s) / step_s) * step_s:.0f}s"
 
 
 class RouteResolver:
     """Looks up the settings of one resource. An empty source is an unknown one, and an empty standby has no entry."""
 
-    def __init__(self, top: ParsedSection, group: ParsedSection, keys: ParsedSection, timing: Timing) -> None:
+    def __init__(self, top: ParsedSection, group: ParsedSection, keys: ParsedSection) -> None:
         self._sites = node_sites(top)
         self._manual_nodes = [found.value for found in group.value("manual_nodes", ())]
         self._keys = keys
         self._entries = keys.record("standbys")
-        self._timing = timing
 
     def find(self, key: str, source: str, standby: str) -> Optional[LocatedValue]:
         entry = self._find_entry(key, source, standby)
@@ -58,7 +61,7 @@ class RouteResolver:
         is_slower = every_s > self._every_s("", "") or bool(limit_entry)
         return ReplicaRoute(
             every_s,
-            max_loss.value.seconds if max_loss else default_max_loss_s(every_s, self._timing),
+            max_loss.value.seconds if max_loss else 0.0,
             str(link.value) if link else "",
             limit.value.bytes if limit else 0,
             limit_entry,

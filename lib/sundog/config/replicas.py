@@ -23,7 +23,6 @@ from sundog.config.nested_share_warnings import SharedPath, find_shared_dataset,
 from sundog.config.replica_fields import ReplicatedDataset
 from sundog.config.replica_routes import DEFAULT_EVERY_S as DEFAULT_EVERY_S
 from sundog.config.replica_routes import RouteResolver
-from sundog.config.replica_routes import default_max_loss_s as default_max_loss_s
 from sundog.config.schema_shapes import LocatedValue, ParsedSection, ProblemCollector, closest_match
 from sundog.config.sections import ping_tie_breaker, single_mode, sites
 from sundog.config.topology_checks import Topology
@@ -65,7 +64,7 @@ def _replicas_of(group: str, spec: ParsedSection) -> Iterator[ConfiguredReplica]
             yield ConfiguredReplica(group, resource, keys)
 
 
-def build(group: str, spec: ParsedSection, timing: Timing) -> Optional[ReplicaSpec]:
+def build(group: str, spec: ParsedSection) -> Optional[ReplicaSpec]:
     replica = next(_replicas_of(group, spec), None)
     if replica is None:
         return None
@@ -74,23 +73,27 @@ def build(group: str, spec: ParsedSection, timing: Timing) -> Optional[ReplicaSp
         replica.resource,
         str(replica.dataset),
         replica.every_s,
-        keys.value("max_loss").seconds if "max_loss" in keys else default_max_loss_s(replica.every_s, timing),
+        keys.value("max_loss").seconds if "max_loss" in keys else 0.0,
         str(keys.value("link", "")),
         keys.value("limit").bytes if "limit" in keys else 0,
     )
 
 
-def with_routes(group: Group, top: ParsedSection, timing: Timing) -> Group:
+def with_routes(group: Group, top: ParsedSection) -> Group:
     """Return the group with the settings of single standbys. A node that has left the group may still be its source."""
     spec = group.replica
     if spec is None:
         return group
     section = top.record("groups").record(group.name)
     keys = section.record("resources").record(spec.resource)
-    resolver = RouteResolver(top, section, keys, timing)
+    resolver = RouteResolver(top, section, keys)
     pairs = [(source, node) for source in ("", *top.record("nodes")) for node in group.nodes if node != source]
     routes = {pair: route for pair in pairs if (route := resolver.resolve(*pair)) != spec.default_route}
-    return replace(group, replica=replace(spec, standbys=tuple(keys.record("standbys")), routes=routes))
+    lacks_max_loss = any(
+        resolver.find("max_loss", source, node) is None for source, node in pairs if source in group.nodes
+    )
+    spec = replace(spec, standbys=tuple(keys.record("standbys")), routes=routes, lacks_max_loss=lacks_max_loss)
+    return replace(group, replica=spec)
 
 
 def check(top: ParsedSection, topology: Topology, timing: Timing, report: ProblemCollector) -> None:
@@ -138,7 +141,7 @@ def check(top: ParsedSection, topology: Topology, timing: Timing, report: Proble
         _check_other_storage(top, replica, report)
         _check_nodes(top, replica, report)
         _check_standby_names(top, replica, report)
-        resolver = RouteResolver(top, top.record("groups").record(replica.group), replica.keys, timing)
+        resolver = RouteResolver(top, top.record("groups").record(replica.group), replica.keys)
         _check_links(top, topology, replica, resolver, report)
         _check_max_loss(top, timing, replica, resolver, report)
         _warn_of_nfs_shares(top, replica, report)

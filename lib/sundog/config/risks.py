@@ -8,6 +8,7 @@ the failure, so each risk makes the health `degraded` (health/assessment.py), an
 from typing import Iterator, NamedTuple, Optional
 
 from sundog.config.model import Cluster
+from sundog.config.replica_routes import suggest_max_loss
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector
 from sundog.config.validation_errors import RISK
 from sundog.messages import msg
@@ -51,6 +52,7 @@ class UnacceptedRisk(NamedTuple):
 def find_unaccepted_risks(cluster: Cluster, hosts: HostFacts) -> list[UnacceptedRisk]:
     return [
         *_find_unfenced_guests(cluster, hosts),
+        *_find_replicas_without_max_loss(cluster),
     ]
 
 
@@ -85,3 +87,24 @@ def _find_unfenced_guests(cluster: Cluster, hosts: HostFacts) -> Iterator[Unacce
         if is_required
         else msg("set 'recovery.fencing: required', with a fence device for each"),
     )
+
+
+def _find_replicas_without_max_loss(cluster: Cluster) -> Iterator[UnacceptedRisk]:
+    for name, group in cluster.groups.items():
+        spec = group.replica
+        if spec is None or not spec.lacks_max_loss:
+            continue
+        every_s = max(route.every_s for route in (spec.default_route, *spec.routes.values()) if not route.max_loss_s)
+        yield UnacceptedRisk(
+            "max-loss-unset",
+            name,
+            msg(
+                "group {group} does not fail over by itself when its owner fails: that would lose the last writes, "
+                "and its replica has no max_loss",
+                group=name,
+            ),
+            ("groups", name, "resources", spec.resource),
+            f"max_loss: {suggest_max_loss(every_s, cluster.timing)}",
+            msg("if the group should wait for its owner or an operator, write 'max_loss: 0s'"),
+            name,
+        )

@@ -204,6 +204,7 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "vm-unfenced": ProblemType(
         WARNING, "cluster", 600, "virtual machines share a pool or a disk without required fencing"
     ),
+    "max-loss-unset": ProblemType(WARNING, "group", 600, "a replica has no `max_loss`, so its failover waits"),
     "leader-election": ProblemType(UNKNOWN, "cluster", 30, "the leader is gone, and this node's lease still holds"),
     "manager-output-unknown": ProblemType(
         UNKNOWN, "cluster", 60, "Pacemaker's output has a newer XML schema, or an unknown element or value"

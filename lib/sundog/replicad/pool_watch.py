@@ -16,7 +16,7 @@ from sundog.replication.duties import CopyState, FaultCode, ReplicaReport, Repli
 from sundog.replication.local_pool import is_pool_suspended, pool_of
 from sundog.replication.suspension import SuspensionLog
 
-#: The default `max_loss` leaves a little over a second to find a suspension, and to keep that finding fresh.
+#: A tight `max_loss` leaves only about a second to find a suspension, and to keep that finding fresh.
 _LATE_ROUND_S = 0.3
 _SHORTEST_PAUSE_S = 0.2
 _IDLE_PAUSE_S = 1.0

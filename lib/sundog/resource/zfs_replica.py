@@ -26,7 +26,7 @@ from sundog.system.run import CommandFailed, run
 
 TITLE = "replicated ZFS dataset"
 DRILL_ROLE = "dataset"
-EXAMPLE = "{type: zfs-replica, dataset: tank/shop}"
+EXAMPLE = "{type: zfs-replica, dataset: tank/shop, max_loss: 60s}"
 INSPECT_COMMAND = "zpool status -xv; zfs list -o space"
 SINCE = 3
 KEYS_SINCE = {"standbys": 4}
@@ -46,8 +46,8 @@ class Params(NamedTuple):
     every: Annotated[Optional[RoundInterval], "the interval between rounds", "`1s`"] = None
     max_loss: Annotated[
         Optional[MaxLoss],
-        "the most that an automatic failover may lose; `0s`: only an operator may accept a loss",
-        "`15.4s` with a timeout of `10s`, `5s` with `2s`; see below",
+        "the most that an automatic failover may lose, such as `60s`; `0s`: only an operator may accept a loss",
+        "as `0s`, and health is `degraded`",
     ] = None
     link: Annotated[
         Optional[ReplicationLink], "the LAN link or network that carries the data", "the first LAN link that works"

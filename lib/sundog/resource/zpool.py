@@ -10,7 +10,7 @@ A replicated dataset on the pool may be a stale copy. Only its own resource moun
 import contextlib
 import os
 import time
-from typing import TYPE_CHECKING, Annotated, Iterator, Mapping, NamedTuple, Optional, Sequence
+from typing import TYPE_CHECKING, Annotated, Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog._cautions import stopping_groups
 from sundog._interfaces.resource_type import ResourceType
@@ -45,6 +45,7 @@ TITLE = "ZFS pool"
 DRILL_ROLE = "other-storage"
 EXAMPLE = "{type: zpool, pool: shopweb}"
 INSPECT_COMMAND = "zpool status -v {pool}; zfs list -r -o space {pool}"
+KEYS_SINCE = {"lost_half": 9}
 METHOD_TIMEOUTS_S = (1800, 1800)
 RECOVERY_ROLE = "storage"
 STARTING_TEXT = msg("is being imported")
@@ -74,6 +75,13 @@ MAX_DISKS_READ = 4  # disks of a pool that are read directly when ZFS does not r
 
 class Params(NamedTuple):
     pool: Annotated[PoolName, "the pool, on disks that all nodes of the group can access"]
+
+    @staticmethod
+    def nested_keys() -> Mapping[str, Any]:
+        """The coordinator acts on `lost_half` (`Resource.lost_half`), so a change of it restarts nothing."""
+        from sundog.config.mirror_keys import LOST_HALF
+
+        return {"lost_half": LOST_HALF}
 
 
 def identity_key(params: Params) -> str:

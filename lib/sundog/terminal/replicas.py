@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     )
 
 
-COLUMNS = ("GROUP", "DATASET", "NODE", "ROLE", "LAG", "UNSENT", "STATE")
+COLUMNS = ("GROUP", "DATASET", "NODE", "ROLE", "LAG", "TOLERATED", "UNSENT", "STATE")
 KEPT_COLUMNS = ("GROUP", "NODE", "KEPT DATASET", "SIZE", "SINCE", "DIVERGED")
 HISTORY_COLUMNS = ("GROUP", "NODE", "COPY", "LAST ROLE", "LAST START", "LAST ROUND")
 BAR_WIDTH = 20
@@ -49,7 +49,12 @@ def format_table(replicas: Iterable[ReplicaInfo], page: Optional[TerminalSize] =
 def format_standby_table(replicas: Iterable[ReplicaInfo], page: TerminalSize) -> str:
     """Return a table with a row for each copy other than the source, or "" if there is none."""
     rows = [_copy_row(replica, node) for replica in replicas for node in replica["copies"] if node != replica["source"]]
-    return formatting.table(COLUMNS, rows, page, cut=True) if rows else ""
+    if not rows:
+        return ""
+    # The status cuts its lines, and needs the room for the state.
+    at = COLUMNS.index("TOLERATED")
+    heads = (*COLUMNS[:at], *COLUMNS[at + 1 :])
+    return formatting.table(heads, [(*row[:at], *row[at + 1 :]) for row in rows], page, cut=True)
 
 
 def is_healthy(replica: ReplicaInfo) -> bool:
@@ -60,7 +65,9 @@ def _copy_row(replica: ReplicaInfo, node: str) -> Row:
     copy = replica["copies"][node]
     state = describe_copy(replica, copy)
     lag = format_lag(copy["lag_s"])
-    return (replica["group"], replica["dataset"], node, word(copy["role"]), lag, format_size(copy["lag_bytes"]), state)
+    tolerated = format_lag(copy.get("tolerated_lag_s") or None)
+    unsent = format_size(copy["lag_bytes"])
+    return (replica["group"], replica["dataset"], node, word(copy["role"]), lag, tolerated, unsent, state)
 
 
 def describe_copy(replica: ReplicaInfo, copy: ReplicaCopyStatus) -> str:

@@ -180,6 +180,7 @@ _COLUMN_TITLES = {
     "TROUBLE": msg("TROUBLE"),
     "TYPE": msg("TYPE"),
     "UNPLANNED": msg("UNPLANNED"),
+    "TOLERATED": msg("TOLERATED"),
     "UNSENT": msg("UNSENT"),
     "VERDICT": msg("VERDICT"),
     "VERSION": msg("VERSION"),

@@ -12,8 +12,8 @@ from types import SimpleNamespace
 
 from sundog._compat.coordinator import find_damage
 from sundog.cli.replica import command as replica_command
-from sundog.config.model import Group, ReplicaSpec
-from sundog.core.ledger.ledger import GroupEntry
+from sundog.config.model import Group, ReplicaSpec, Timing
+from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.daemon.health_reports import pool_data_errors
 from sundog.daemon.replication.peer_reports import NodeReplicas
@@ -37,7 +37,7 @@ def list_problems(replica):
     for node in replica.nodes:
         reports = tuple(replace(each, dataset=spec.dataset) for each in node.report.replicas)  # the pools' names differ
         messages[node.name] = NodeReplicas(reports, 0.0 if node.process.poll() is None else 60.0), 0.0
-    status = build_replica_status(group, entry, messages.get)
+    status = build_replica_status(group, Ledger(groups={group.name: entry}), Timing(), messages.get)
     members = dict.fromkeys(group.nodes, SimpleNamespace(joined=True))
     ledger = SimpleNamespace(members=members, maintenance={}, groups={group.name: entry})
     evidence = SimpleNamespace(ledger=ledger, cluster=SimpleNamespace(groups={group.name: group}))

@@ -15,7 +15,7 @@ def test_the_demo_accounts_for_every_acknowledged_write(tmp_path):
     file = ReplicatedDemo.copy_files(tmp_path)
     file.write_text(file.read_text().replace("lab: demo", f"lab: rdemo{os.getpid() % 100000}"))
     cluster = tmp_path / "cluster.yaml"
-    text = cluster.read_text().replace("dataset: tank/shop}", "dataset: tank/shop, every: 4s, max_loss: 90s}")
+    text = cluster.read_text().replace("max_loss: 60s}", "every: 4s, max_loss: 90s}")
     cluster.write_text(text + "timing: {timeout: 6s}\n")
     with Lab.up(file) as lab:
         demo = ReplicatedDemo(lab, tmp_path)

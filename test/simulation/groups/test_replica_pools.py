@@ -5,10 +5,10 @@ import pytest
 from simulation.groups.test_replicas import await_online, in_step, losses, owner_led_by, record
 from simulation.hardware.health_checks import ResourceFault
 from sundog.config.model import Timing
-from sundog.config.replicas import DEFAULT_EVERY_S, default_max_loss_s
+from sundog.config.replicas import DEFAULT_EVERY_S
 from sundog.kinds import MOVE
 
-DEFAULT_MAX_LOSS_S = default_max_loss_s(DEFAULT_EVERY_S, Timing())
+TIGHT_MAX_LOSS_S = Timing().smallest_max_loss_s(DEFAULT_EVERY_S) + DEFAULT_EVERY_S
 #: A health check may take much longer than the default `max_loss` to find the pool.
 CHECK_DELAY_S = 15.0
 
@@ -31,13 +31,13 @@ def accept_loss(world, node):
 
 
 @pytest.mark.parametrize("leader", ["n1", "another"])
-def test_a_dead_pool_fails_over_with_the_default_settings(leader):
-    world = await_online(with_dead_owner(owner_led_by(leader, max_loss_s=DEFAULT_MAX_LOSS_S).run(3)), "n2")
+def test_a_dead_pool_fails_over_with_a_tight_bound(leader):
+    world = await_online(with_dead_owner(owner_led_by(leader, max_loss_s=TIGHT_MAX_LOSS_S).run(3)), "n2")
     assert losses(world)[0] < 1.5 and world.resets == 1
 
 
 def test_a_standby_that_was_dropped_for_a_late_report_is_in_step_again():
-    world = with_dead_owner(in_step(max_loss_s=DEFAULT_MAX_LOSS_S).run(3)).run(3)
+    world = with_dead_owner(in_step(max_loss_s=TIGHT_MAX_LOSS_S).run(3)).run(3)
     world.replication.hung.add("n1")
     world.run(until=lambda: not record(world).in_step, within_s=2.5).replication.hung.clear()
     await_online(world, "n2")

@@ -41,18 +41,21 @@ def words_of(text):
 @pytest.mark.parametrize(
     "changes, row",
     [
-        ({}, "0.4 s 4.0 KiB in step"),
-        ({"in_step": False, "lag_s": 600}, "10 min 4.0 KiB behind"),
-        ({"in_step": False, "max_loss_s": 0}, "0.4 s 4.0 KiB following; a failover needs --accept-loss"),
-        ({"in_step": False, "max_loss_s": 0, "lag_s": 50}, "50.0 s 4.0 KiB behind"),
-        ({"in_step": False, "report_age_s": 100}, "- - unknown"),
-        ({"in_step": False, "down": ["n1"]}, "- - unknown"),
-        ({"in_step": False, "lag_s": None, "copy": CopyReport(CopyState.NONE)}, "- 4.0 KiB no complete copy"),
-        ({"fault": FULL_POOL}, "0.4 s 4.0 KiB failing: pool tank on n2 is full"),
-        ({"silent_s": 60}, "0.4 s 4.0 KiB failing: the replication service on n2 does not report"),
-        (COPYING, "- - full copy [#####...............] 25 %, 256 MiB / 1.0 GiB"),
-        ({**COPYING, "full_copy": FullCopyProgress(9, 4)}, "- - full copy [###################.] 99 %, 9 B / 9 B"),
-        ({**COPYING, "full_copy": FullCopyProgress(2048)}, "- - full copy 2.0 KiB"),
+        ({}, "0.4 s 2.3 s 4.0 KiB in step"),
+        ({"in_step": False, "lag_s": 600}, "10 min 2.3 s 4.0 KiB behind"),
+        ({"in_step": False, "max_loss_s": 0}, "0.4 s - 4.0 KiB following; a failover needs --accept-loss"),
+        ({"in_step": False, "max_loss_s": 0, "lag_s": 50}, "50.0 s - 4.0 KiB behind"),
+        ({"in_step": False, "report_age_s": 100}, "- 2.3 s - unknown"),
+        ({"in_step": False, "down": ["n1"]}, "- 2.3 s - unknown"),
+        ({"in_step": False, "lag_s": None, "copy": CopyReport(CopyState.NONE)}, "- 2.3 s 4.0 KiB no complete copy"),
+        ({"fault": FULL_POOL}, "0.4 s 2.3 s 4.0 KiB failing: pool tank on n2 is full"),
+        ({"silent_s": 60}, "0.4 s 2.3 s 4.0 KiB failing: the replication service on n2 does not report"),
+        (COPYING, "- 2.3 s - full copy [#####...............] 25 %, 256 MiB / 1.0 GiB"),
+        (
+            {**COPYING, "full_copy": FullCopyProgress(9, 4)},
+            "- 2.3 s - full copy [###################.] 99 %, 9 B / 9 B",
+        ),
+        ({**COPYING, "full_copy": FullCopyProgress(2048)}, "- 2.3 s - full copy 2.0 KiB"),
     ],
 )
 def test_list_shows_the_lag_and_state_of_a_standby(coordinator, sundog, changes, row):  # noqa: F811
@@ -65,7 +68,7 @@ def test_list_does_not_call_the_original_data_incomplete(coordinator, sundog):  
     shown = replica(in_step=False, lag_s=None, bytes_behind=None, copy=CopyReport(CopyState.FOREIGN))
     shown["copies"]["n2"]["role"] = "none"
     serve(coordinator, shown)
-    assert "web tank/web n2 none - - not replicated yet" in words_of(sundog("replica", "list")[1])
+    assert "web tank/web n2 none - 2.3 s - not replicated yet" in words_of(sundog("replica", "list")[1])
 
 
 def test_a_user_who_may_only_read_can_only_list_replicas():
@@ -76,7 +79,7 @@ def test_a_user_who_may_only_read_can_only_list_replicas():
 def test_list_shows_remedies_kept_data_and_a_pause(coordinator, sundog):  # noqa: F811
     serve(coordinator, replica(copy=WITH_KEPT_DATA, fault=FULL_POOL, paused=True))
     lines = words_of(sundog("replica", "list", "w*")[1])
-    assert {"web tank/web n1 source - - in use; paused", "web on n2: free some space there"} <= set(lines)
+    assert {"web tank/web n1 source - - - in use; paused", "web on n2: free some space there"} <= set(lines)
     assert any(line.startswith(f"web n2 {KEPT} 3.0 MiB 2023-11-1") for line in lines)
     assert json.loads(sundog("replica", "list", "--json")[1]) == {"ok": True, **coordinator.answers["replicas"]}
     assert json.loads(sundog("replica", "list", "mail", "--json")[1])["code"] == "not-replicated"
@@ -236,8 +239,8 @@ def test_a_size_has_one_unit(count, text):
 def test_status_and_explain_show_the_lag(coordinator, sundog):  # noqa: F811
     serve(coordinator, replica(in_step=False, lag_s=12.3))
     coordinator.explained["replica"] = coordinator.status["groups"]["web"]["replica"]
-    for words in (["status"], ["explain", "web"]):
-        assert "web tank/web n2 standby 12.3 s 4.0 KiB behind" in words_of(sundog(*words)[1])
+    assert "web tank/web n2 standby 12.3 s 4.0 KiB behind" in words_of(sundog("status")[1])
+    assert "web tank/web n2 standby 12.3 s 2.3 s 4.0 KiB behind" in words_of(sundog("explain", "web")[1])
 
 
 def test_status_on_a_small_terminal_lists_only_standbys_that_are_not_in_step():

@@ -41,19 +41,22 @@ def routes(keys, **options):
 
 
 def test_an_entry_holds_in_both_directions_between_sites_and_not_for_local_standbys():
-    route = routes(f"standbys: {{n3: {FAR}}}")
+    route = routes(f"max_loss: 5s, standbys: {{n3: {FAR}}}")
     assert route("n1", "n3") == route("n3", "n2") == ReplicaRoute(30, 300, "", 2 << 20, "n3", is_distant=True)
     assert route("n1", "n2") == ReplicaRoute(1, 5)
 
 
 def test_the_entry_of_a_site_does_not_slow_the_rounds_within_it():
-    route = routes(f"standbys: {{west: {FAR}}}", remote=("n3", "n4"))
+    route = routes(f"max_loss: 5s, standbys: {{west: {FAR}}}", remote=("n3", "n4"))
     assert route("n1", "n4").every_s == route("n4", "n1").every_s == 30
     assert route("n3", "n4") == ReplicaRoute(1, 5)
 
 
-def test_the_default_of_max_loss_follows_the_interval_of_the_standby():
-    assert 60 < routes("standbys: {n3: {every: 30s}}")("n1", "n3").max_loss_s < 70
+def test_every_standby_needs_a_max_loss_of_its_own_or_of_the_resource():
+    far_only = load(config(f"standbys: {{n3: {FAR}}}")).groups["shop"].replica
+    assert far_only.lacks_max_loss and far_only.route("n1", "n2").max_loss_s == 0
+    each = load(config("standbys: {west: {max_loss: 5m}, n1: {max_loss: 0s}, n2: {max_loss: 9s}}"))
+    assert not each.groups["shop"].replica.lacks_max_loss
 
 
 @pytest.mark.parametrize(

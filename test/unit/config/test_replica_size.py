@@ -12,7 +12,7 @@ from unit.scripted import host
 
 @pytest.fixture
 def check(monkeypatch):
-    def check(datasets, snapshots_each, keys="", system="SunOS"):
+    def check(datasets, snapshots_each, keys=", max_loss: 5s", system="SunOS"):
         names = [f"tank/shop/d{number}" for number in range(datasets)]
         names += [f"{name}@daily{number}" for name in names for number in range(snapshots_each)]
         listing = (0, "\n".join(names), "") if names else (1, "", "cannot open 'tank/shop': dataset does not exist\n")

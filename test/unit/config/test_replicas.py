@@ -5,6 +5,7 @@ import pytest
 from sundog.config.diff import diff
 from sundog.config.load import validate
 from sundog.config.model import MAX_REPLICA_NODES, MAX_REPLICATED_GROUPS, ReplicaSpec
+from sundog.config.risks import NO_HOST_FACTS, find_unaccepted_risks
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
@@ -21,6 +22,7 @@ links:
 networks: {data: 10.2.0.0/24, half: 10.3.0.0/24}
 """
 SHOP = "type: zfs-replica, dataset: tank/shop"
+BOUNDED = "max_loss: 5s, " + SHOP
 
 
 def config(*resources, other="", head=NODES + WITNESS):
@@ -35,17 +37,20 @@ def read(text):
     )
 
 
-def test_the_dataset_alone_is_enough_and_loses_at_most_five_seconds():
-    cluster, problems = read(config(SHOP))
-    assert not problems
-    assert cluster.groups["shop"].replica == ReplicaSpec("r0", "tank/shop", 1.0, 5.0)
+def test_the_dataset_alone_loses_nothing_and_asks_for_a_choice():
+    cluster, (problem,) = read(config(SHOP))
+    assert "'max_loss: 60s' under groups.shop.resources.r0" in problem.remedy
+    assert cluster.groups["shop"].replica == ReplicaSpec("r0", "tank/shop", 1.0, 0.0, lacks_max_loss=True)
+    assert not read(config(f"{SHOP}, max_loss: 0s")).problems
     assert cluster.groups["shop"].holds == ("dataset tank/shop",)
 
 
 @pytest.mark.parametrize("timeout", ["500ms", "60s"])
 @pytest.mark.parametrize("every", ["200ms", "1d"])
-def test_the_default_of_max_loss_can_be_met_at_any_timing(timeout, every):
-    cluster, _ = read(config(f"{SHOP}, every: {every}") + f"timing: {{timeout: {timeout}}}\n")
+def test_the_suggested_max_loss_can_be_met_at_any_timing(timeout, every):
+    timing = f"timing: {{timeout: {timeout}}}\n"
+    (risk,) = find_unaccepted_risks(read(config(f"{SHOP}, every: {every}") + timing).cluster, NO_HOST_FACTS)
+    cluster, _ = read(config(f"{SHOP}, every: {every}, {risk.line}") + timing)
     replica = cluster.groups["shop"].replica
     assert replica.max_loss_s > cluster.timing.smallest_max_loss_s(replica.every_s)
 
@@ -95,7 +100,7 @@ def test_bad_input_is_refused_with_a_remedy(text, said):
 
 
 def test_datasets_that_only_begin_alike_are_not_nested():
-    assert not read(config(SHOP, other=f"{SHOP}2")).problems
+    assert not read(config(BOUNDED, other=f"{BOUNDED}2")).problems
 
 
 def test_the_limits_on_groups_and_nodes_are_enforced():
@@ -114,7 +119,7 @@ def test_the_limits_on_groups_and_nodes_are_enforced():
 
 def test_a_ping_tie_breaker_voids_the_bound():
     head = NODES + "quorum: {arbiter: ping, targets: [10.0.0.254]}\n"
-    cluster, problems = read(config(SHOP, head=head))
+    cluster, problems = read(config(BOUNDED, head=head))
     assert cluster is not None and any("not guaranteed" in problem.text for problem in problems)
     assert not any("not guaranteed" in one.text for one in read(config(f"{SHOP}, max_loss: 0s", head=head)).problems)
 
@@ -131,7 +136,7 @@ def test_a_ping_tie_breaker_voids_the_bound():
 )
 def test_a_resource_on_the_replica_must_need_it(keys):
     def problems(text):
-        found = [one.text for one in read(config(SHOP, text)).problems if "stale file handles" not in one.text]
+        found = [one.text for one in read(config(BOUNDED, text)).problems if "stale file handles" not in one.text]
         assert any("back in time" in one for one in found) == ("iscsi-target" in keys)
         return [one for one in found if "back in time" not in one]
 
@@ -148,7 +153,7 @@ def test_the_type_is_refused_while_a_node_may_run_an_earlier_version():
 
 def test_an_nfs_share_on_a_replica_gets_a_warning_about_stale_handles():
     share = "type: nfs-share, access: all, path: /tank/shop/files"
-    cluster, problems = read(config(SHOP, f"{share}, needs: [r0]"))
+    cluster, problems = read(config(BOUNDED, f"{share}, needs: [r0]"))
     assert cluster is not None
     assert ["stale file handles" in problem.text for problem in problems] == [True]
-    assert not read(config(SHOP, other=share.replace("/tank/shop", "/export"))).problems
+    assert not read(config(BOUNDED, other=share.replace("/tank/shop", "/export"))).problems

@@ -35,7 +35,7 @@ SHAPES = {
     "disk": _build_source(2, DISK),
     "fencing": _build_source(2, DISK, has_fencing=True),
     "witness": _build_source(2, WITNESS),
-    "replica": _build_source(2, WITNESS).replace("zpool, pool: tank", "zfs-replica, dataset: tank/db"),
+    "replica": _build_source(2, WITNESS).replace("zpool, pool: tank", "zfs-replica, dataset: tank/db, max_loss: 15.4s"),
     "three": _build_source(3),
 }
 _HELPER = "      helper: {type: exec, start: /opt/helper, needs: [data]}\n"
@@ -131,4 +131,5 @@ def run_service(tmp_path, shape, scene, timeout_s=NEW_CLUSTER_TIMEOUT_S):
 
     kind = _ReplicaCluster if shape == "replica" else VirtualCluster
     source = SHAPES[shape].replace(f"timeout: {NEW_CLUSTER_TIMEOUT_S:g}s", f"timeout: {timeout_s:g}s")
+    source = source.replace("max_loss: 15.4s", f"max_loss: {1.3 * timeout_s + 2.4:g}s")
     return run_cluster(tmp_path, source, play, within_s=86400.0, boots=False, kind=kind)

@@ -31,7 +31,7 @@ RESOURCES = {
         "wiki": "type: zone, zone: {name}-wiki, critical: false, needs: [data]",
     },
     REPLICATED: {
-        STORAGE: "type: zfs-replica, dataset: tank/db",
+        STORAGE: "type: zfs-replica, dataset: tank/db, max_loss: 15.4s",
         "ip": _ADDRESS,
         APPLICATION: _SCRIPT + ", needs: [data, ip]",
     },

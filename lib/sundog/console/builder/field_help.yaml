@@ -450,7 +450,8 @@ resource.link: Replication network
 resource.listen: Health check address
 resource.listener: Listener
 resource.mac: MAC address
-resource.max_loss: {title: Acceptable data loss, default: "`15.4s` with a timeout of `10s`, `5s` with `2s`"}
+resource.lost_half: If a half of a mirror vanishes with the owner
+resource.max_loss: Acceptable data loss
 resource.mountpoint: Mount point
 resource.name: Name
 resource.oneshot: One-shot command

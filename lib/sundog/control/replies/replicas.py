@@ -58,9 +58,8 @@ class ReplicaCopyStatus(TypedDict):
     state: Annotated[str, "`complete`, `partial`, `none`, `foreign` (data that was never replicated) or `unknown`."]
     condition: Annotated[
         str,
-        "A summary: `source`, `in-step`, `following` (up to date, but `max_loss` is 0), `behind`, `copying`, "
-        "`no-copy`, "
-        "`failing` or `unknown`.",
+        "A summary: `source`, `in-step`, `following` (up to date, but `max_loss` is 0 or not set), `behind`, "
+        "`copying`, `no-copy`, `failing` or `unknown`.",
     ]
     in_step: Annotated[bool, "True if the group may start on this standby without an operator's consent."]
     lag_s: Annotated[
@@ -81,6 +80,9 @@ class ReplicaCopyStatus(TypedDict):
     manual: NotRequired[Annotated[bool, "For a standby: true if it takes over only on request."]]
     every_s: NotRequired[Annotated[float, "For a standby: the interval between its rounds."]]
     max_loss_s: NotRequired[Annotated[float, "For a standby: the most that it may lack while it is in step."]]
+    tolerated_lag_s: NotRequired[
+        Annotated[float, "For a standby: the highest lag at which it stays in step, with the owner's present lease."]
+    ]
     history: NotRequired[
         Annotated[CopyHistoryInfo, "Only while the source is unknown or lost, and several copies are complete."]
     ]

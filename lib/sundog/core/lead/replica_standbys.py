@@ -192,7 +192,9 @@ def _describe_changes(
     messages = []
     copies = replica_records.reported_copies(view, ledger, name)
     for node in sorted(set(old.in_step).intersection(group.nodes) - set(new.in_step)):
-        if new.max_loss_of(node) < old.max_loss_of(node):
+        if not new.max_loss_of(node):
+            reason = msg("max_loss is 0s, or is not set")
+        elif new.max_loss_of(node) < old.max_loss_of(node):
             reason = msg("max_loss was lowered to {seconds:g} s", seconds=new.max_loss_of(node))
         elif ledger.is_detached(new.source, entry.boot_id):
             reason = msg("{source} is detached", source=new.source)

@@ -35,6 +35,11 @@ def is_safely_within(max_loss_s: float, lag_s: float, wait_s: float, timeout_s: 
     return worst_loss_s(lag_s, lease_with_margin_s(wait_s, timeout_s)) <= max_loss_s
 
 
+def tolerated_lag_s(max_loss_s: float, wait_s: float, timeout_s: float) -> float:
+    """Return the highest lag at which `is_safely_within` holds, or 0 if there is none."""
+    return max((max_loss_s - lease_with_margin_s(wait_s, timeout_s)) * _SLOWEST_CLOCK, 0.0)
+
+
 def current_lag_s(entry: GroupEntry, standby: str, beat: Optional[ReplicaBeat], report: Optional[GroupReport]) -> float:
     """Return the lag of a standby that the ledger already lists, from one heartbeat of the group's owner.
 

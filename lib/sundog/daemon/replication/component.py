@@ -4,7 +4,6 @@ import os
 from typing import Callable, Protocol
 
 from sundog.control.replies.replicas import ReplicaInfo
-from sundog.core.ledger.ledger import NEW_ENTRY
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.health_reports.pool_data_errors import DataErrorMonitor
@@ -45,7 +44,8 @@ class ReplicationComponent:
         daemon = self._daemon
         return replica_status.build_replica_status(
             daemon.rollout.cluster.groups[group],
-            daemon.node.ledger.groups.get(group, NEW_ENTRY),
+            daemon.node.ledger,
+            daemon.node.cluster.timing,
             self.exchange.report_of,
             [name for name, member in daemon.node.ledger.members.items() if not member.joined],
             has_quorum(daemon.node, daemon.loop.time()),

@@ -4,11 +4,12 @@ import time
 from dataclasses import replace
 from typing import Callable, Collection, NamedTuple, Optional
 
-from sundog.config.model import Group, ReplicaRoute, ReplicaSpec
+from sundog.config.model import Group, ReplicaRoute, ReplicaSpec, Timing
 from sundog.control.replies.replicas import KeptDatasetInfo, ReplicaCopyStatus, ReplicaFaultInfo, ReplicaInfo
-from sundog.core.ledger.ledger import OFFLINE, GroupEntry
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.placement.manual_standbys import is_manual_standby
+from sundog.core.replica import lag_bound
 from sundog.core.replica.data_placement import has_changed_source
 from sundog.daemon.replication.copy_histories import compare_copies, format_reported_time
 from sundog.daemon.replication.peer_reports import NodeReplicas
@@ -69,7 +70,12 @@ def knowledge_of(group: Group, node: str, report_of: ReportLookup) -> ReplicaKno
 
 
 def build_replica_status(
-    group: Group, entry: GroupEntry, report_of: ReportLookup, down: Collection[str] = (), has_quorum: bool = True
+    group: Group,
+    ledger: Ledger,
+    timing: Timing,
+    report_of: ReportLookup,
+    down: Collection[str] = (),
+    has_quorum: bool = True,
 ) -> ReplicaInfo:
     """`down` has the nodes that are not in the cluster. The last lags that such a source reported are not shown.
 
@@ -77,6 +83,7 @@ def build_replica_status(
     """
     spec = group.replica
     assert spec is not None
+    entry = ledger.groups.get(group.name, NEW_ENTRY)
     record = entry.replica or ReplicaRecord(spec.dataset, spec.max_loss_s)
     source = knowledge_of(group, record.source, report_of) if record.source else ReplicaKnowledge()
     is_current = record.source not in down and source.age_s is not None and source.age_s <= OUTDATED_AFTER_S
@@ -102,7 +109,9 @@ def build_replica_status(
             copies[node]["history"] = history
     standbys = {node: copy for node, copy in copies.items() if node != record.source}
     has_changed = record.is_source_changed or has_changed_source(entry, copies_for_core({record.source: source.copy}))
+    wait_s = ledger.wait_s(timing, record.source)
     for node, copy in standbys.items():
+        copy["tolerated_lag_s"] = round(lag_bound.tolerated_lag_s(copy["max_loss_s"], wait_s, timing.timeout_s), 1)
         if has_changed and copy["condition"] == "in-step":
             copy.update({"condition": "behind", "in_step": False, "lag_s": None, "lag_bytes": None})
         copy["manual"] = is_manual_standby(group, entry, node)

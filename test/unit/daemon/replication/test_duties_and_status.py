@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from sundog.core.ledger.ledger import GroupEntry
+from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.messages.replicas import ReplicaOrder
 from sundog.daemon.replication.accept_replica_loss import choose_copy
@@ -43,8 +43,9 @@ def test_an_order_for_a_removed_group_gives_no_duty():
 
 
 def status_of(record, **messages):
-    group = read(config(SHOP)).cluster.groups["shop"]
-    return build_replica_status(group, GroupEntry(replica=record), messages.get)
+    cluster = read(config(f"{SHOP}, max_loss: 5s")).cluster
+    ledger = Ledger(groups={"shop": GroupEntry(replica=record)})
+    return build_replica_status(cluster.groups["shop"], ledger, cluster.timing, messages.get)
 
 
 def message(silent_s=0.0, **fields):
@@ -73,6 +74,7 @@ def test_status_joins_the_reports_of_source_and_standby_and_states_their_age():
         "manual": False,
         "every_s": 1.0,
         "max_loss_s": 5.0,
+        "tolerated_lag_s": 2.3,
         "role": "standby",
         "state": "partial",
         "condition": "failing",

@@ -11,7 +11,7 @@ from virtual.shapes import DISK, build_nodes
 from virtual.two_sites import SiteCluster
 
 APP = "app: {type: exec, start: /opt/app start, stop: /opt/app stop}"
-REPLICA = "data: {type: zfs-replica, dataset: tank/db}"
+REPLICA = "data: {type: zfs-replica, dataset: tank/db, max_loss: 15.4s}"
 ADDRESS = "ip: {type: floating-ip, address: 192.0.2.100/24}"
 LEADER = "n1"
 OWNERS = (LEADER, "n2")
@@ -129,7 +129,7 @@ def test_replicated_group_leaves_an_unplugged_owner_with_a_small_bound(tmp_path,
             await cluster.until(lambda: cluster.owner("db") not in ("", owner), 2.5 * timeout_s)
         assert_only_reset(cluster, owner)
 
-    replica = REPLICA.replace("}", f", max_loss: {max_loss}}}")
+    replica = REPLICA.replace("15.4s", max_loss)
     run_group(tmp_path, owner, (APP, replica, ADDRESS), scene, timeout_s=timeout_s)
 
 

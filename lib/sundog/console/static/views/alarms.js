@@ -76,6 +76,7 @@ const ALARMS = {
   "group-in-transition": (p) => t("Group {name} is starting, stopping or moving.", p),
   "replica-paused": (p) => t("Replication of group {name} is paused.", p),
   "maintenance": (p) => t("Maintenance is active for {name}.", p),
+  "max-loss-unset": () => t("A replica has no max_loss, so its group does not fail over by itself."),
   "vm-unfenced": () => t("Virtual machines share storage without required fencing."),
   "leader-election": () => t("The nodes are choosing which of them leads the cluster."),
   "manager-output-unknown": () => t("Part of Pacemaker's status is not understood."),

@@ -68,14 +68,16 @@ const nodeWithSite = ({ status }, node) => [node, siteOf(status, node) && [" ", 
 
 function copyTable(cluster, replica, placement) {
   const { drills } = cluster.status.groups[replica.group];
-  const heads = [t("Node"), t("Placement"), tIn("noun", "Copy"), t("Lag"), t("Unsent"), t("Last drill"), t("Actions")];
+  const heads = [t("Node"), t("Placement"), tIn("noun", "Copy"), t("Lag"), t("Tolerated lag"), t("Unsent"),
+    t("Last drill"), t("Actions")];
   return table(t("Copies"), heads,
     Object.entries(replica.copies).map(([node, copy]) => row(node, nodeWithSite(cluster, node),
       placement.get(node)?.verdict ?? "–",
       [condition(copy), copy.full_copy && fullCopy(node, copy.full_copy),
         copy.cause
           && [h("p", translate(copy.cause.detail || copy.cause.code)), h("p.muted", translate(copy.cause.remedy))]],
-      h("span.figure", formatLag(copy.lag_s)), h("span.figure", formatBytes(copy.lag_bytes)),
+      h("span.figure", formatLag(copy.lag_s)), h("span.figure", formatLag(copy.tolerated_lag_s || null)),
+      h("span.figure", formatBytes(copy.lag_bytes)),
       drillResult(drills?.[node] ?? {}),
       h("div.tools", placement.get(node)?.move, copyDrillButton(cluster, replica, node)))));
 }

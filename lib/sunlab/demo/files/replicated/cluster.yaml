@@ -15,6 +15,6 @@ groups:
     nodes: [n1, n2]
     failback: manual
     resources:
-      data:   {type: zfs-replica, dataset: tank/shop}
+      data:   {type: zfs-replica, dataset: tank/shop, max_loss: 60s}
       server: {type: exec, start: /opt/shop/store.py 5432 /tank/shop/orders &, needs: [data]}
       ip:     {type: floating-ip, address: 10.77.0.101/24, needs: [data]}
