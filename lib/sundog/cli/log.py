@@ -236,7 +236,7 @@ def _advise_zone_option(session: Session, text: Optional[str]) -> str:
     """Return a hint if the text of a note is the name of a zone, and otherwise an empty string."""
     if text and " " not in text:
         with suppress(SundogError):
-            if any(zone.name == text for zone in _zone_names.fetch_zones(session, session.control.status())):
+            if any(zone.name == text for zone in _zone_names.list_zones(session.control.status())):
                 return msg("to read the zone's entries, run 'sundog log --zone {zone}'", zone=text)
     return ""
 
@@ -247,7 +247,7 @@ def _select_zones(session: Session, groups: Sequence[str], zones: Sequence[str])
     if not zones and not found:
         return Selection()
     status = session.control.status()
-    known = _zone_names.fetch_zones(session, status)
+    known = _zone_names.list_zones(status)
     named = [*(selected.zone for selected in found), *(_zone_names.require_zone(name, known) for name in zones)]
     return select_zones(status, named, groups)
 

@@ -210,6 +210,6 @@ def format_status(session: Session, status: ClusterStatus, every: bool, lists_zo
     """Return the status as text, or "" with --json."""
     if session.json:
         return ""
-    zones = {zone.label for zone in _zone_names.fetch_zones(session, status)} if lists_zones else set()
+    zones = {zone.label for zone in _zone_names.list_zones(status)} if lists_zones else set()
     without_standby = fetch_standby_problems(session.path, status)
     return render_overview(status, without_standby, formatting.terminal_size(), every, zones=zones)

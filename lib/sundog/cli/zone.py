@@ -51,7 +51,7 @@ def list_zones(session: Session, zones: Sequence[str]) -> None:
       sundog zone list --json | jq -r '.zones[] | select(.state != "online") | .zone'
     """
     status = session.control.status()
-    known = _zone_names.fetch_zones(session, status)
+    known = _zone_names.list_zones(status)
     rows = _zone_list.fetch_rows(session, status, _zone_names.match_zones(zones, known) if zones else known)
     text = msg("there is no protected zone that you may see; to protect one, run 'sundog zone add'")
     if rows and not session.json:
@@ -122,7 +122,7 @@ def _run_for_resource(session: Session, verb: str, name: str, options: dict[str,
     from sundog.cli import resource  # imported late: the list must start quickly
 
     status = session.control.status()
-    zone = _zone_names.require_zone(name, _zone_names.fetch_zones(session, status))
+    zone = _zone_names.require_zone(name, _zone_names.list_zones(status))
     session.facts["zone"] = zone.name
     if verb == "restart" and zone.resource in status["groups"][zone.group].get("stopped_resources", {}):
         remedy = msg("to boot it, run 'sundog zone start {zone}'", zone=zone.name)
@@ -226,7 +226,7 @@ def remove(session: Session, zones: Sequence[str], keep_running: bool, dry_run: 
     from sundog.cli.local import _group_removal  # imported late: the configuration's parser is slow to import
 
     session.record_change(False)
-    known = _zone_names.fetch_zones(session, session.control.status())
+    known = _zone_names.list_zones(session.control.status())
     named = [_zone_names.require_zone(name, known) for name in zones]
     groups = list(dict.fromkeys(zone.group for zone in named))
     if len(groups) > 1:

@@ -64,7 +64,7 @@ async def show_session(request: Request) -> Response:
 
 def _within_limit(rights: Rights, limit: str) -> Answer:
     limited = Rights.from_level(min(rights.level, limit, key=LEVELS.index), rights.groups)
-    return limited._replace(zones=rights.zones).plain()
+    return limited._replace(zones=rights.zones, parts=rights.parts).plain()
 
 
 async def log_in(request: Request) -> Response:

@@ -8,6 +8,7 @@ these rules in daemon/_clients/authorisation.py.
 from typing import TYPE_CHECKING, Any, Callable, Iterable, Mapping, NamedTuple, Optional, Sequence, cast
 
 from sundog import platforms
+from sundog.control import zone_view
 from sundog.control._legacy_replies import scope_of
 from sundog.control.operation_table import (
     CLUSTER_REQUESTS,
@@ -43,19 +44,19 @@ CONSOLE_USER = "sundogui"
 MAX_NAME_LENGTH = 200
 #: The administrator of a zone may request these for the zone's group.
 #: daemon/_clients/authorisation.py checks the resource.
-_ZONE_OPERATIONS = (
-    "resource-restart",
-    "preview-restart",
-    "resource-switch",
-    "preview-switch",
-    "freeze",
-    "explain",
-    "instances",
-)
+_ZONE_OPERATIONS = ("resource-restart", "preview-restart", "resource-switch", "preview-switch", "freeze")
 #: These tell only about the zone in their field `zone`, so its administrator may request them.
 _OWN_ZONE_OPERATIONS = ("zone-usage", "zone-administrators", "zone-incidents")
-#: The replies in which that user sees the group. Logs and incidents are missing, because they quote other zones.
-_ZONE_REPLIES = ("status", "watch", "node-statuses", "standbys", "availability", "monitors", "replicas", "resources")
+#: The problems that concern every user, and name no group or zone.
+_PUBLIC_PROBLEMS = (
+    "no-quorum",
+    "leader-election",
+    "cluster-stopped",
+    "node-down",
+    "manager-down",
+    "manager-unreadable",
+    "manager-output-unknown",
+)
 _PUBLIC_STATUS_KEYS = ("timeouts", "cluster", "node", "leader", "version", "config_version", "waits", "lease_s", "mode")
 
 #: The effects of a request on other groups.
@@ -76,7 +77,7 @@ class Rights(NamedTuple):
     """A user's rights. Each flag includes the flags before it.
 
     The user may see and manage `groups` without any flag. `zones` has the group and the name of each zone that the user
-    administers in another group.
+    administers in another group, and `parts` those of each resource and monitor that the user sees there.
     """
 
     read: bool = False
@@ -85,6 +86,7 @@ class Rights(NamedTuple):
     root: bool = False
     groups: frozenset[str] = frozenset()
     zones: frozenset[tuple[str, str]] = frozenset()
+    parts: frozenset[tuple[str, str]] = frozenset()
 
     @property
     def has_any(self) -> bool:
@@ -92,14 +94,23 @@ class Rights(NamedTuple):
 
     def plain(self) -> Answer:
         plain: Answer = {READ: self.read, MANAGE: self.manage, CONFIGURE: self.configure, "groups": sorted(self.groups)}
-        for group, zone in sorted(self.zones):
-            plain.setdefault("zones", {}).setdefault(group, []).append(zone)
+        for key, pairs in (("zones", self.zones), ("parts", self.parts)):
+            for group, name in sorted(pairs):
+                plain.setdefault(key, {}).setdefault(group, []).append(name)
         return plain
 
     @classmethod
     def from_plain(cls, data: Mapping[str, Any]) -> "Rights":
-        zones = frozenset((group, zone) for group, names in data.get("zones", {}).items() for zone in names)
-        return cls(data[READ], data[MANAGE], data[CONFIGURE], False, frozenset(data["groups"]), zones)
+        zones, parts = (
+            frozenset((group, name) for group, names in data.get(key, {}).items() for name in names)
+            for key in ("zones", "parts")
+        )
+        return cls(data[READ], data[MANAGE], data[CONFIGURE], False, frozenset(data["groups"]), zones, parts)
+
+    @property
+    def parts_by_group(self) -> dict[str, frozenset[str]]:
+        """The parts that the user sees of each group in which the user administers only zones."""
+        return {group: frozenset(name for of, name in self.parts if of == group) for group, _ in self.zones}
 
     @classmethod
     def from_level(cls, level: str, groups: Iterable[str] = ()) -> "Rights":
@@ -116,18 +127,10 @@ class Rights(NamedTuple):
 ALL_RIGHTS = Rights(True, True, True, True)
 
 
-def group_authorisations(group: str, zones: Sequence[str]) -> list[str]:
-    """Return the authorisations that each let a user manage the group, with `sundog` or with svcadm.
-
-    A zone's administrator counts only if the group has no other zone, because a switchover would stop that zone too.
-    """
+def group_authorisations(group: str) -> list[str]:
+    """Return the authorisations that each let a user manage the group, with `sundog` or with svcadm."""
     manage = AUTHORISATIONS[MANAGE]
-    return [
-        manage,
-        AUTHORISATIONS[CONFIGURE],
-        f"{manage}/{group}",
-        *(list_zone_authorisations(zones[0]) if len(zones) == 1 else []),
-    ]
+    return [manage, AUTHORISATIONS[CONFIGURE], f"{manage}/{group}"]
 
 
 def list_zone_authorisations(zone: str) -> list[str]:
@@ -165,7 +168,7 @@ def derive_rights(held: Sequence[str], zones: Mapping[str, Sequence[str]]) -> Ri
     groups = frozenset(
         group
         for group in zones
-        if any(has_authorisation(held, authorisation) for authorisation in group_authorisations(group, zones[group]))
+        if any(has_authorisation(held, authorisation) for authorisation in group_authorisations(group))
     )
     own_zones = frozenset(
         (group, zone)
@@ -180,6 +183,16 @@ def _list_zone_groups(rights: Rights) -> frozenset[str]:
     return frozenset(group for group, _ in rights.zones)
 
 
+def _list_visible_groups(rights: Rights, name: str) -> frozenset[str]:
+    """Return the groups that appear in the reply to a cluster-wide operation."""
+    return rights.groups | _list_zone_groups(rights) if name in zone_view.CLUSTER_VIEWS else rights.groups
+
+
+def _list_requested_groups(fields: Mapping[str, Any]) -> set[str]:
+    names = [fields.get("group", ""), *fields.get("groups", "").split(",")]
+    return {name.strip() for name in names} - {""}
+
+
 def check_permission(user: str, rights: Rights, name: str, fields: Mapping[str, Any]) -> None:
     """Raise `Denied` unless the user may request the operation with these fields."""
     right = required_right(name, fields)
@@ -191,7 +204,13 @@ def check_permission(user: str, rights: Rights, name: str, fields: Mapping[str, 
         group = ""
     if getattr(rights, right) or name == "rights" or group in rights.groups:
         return
-    if rights.has_any and name in _REPLY_FILTERS or name in _ZONE_OPERATIONS and group in _list_zone_groups(rights):
+    if rights.has_any and name in _CLUSTER_OPERATIONS:
+        # An empty reply about another group would read as if nothing had happened there.
+        hidden = sorted(_list_requested_groups(fields) - _list_visible_groups(rights, name))
+        if not hidden:
+            return
+        fields = {**fields, "group": hidden[0]}
+    if (name in _ZONE_OPERATIONS or name in zone_view.GROUP_VIEWS) and group in _list_zone_groups(rights):
         return
     if name in _OWN_ZONE_OPERATIONS and (group, fields["zone"]) in rights.zones:
         return
@@ -314,73 +333,81 @@ def check_bounds(rights: Rights, fields: Mapping[str, Any]) -> None:
             raise BadRequest(msg("{key} is negative or too large", key=key))
 
 
-def restrict_request(rights: Rights, name: str, fields: Answer) -> Answer:
-    """Limit a journal search to the user's groups, so that its last lines are the last lines of those groups."""
-    if rights.read or name != "journal" or fields["group"] or fields["groups"]:
-        return fields
-    return {**fields, "groups": ",".join(sorted(rights.groups))}
+def filter_reply(rights: Rights, name: str, reply: Answer, group: str = "") -> Optional[Answer]:
+    """Return the part of a reply line that these rights may see, or None if they may see none of it.
 
-
-def filter_reply(rights: Rights, name: str, reply: Answer) -> Optional[Answer]:
-    """Return the part of a reply line that these rights may see, or None if they may see none of it."""
-    if rights.read or name not in _REPLY_FILTERS or reply.get("ok") is False:
+    `group` is the field of the request.
+    """
+    if rights.read or reply.get("ok") is False:
         return reply
-    visible = rights.groups | _list_zone_groups(rights) if name in _ZONE_REPLIES else rights.groups
-    return _REPLY_FILTERS[name](reply, visible)
+    zones = rights.parts_by_group
+    if name in zone_view.GROUP_VIEWS and group in zones:
+        return zone_view.GROUP_VIEWS[name](reply, zones, group)
+    if name in _STATUS_FILTERS:
+        return _STATUS_FILTERS[name](reply, rights)
+    if name not in _GROUP_FILTERS:
+        return reply
+    filtered = _GROUP_FILTERS[name](reply, _list_visible_groups(rights, name))
+    if filtered is None or not zones or name not in zone_view.CLUSTER_VIEWS:
+        return filtered
+    return zone_view.CLUSTER_VIEWS[name](filtered, zones)
 
 
 def filter_status(rights: Rights, status: Answer) -> Answer:
+    """Return the part of the status that these rights may see."""
     if rights.read:
         return status
-    visible = rights.groups | _list_zone_groups(rights)
-    return cast(Answer, _filter_status_reply({"status": status}, visible)["status"])
-
-
-def _filter_status_reply(reply: Answer, groups: frozenset[str]) -> Answer:
-    status = reply["status"]
+    groups = rights.groups | _list_zone_groups(rights)
+    zones = rights.parts_by_group
+    for name in zones.keys() & status["groups"].keys():  # a coordinator of 0.7.0 reports no `parts`
+        facts = status["groups"][name].get("zones", {})
+        zones[name] |= {resource for resource in facts if (name, facts[resource]["zone"]) in rights.zones}
+    status = zone_view.view_status(status, zones)
     return {
-        "ok": True,
-        "status": {
-            **{key: status[key] for key in _PUBLIC_STATUS_KEYS if key in status},
-            "nodes": {
-                name: {
-                    "state": node["state"],
-                    "since_s": node.get("since_s"),
-                    "links": {},
-                    **({"site": node["site"]} if "site" in node else {}),
-                }
-                for name, node in status["nodes"].items()
-            },
-            "groups": {name: group for name, group in status["groups"].items() if name in groups},
-            "maintenance": [
-                entry
-                for entry in status.get("maintenance", ())
-                if (entry["group"] in ("", *groups) if "factor" in entry else _concerns_groups(entry, groups))
-            ],
-            "layout_failures": [entry for entry in status.get("layout_failures", ()) if entry["group"] in groups],
-            **_filter_health(status, groups),
-            **{key: status[key] for key in ("manager", "unsupported", "platform") if key in status},
-            "arbiter": {},
-            "host": {},
-            "fence": {},
-            "counters": {},
+        **{key: status[key] for key in _PUBLIC_STATUS_KEYS if key in status},
+        "nodes": {
+            name: {
+                "state": node["state"],
+                "since_s": node.get("since_s"),
+                "links": {},
+                **({"site": node["site"]} if "site" in node else {}),
+            }
+            for name, node in status["nodes"].items()
         },
+        "groups": {name: group for name, group in status["groups"].items() if name in groups},
+        "maintenance": [
+            entry
+            for entry in status.get("maintenance", ())
+            if (entry["group"] in ("", *groups) if "factor" in entry else _concerns_user(entry, groups, zones))
+        ],
+        "layout_failures": [entry for entry in status["layout_failures"] if entry["group"] in groups],
+        **_filter_health(status, groups, bool(zones)),
+        **{key: status[key] for key in ("manager", "unsupported", "platform") if key in status},
+        "arbiter": {},
+        "host": {},
+        "fence": {},
+        "counters": {},
     }
 
 
-def _filter_health(status: Answer, groups: frozenset[str]) -> Answer:
-    """Return the cluster's health, with the problems of these groups and those that the status reveals anyway."""
+def _filter_status_reply(reply: Answer, rights: Rights) -> Answer:
+    return {"ok": True, "status": filter_status(rights, reply["status"])}
+
+
+def _filter_health(status: Answer, groups: frozenset[str], has_zones: bool) -> Answer:
+    """Return the cluster's health, with the problems of these groups and those that the status reveals anyway.
+
+    For the administrator of a zone, the health follows from those problems alone.
+    """
     if "health" not in status:
         return {}
     visible = [
-        problem
-        for problem in status["problems"]
-        if problem["group"] in groups or problem["subject"]["kind"] == "cluster" or problem["code"] == "node-down"
+        problem for problem in status["problems"] if problem["group"] in groups or problem["code"] in _PUBLIC_PROBLEMS
     ]
     causes = {None, *(problem.get("id") for problem in visible)}
     reports = {node: {"age_s": report["age_s"], "daemons": {}} for node, report in status.get("reports", {}).items()}
     return {
-        "health": status["health"],
+        "health": _summarise_health(visible) if has_zones else status["health"],
         "reports": reports,
         "problems": [
             problem if problem.get("caused_by") in causes else {**problem, "caused_by": None} for problem in visible
@@ -388,9 +415,19 @@ def _filter_health(status: Answer, groups: frozenset[str]) -> Answer:
     }
 
 
-def _concerns_groups(entry: Answer, groups: frozenset[str]) -> bool:
-    """Return whether this maintenance concerns these groups. That of the cluster or of a node always does."""
+def _summarise_health(problems: Sequence[Answer]) -> str:
+    if any(problem["severity"] == "critical" for problem in problems):
+        return "critical"
+    if any(problem["code"] == "cluster-stopped" for problem in problems):
+        return "stopped"
+    return "degraded" if problems else "ok"
+
+
+def _concerns_user(entry: Answer, groups: frozenset[str], zones: zone_view.ZoneParts) -> bool:
+    """Return whether this maintenance concerns these groups or zones. That of the cluster or of a node always does."""
     scope = scope_of(cast("MaintenanceEntry", entry))
+    if scope["group"] in zones:
+        return scope["name"] in ("", *zones[scope["group"]])
     return scope["group"] in groups if scope["group"] else not scope["name"]
 
 
@@ -402,14 +439,8 @@ def _filter_standbys(reply: Answer, groups: frozenset[str]) -> Answer:
     return {"ok": True, "alone": {name: reason for name, reason in reply["alone"].items() if name in groups}}
 
 
-def _filter_node_statuses(reply: Answer, groups: frozenset[str]) -> Answer:
-    statuses = reply["statuses"].items()
-    return {
-        **reply,
-        "statuses": {
-            node: _filter_status_reply({"status": node_status}, groups)["status"] for node, node_status in statuses
-        },
-    }
+def _filter_node_statuses(reply: Answer, rights: Rights) -> Answer:
+    return {**reply, "statuses": {node: filter_status(rights, status) for node, status in reply["statuses"].items()}}
 
 
 def _filter_clusterpro_names(reply: Answer, groups: frozenset[str]) -> Answer:
@@ -443,12 +474,13 @@ def _make_row_filter(key: str, *kept: str) -> Callable[[Answer, frozenset[str]],
     }
 
 
-#: The cluster-wide operations that a group's administrator may request, each with the filter for its replies.
-_REPLY_FILTERS: dict[str, Callable[[Answer, frozenset[str]], Optional[Answer]]] = {
+_STATUS_FILTERS = {
     "status": _filter_status_reply,
     "watch": _filter_status_reply,
-    "log": _filter_log_line,
     "node-statuses": _filter_node_statuses,
+}
+_GROUP_FILTERS: dict[str, Callable[[Answer, frozenset[str]], Optional[Answer]]] = {
+    "log": _filter_log_line,
     "clusterpro-names": _filter_clusterpro_names,
     "standbys": _filter_standbys,
     "availability": _make_row_filter("groups", "until", "skipped", "incomplete_since"),
@@ -458,3 +490,5 @@ _REPLY_FILTERS: dict[str, Callable[[Answer, frozenset[str]], Optional[Answer]]] 
     "replicas": _make_row_filter("replicas", "unreached"),
     "resources": _make_row_filter("resources", "unreached"),
 }
+#: The cluster-wide operations that the administrator of a group or zone may request. Their replies are filtered.
+_CLUSTER_OPERATIONS = frozenset({*_STATUS_FILTERS, *_GROUP_FILTERS})

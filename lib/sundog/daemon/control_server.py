@@ -18,7 +18,7 @@ from typing import Any, Collection, Iterator, Mapping, Optional
 from sundog import message_codec, runtime
 from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.control.operation_table import MANAGE, OPERATIONS, READ, BadRequest, parse_request, required_right
-from sundog.control.rights import CONSOLE_USER, Denied, restrict_request
+from sundog.control.rights import CONSOLE_USER, Denied, Rights
 from sundog.core.ledger._suspensions import list_active
 from sundog.core.ledger.ledger import NEW_ENTRY
 from sundog.core.ledger.maintenance import record_key
@@ -26,6 +26,7 @@ from sundog.daemon._clients.authorisation import ClusterFacts, check_request
 from sundog.daemon._clients.caller_rights import CallerDirectory, is_root
 from sundog.daemon._clients.control_backend import ControlBackend
 from sundog.daemon._clients.user_request_rate_limits import RateLimited, RateLimiter
+from sundog.daemon._clients.zone_parts import list_visible_parts
 from sundog.daemon.components import Daemon
 from sundog.daemon.health_reports.exception_guard import InternalError
 from sundog.daemon.operations import Answer, ClientCall, Handler, SharedCall, load_handlers, one_line
@@ -64,7 +65,7 @@ class BaseControlServer(ABC):
         self.path = path
         self.daemon = daemon
         self.journal = journal
-        self.callers = CallerDirectory(loop, self.zones_by_group)
+        self.callers = CallerDirectory(loop, self.zones_by_group, self._complete_rights)
         self._server: Optional[asyncio.AbstractServer] = None
         self._clients = TaskSet(loop, "a client of the control socket")
         self._watchers: "list[asyncio.Event]" = []
@@ -91,6 +92,10 @@ class BaseControlServer(ABC):
     def _read_facts(self) -> ClusterFacts:
         """Return the groups and suspensions, on which the rights of a group's administrator depend."""
         raise NotImplementedError
+
+    def _complete_rights(self, rights: Rights) -> Rights:
+        """Return the rights with the parts of their zones."""
+        return rights
 
     def check_group_rights(self, call: SharedCall) -> None:
         """Raise Denied unless the rights of `call.caller` cover the request, or BadRequest."""
@@ -297,9 +302,7 @@ class BaseControlServer(ABC):
                 call.params["by"] = call.caller.by
             elif call.caller.by and right == MANAGE:
                 call.log_request(call.caller.by, call.name, call.params.get("group", ""))
-            reply = await self._handlers[call.name](
-                call, **restrict_request(call.caller.rights, call.name, call.params)
-            )
+            reply = await self._handlers[call.name](call, **call.params)
             if reply is not None:
                 await call.send_reply(reply)
         except SundogError as error:
@@ -374,6 +377,15 @@ class ControlServer(BaseControlServer):
 
     def zones_by_group(self) -> dict[str, list[str]]:
         return {name: group_zones(group) for name, group in self.daemon.cluster.groups.items()}
+
+    def _complete_rights(self, rights: Rights) -> Rights:
+        groups = self.daemon.cluster.groups
+        parts = frozenset(
+            (name, part)
+            for name in {group for group, _ in rights.zones}
+            for part in list_visible_parts(groups[name], {zone for group, zone in rights.zones if group == name})
+        )
+        return rights._replace(parts=parts)
 
     def _read_facts(self) -> ClusterFacts:
         def list_authors(subject: str) -> list[str]:

@@ -14,6 +14,7 @@ from sundog.incident import correlate, history_files, id_lookup, journal_entries
 from sundog.incident._history_gaps import describe_completeness
 from sundog.incident._outage_parts import OutageParts, find_all_outages
 from sundog.incident._present_causes import RootCauses
+from sundog.incident._zone_view import restrict_to_zones
 from sundog.incident.entry_parser import NoJournal
 from sundog.incident.failover_timeline import OWNER_CODES, find_moves, with_first_checks, with_handover, with_steps
 from sundog.incident.group_view import restrict_to_groups
@@ -41,19 +42,21 @@ def incidents(
     planned: bool = False,
     visible: Optional[Sequence[str]] = None,
     problems: Sequence[Mapping[str, Any]] = (),
+    zones: Mapping[str, Sequence[str]] = {},
 ) -> Answer:
     """Return the latest incidents, or the one with the ID `wanted`.
 
     `problems` are those of the status, which has the next steps.
-    With `visible`, the result tells only of these groups. `skipped` describes damaged data. Raises ConfigProblem.
+    With `visible`, the result tells only of these groups, and of the parts that `zones` has for other groups.
+    `skipped` describes damaged data. Raises ConfigProblem.
     """
     history = history_files.read_history(folder)
     now = runtime.current().time()
     every = correlate.build_incidents(history, now, bool(wanted), read_sealed_ids(folder))
     every = [*_incidents_of_earlier_ledger(history, now, every), *every]
-    every = restrict_to_groups(every, visible)
+    every = _restrict(every, visible, zones)
     listed = [incident for incident in every if planned or not _is_hidden(incident)]
-    found = [_find_by_id(wanted, every, listed, history, now, visible)] if wanted else listed
+    found = [_find_by_id(wanted, every, listed, history, now, visible, zones)] if wanted else listed
     found = [incident for incident in found if not group or group in incident.list_named_groups()]
     if wanted and not found:
         raise ConfigProblem(
@@ -78,6 +81,22 @@ def incidents(
     }
 
 
+def _restrict(
+    incidents: list[Incident], groups: Optional[Sequence[str]], zones: Mapping[str, Sequence[str]]
+) -> list[Incident]:
+    if groups is None:
+        return incidents
+    restricted = []
+    for incident in incidents:
+        views = [restrict_to_zones(incident, group, frozenset(parts)) for group, parts in zones.items()]
+        found = [*restrict_to_groups([incident], groups), *filter(None, views)]
+        if found:
+            outcomes = tuple(outcome for view in found for outcome in view.groups)
+            applications = [application for view in found for application in view.applications]
+            restricted.append(found[0]._replace(groups=outcomes, applications=applications))
+    return restricted
+
+
 def _is_hidden(incident: Incident) -> bool:
     """Return whether the incident is planned work, which is not listed.
 
@@ -93,12 +112,13 @@ def _find_by_id(
     history: history_files.History,
     now: float,
     visible: Optional[Sequence[str]],
+    zones: Mapping[str, Sequence[str]],
 ) -> Incident:
     """Return the incident with this ID. An ID that has left the cluster history may still be in this node's own
     history.
     """
     found = id_lookup.find_incident(every, wanted) or id_lookup.find_incident(
-        restrict_to_groups(correlate.build_incidents(history.local, now, warnings=True), visible), wanted
+        _restrict(correlate.build_incidents(history.local, now, warnings=True), visible, zones), wanted
     )
     if found is None:
         latest = msg("the latest is {id}; ", id=listed[-1].id) if listed else ""

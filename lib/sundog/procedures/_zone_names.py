@@ -12,7 +12,6 @@ from sundog.procedures.session import Failed, ProcedureSession
 from sundog.text import printable
 
 if TYPE_CHECKING:
-    from sundog.control.replies.access import UserRights
     from sundog.control.replies.groups import GroupStatus
     from sundog.control.replies.status import ClusterStatus
 
@@ -45,22 +44,6 @@ def list_zones(status: ClusterStatus) -> list[ProtectedZone]:
         for name, group in status["groups"].items()
         for resource, facts in group.get("zones", {}).items()
     ]
-
-
-def list_own_zones(status: ClusterStatus, rights: UserRights) -> list[ProtectedZone]:
-    """Return the zones, without the neighbours that the status shows to the administrator of a zone."""
-    return [
-        zone
-        for zone in list_zones(status)
-        if rights["read"] or zone.group in rights["groups"] or zone.name in rights.get("zones", {}).get(zone.group, ())
-    ]
-
-
-def fetch_zones(session: ProcedureSession, status: ClusterStatus) -> list[ProtectedZone]:
-    """Return the zones of this status that the caller may name."""
-    if not any("zones" in group for group in status["groups"].values()):
-        return []
-    return list_own_zones(status, session.control.ask(op="rights")["rights"])
 
 
 def find_zone(wanted: str, zones: Sequence[ProtectedZone]) -> Optional[ProtectedZone]:
@@ -103,7 +86,7 @@ def suggesting_zones(session: ProcedureSession, names: Sequence[str]) -> Iterato
             raise
         with suppress(SundogError):
             status = session.ask(_LOOK_UP_S, op="status")["status"]
-            zones = fetch_zones(session, status)
+            zones = list_zones(status)
             unknown = [name for name in names if name not in status["groups"] and not find_zone(name, zones)]
             if unknown:
                 error.remedy = _suggest_zone(unknown[0], zones, status["groups"]) or error.remedy
@@ -118,9 +101,9 @@ def match_zones(patterns: Sequence[str], zones: Sequence[ProtectedZone]) -> list
     return list(dict.fromkeys(matches))
 
 
-def find_unless_group(session: ProcedureSession, status: ClusterStatus, wanted: str) -> Optional[ProtectedZone]:
+def find_unless_group(status: ClusterStatus, wanted: str) -> Optional[ProtectedZone]:
     """Like `find_zone`, for an argument that is a group or a zone. The name of a group always means that group."""
-    return None if wanted in status["groups"] else find_zone(wanted, fetch_zones(session, status))
+    return None if wanted in status["groups"] else find_zone(wanted, list_zones(status))
 
 
 def look_up(session: ProcedureSession, wanted: str) -> Optional[ZoneInStatus]:
@@ -129,7 +112,7 @@ def look_up(session: ProcedureSession, wanted: str) -> Optional[ZoneInStatus]:
         status = session.ask(_LOOK_UP_S, op="status")["status"]
     except SundogError:
         return None
-    zone = find_unless_group(session, status, wanted)
+    zone = find_unless_group(status, wanted)
     return ZoneInStatus(zone, status) if zone else None
 
 

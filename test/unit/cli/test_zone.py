@@ -7,6 +7,7 @@ import pytest
 
 from sundog.cli.parts import completion, config_change
 from sundog.control import client
+from sundog.control.rights import Rights, filter_status
 from unit.cli.parts.zone_states import CASES, describe_group, describe_service
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401  (fixtures)
 from unit.cli.test_group_add import DOWN, EDIT, OLDER_UNFIT, add, changes, cluster  # noqa: F401  (fixtures)
@@ -16,7 +17,7 @@ from unit.coordinator import group, status
 ZONES = {"www-example-com": "www.example.com", "z2": "wiki", "z3": "web", "z4": "ip"}
 SWITCH = {"node": "n1", "resources": [], "result": "done", "reason": "", "changed": True}
 FIGURES = {"percent": 99.5, "since": 0, "unplanned_s": 0, "planned_s": 0, "unmeasured": 0, "failovers": 0}
-ANN = {"read": False, "manage": False, "configure": False, "groups": [], "zones": {"hosting": ["wiki"]}}
+ANN = Rights(zones=frozenset({("hosting", "wiki")}))
 
 
 def zone_group(zones):
@@ -129,8 +130,7 @@ def test_mistyped_zone_is_suggested_where_a_group_may_stand(host, sundog, monkey
     code, _, err = sundog(*line.split(), "wki")
     assert code == 1 and "did you mean 'wiki'? see 'sundog zone list'" in err
     assert "zone list" not in sundog(*line.split(), "hostng")[2]
-    host.status = status(hosting=zone_group(ZONES))
-    host.answers["rights"] = {"rights": ANN}
+    host.status = filter_status(ANN, status(hosting=zone_group(ZONES)))
     assert "www.example.com" not in sundog(*line.split(), "www.example.org")[2]
 
 
@@ -171,8 +171,7 @@ def test_ambiguous_name_shows_the_choices(host, sundog):  # noqa: F811
 
 
 def test_administrator_of_a_zone_learns_nothing_about_its_neighbours(host, sundog):  # noqa: F811
-    host.status = status(hosting=zone_group(ZONES))
-    host.answers["rights"] = {"rights": ANN}
+    host.status = filter_status(ANN, status(hosting=zone_group(ZONES)))
     assert [row["zone"] for row in json.loads(sundog("zone", "list", "--json")[1])["zones"]] == ["wiki"]
     for verb in ("list", "stop", "start", "restart", "remove"):
         present, absent = (sundog("zone", verb, name) for name in ("www.example.com", "www.example.org"))

@@ -30,7 +30,8 @@ from unit.control.fake_daemon import UIDS, coordinator, install_users
 ZONES = {"web": ["web1"], "web2": [], "pair": ["a", "b"]}
 ANN = Rights(groups=frozenset({"web"}))
 OPERATOR = Rights(True, True)
-ALL_ZONES = ANN._replace(zones=frozenset({("pair", "a"), ("pair", "b")}))
+WEB1 = Rights(zones=frozenset({("web", "web1")}))
+ALL_ZONES = Rights(zones=WEB1.zones | {("pair", "a"), ("pair", "b")})
 
 
 @pytest.mark.parametrize(
@@ -42,12 +43,12 @@ ALL_ZONES = ANN._replace(zones=frozenset({("pair", "a"), ("pair", "b")}))
         ("solaris.smf.manage.*", OPERATOR),
         ("solaris.sundog.read", Rights(True)),
         ("solaris.smf.manage.sundog/web", ANN),
-        ("solaris.zone.manage/web1", ANN),
-        ("solaris.sundog.zone/web1", ANN),
+        ("solaris.zone.manage/web1", WEB1),
+        ("solaris.sundog.zone/web1", WEB1),
         ("solaris.sundog.zone/a", Rights(zones=frozenset({("pair", "a")}))),
         ("solaris.zone.*/web1", Rights()),
         ("solaris.zone.manage/*", ALL_ZONES),
-        ("solaris.zone.manage/web*", ANN),
+        ("solaris.zone.manage/web*", WEB1),
         ("solaris.zone.manage/db*", Rights()),
         ("solaris.zone.manage", ALL_ZONES),
         ("solaris.zone.*", ALL_ZONES),
@@ -361,7 +362,7 @@ def test_zone_administrator_cannot_end_or_replace_the_stop_of_another_user(shop,
 
 def test_zone_administrator_sees_the_state_of_the_group_but_cannot_operate_it(shop, hosting, is_allowed):
     requests = [{"op": "request", "request": name} for name in ("online", "offline", "move", "restart", "clear")]
-    requests += [{"op": "maintain", "request": "suspend", "for_s": 60}, {"op": "method-logs"}, {"op": "drill"}]
+    requests += [{"op": "maintain", "request": "suspend", "for_s": 60}, {"op": "timeline"}, {"op": "drill"}]
     assert not any(is_allowed("guest", {**request, "group": "web"}) for request in requests)
     assert list(shop.called_by("guest").status()["groups"]) == ["web"]
     rights = Rights.from_plain(shop.called_by("guest").ask(op="rights")["rights"])

@@ -23,9 +23,7 @@ class Selection(NamedTuple):
 def select_names(session: Session, status: ClusterStatus, names: Sequence[str], is_local: bool = True) -> Selection:
     """Raises Failed if a name means nothing. Unless `is_local`, root has fetched the status from another node."""
     candidates = [name for name in names if name not in status["groups"] and not is_pattern(name)]
-    known = []
-    if candidates:
-        known = _zone_names.fetch_zones(session, status) if is_local else _zone_names.list_zones(status)
+    known = _zone_names.list_zones(status)
     zones = {name: zone for name in candidates if (zone := _zone_names.find_zone(name, known))}
     with _zone_names.suggesting_zones(session, candidates if is_local else ()):
         whole = match_groups([name for name in names if name not in zones], status["groups"])

@@ -23,26 +23,19 @@ def complete_groups(context: click.Context, parameter: click.Parameter, prefix: 
 
 
 def complete_zones(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
-    return with_prefix(_fetch_zone_names(context, _fetch_status(context)), prefix)
+    return with_prefix(_list_zone_names(_fetch_status(context)), prefix)
 
 
 def complete_groups_and_zones(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
     status = _fetch_status(context)
     groups = status["groups"] if status else {}
-    return with_prefix(dict.fromkeys([*groups, *_fetch_zone_names(context, status)]), prefix)
+    return with_prefix(dict.fromkeys([*groups, *_list_zone_names(status)]), prefix)
 
 
-def _fetch_zone_names(context: click.Context, status: Optional[ClusterStatus]) -> list[str]:
-    """Return the names of the zones that the caller may name."""
+def _list_zone_names(status: Optional[ClusterStatus]) -> list[str]:
     from sundog.procedures import _zone_names
 
-    if status is None or not _zone_names.list_zones(status):
-        return []
-    try:
-        rights = create_control(context).ask(op="rights")["rights"]
-    except SundogError:
-        return []
-    return sorted({zone.name for zone in _zone_names.list_own_zones(status, rights)})
+    return sorted({zone.name for zone in _zone_names.list_zones(status)}) if status else []
 
 
 def complete_replicated_groups(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
@@ -68,7 +61,7 @@ def complete_sites(context: click.Context, parameter: click.Parameter, prefix: s
 def complete_resources(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
     status = _fetch_status(context)
     resources = _qualified_names(status["groups"] if status else {}, "resources")
-    return with_prefix([*resources, *_fetch_zone_names(context, status)], prefix)
+    return with_prefix([*resources, *_list_zone_names(status)], prefix)
 
 
 def complete_monitors(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:

@@ -58,7 +58,7 @@ def resolve_active_name(session: Session, kind: str, wanted: str) -> QualifiedNa
     else:
         parts = [(group, name) for group, entry in groups for name in entry.get("resources") or ()]
         named = [part for part in parts if label(*part) == wanted] or [part for part in parts if part[1] == wanted]
-        zone = None if len(named) == 1 else _zone_names.find_zone(wanted, _zone_names.fetch_zones(session, status))
+        zone = None if len(named) == 1 else _zone_names.find_zone(wanted, _zone_names.list_zones(status))
         if zone is not None and not named:
             return zone.group, zone.resource
         if zone is not None:

@@ -16,6 +16,7 @@ class UserRights(TypedDict):
     zones: NotRequired[
         Annotated[dict[str, list[str]], "By group, the zones that the user may restart and suspend in other groups."]
     ]
+    parts: NotRequired[Annotated[dict[str, list[str]], "By group, the resources and monitors of those zones."]]
 
 
 class RightsReply(Reply):

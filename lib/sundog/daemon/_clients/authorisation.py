@@ -4,7 +4,7 @@ Every request passes `check_request` on the first coordinator that receives it, 
 a console. No handler checks rights, and a request that this coordinator then sends to another node runs there as root.
 
 The same rules apply to a group and to one of its resources or monitors. `_describe_effect` therefore reduces each
-operation to what it does, and the rules see only that effect. The administrator of a zone that has neighbours has the
+operation to what it does, and the rules see only that effect. The administrator of a zone has the
 rights of a group's administrator, but only over the parts of the group that are in that zone.
 """
 
@@ -22,7 +22,9 @@ from sundog.control.rights import (
     list_affected_groups,
 )
 from sundog.core.ledger._suspensions import OWN
+from sundog.daemon._clients.zone_parts import list_operable_parts
 from sundog.daemon.groups.state_machine_types import with_dependents
+from sundog.errors import NotPermitted
 from sundog.messages import msg
 from sundog.text import clean, read_user
 
@@ -96,14 +98,16 @@ def check_request(
 
 
 def _check_zone_parts(user: str, rights: Rights, name: str, effect: _Effect, facts: ClusterFacts) -> None:
-    """Raise `Denied` unless the effect stays within the user's zones: their resources, and the monitors of those."""
+    """Raise `Denied` unless the effect stays within the user's zones: their resources, and the monitors of those.
+
+    The refusal does not say what else is concerned, because that would name a neighbour.
+    """
     zones = {zone for group, zone in rights.zones if group == name}
     group = facts.groups.get(name)
-    own = set()
-    if group is not None:
-        own = {resource.name for resource in group.resources if getattr(resource.params, "zone", None) in zones}
-        own |= {monitor.name for monitor in group.monitors if monitor.resource in own}
-    if not effect.parts <= own:
+    own = set() if group is None else list_operable_parts(group, zones)
+    spread = classify_request({"request": effect.request, "node": ""})
+    affected = list_affected_groups(name, spread, facts.groups) if spread else []
+    if group is None or not effect.parts <= own or set(affected) - rights.groups - {name}:
         raise Denied(
             msg(
                 "{user} may not ask for '{action}', which concerns more than that user's zones",
@@ -111,6 +115,12 @@ def _check_zone_parts(user: str, rights: Rights, name: str, effect: _Effect, fac
                 action=clean(f"{effect.request} {name}.{effect.part}", 200),
             ),
             msg("to grant the right, run as root: sundog allow {user} {group}", user=user, group=name),
+        )
+    needed = group.with_dependencies([effect.part]) - rights.parts_by_group[name] - own
+    if effect.request in ("start", "restart") and any(facts.find_stopper(name, part) is not None for part in needed):
+        raise NotPermitted(
+            msg("{resource} needs a resource outside its zone that is stopped", resource=f"{name}.{effect.part}"),
+            msg("ask an operator to start it"),
         )
 
 

@@ -54,13 +54,22 @@ def look_up_account(user_id: Union[int, str]) -> Account:
 
 
 class CallerDirectory:
-    """Looks up callers and caches the results. `zones` returns the zone names of every group."""
+    """Looks up callers, and caches their authorisations. Their rights follow from the present configuration.
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, zones: Callable[[], Mapping[str, Sequence[str]]]) -> None:
+    `zones` returns the zone names of every group, and `complete` adds the parts of a user's zones.
+    """
+
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        zones: Callable[[], Mapping[str, Sequence[str]]],
+        complete: Callable[[Rights], Rights],
+    ) -> None:
         self._loop = loop
         self._zones = zones
+        self._complete = complete
         self.change_lock = asyncio.Lock()  # usermod replaces the whole list of a user
-        self._cache: dict[Union[int, str], tuple[float, "asyncio.Future[Union[Caller, SundogError]]"]] = {}
+        self._cache: dict[Union[int, str], tuple[float, "asyncio.Future[Union[Account, SundogError]]"]] = {}
 
     async def identify(self, uid: int, request: Mapping[str, Any]) -> Caller:
         """Return the caller of a request. Raises SundogError.
@@ -106,8 +115,7 @@ class CallerDirectory:
                     ),
                     msg("try again"),
                 )
-            zones = self._zones()
-            self._cache[user_id] = now, in_thread(self._loop, lambda: _load_caller(user_id, zones))
+            self._cache[user_id] = now, in_thread(self._loop, lambda: _load_account(user_id))
         lookup = self._cache[user_id][1]
         if not lookup.done():
             await asyncio.wait({lookup}, timeout=_LOOKUP_TIMEOUT_S)
@@ -120,10 +128,13 @@ class CallerDirectory:
                 ),
                 msg("run the command as root"),
             )
-        caller = lookup.result()
-        if isinstance(caller, SundogError):
-            raise caller
-        return caller
+        account = lookup.result()
+        if isinstance(account, SundogError):
+            raise account
+        user, authorisations = account
+        zones = self._zones()
+        held = platforms.current().accounts.add_full_names(authorisations, zones)
+        return Caller(user, self._complete(derive_rights(held, zones)), user)
 
 
 def _read_person(request: Mapping[str, Any]) -> Caller:
@@ -135,13 +146,11 @@ def _read_person(request: Mapping[str, Any]) -> Caller:
     return Caller(f"sso:{person}", Rights.from_level(right, groups))
 
 
-def _load_caller(user_id: Union[int, str], zones: Mapping[str, Sequence[str]]) -> Union[Caller, SundogError]:
-    """Look up one caller. Return an error instead of raising it, because an unretrieved error of a future ends the
+def _load_account(user_id: Union[int, str]) -> Union[Account, SundogError]:
+    """Look up one account. Return an error instead of raising it, because an unretrieved error of a future ends the
     daemon.
     """
     try:
-        user, authorisations = look_up_account(user_id)
+        return look_up_account(user_id)
     except (SundogError, OSError) as error:
         return SundogError(msg("the rights of user {user} cannot be looked up: {error}", user=user_id, error=error))
-    held = platforms.current().accounts.add_full_names(authorisations, zones)
-    return Caller(user, derive_rights(held, zones), user)

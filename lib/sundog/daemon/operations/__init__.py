@@ -99,7 +99,7 @@ class SharedCall:
 
     async def send_reply(self, reply: Answer) -> None:
         """Send one reply line, without the parts that the caller has no right to see."""
-        filtered = filter_reply(self.caller.rights, self.name, reply)
+        filtered = filter_reply(self.caller.rights, self.name, reply, self.params.get("group", ""))
         if filtered is not None:
             encoded = await encode_with_ids(filtered) if self.wants_ids else encode_document(filtered)
             self.writer.write(encoded + b"\n")

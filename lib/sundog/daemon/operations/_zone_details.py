@@ -8,6 +8,7 @@ from typing import Callable, Optional, TypeVar
 from sundog import platforms, runtime
 from sundog.control.rights import derive_rights, list_zone_authorisations
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
+from sundog.daemon._clients.zone_parts import list_visible_parts
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.operations._zone_edits import find_zone
 from sundog.daemon.operations.history import check_range
@@ -88,13 +89,13 @@ async def list_administrators(call: ClientCall, group: str, zone: str, here: boo
 async def list_incidents(call: ClientCall, group: str, zone: str, lines: int) -> Answer:
     daemon = call.daemon
     check_range("lines", lines, 1, 1000)
-    definition, resource = find_zone(call, group, zone)
+    definition, _ = find_zone(call, group, zone)
     await daemon.history_sync.catch_up()
     incidents = await daemon.child_runner.call(
         "sundog.incident._zone_view:read_incidents",
         folder=os.path.dirname(daemon.journal.path),
         group=group,
-        application=resource.name if resource.name in definition.applications else "",
+        parts=sorted(list_visible_parts(definition, [zone])),
         lines=lines,
     )
     return {"ok": True, **incidents}

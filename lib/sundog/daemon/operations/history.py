@@ -7,6 +7,7 @@ from typing import Mapping
 
 from sundog import runtime
 from sundog.control.operation_table import BadRequest
+from sundog.core.group.part_records import view_entry
 from sundog.daemon.operations import Answer, ClientCall, SharedCall
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
@@ -48,8 +49,12 @@ async def read_journal(
     check_range("lines", lines, 0, MAX_LINES)
     severity = "" if severity == journal_entries.SEVERITIES[0] else severity
     now = runtime.current().utc_now().astimezone()
+    rights = call.caller.rights
+    zones = {} if rights.read else rights.parts_by_group
+    # A user's last lines are the last lines of that user's groups.
+    searched = [group] if group else _split_names(groups) or sorted(() if rights.read else rights.groups | set(zones))
     choice = EntryFilter(
-        (group,) if group else _split_names(groups),
+        tuple(searched),
         _split_names(nodes),
         _split_names(codes.upper()),
         severity,
@@ -63,7 +68,11 @@ async def read_journal(
         choice = replace(
             choice, since=journal_order.format_entry_time(journal_order.parse_entry_time(choice.since) - behind_s)
         )
-    reply = await _gather_entries(call, lines, choice, after, here, cursors)
+    has_zones = not zones.keys().isdisjoint(searched)
+    reply = await _gather_entries(call, MAX_LINES if has_zones and lines else lines, choice, after, here, cursors)
+    if has_zones and "entries" in reply:  # the entries of the neighbours must not count
+        own = [entry for entry in reply["entries"] if view_entry(entry, zones)]
+        reply.update(entries=own[-lines:], truncated=len(own) > lines)
     if advice:
         # The first call imports the catalogue of codes, and a hung disk must not block the event loop.
         advised = map(journal_entries.with_remedy, reply["entries"])
@@ -80,6 +89,7 @@ async def list_incidents(call: ClientCall, lines: int, id: str, group: str, plan
 async def read_incidents(call: SharedCall, lines: int, id: str, group: str, planned: bool) -> Answer:
     """Return the incidents in this host's files, without asking other nodes."""
     check_range("lines", lines, 1, 1000)
+    rights = call.caller.rights
     return {
         "ok": True,
         **await call.daemon.child_runner.call(
@@ -89,7 +99,8 @@ async def read_incidents(call: SharedCall, lines: int, id: str, group: str, plan
             wanted=id,
             group=group,
             planned=planned,
-            visible=None if call.caller.rights.read else sorted(call.caller.rights.groups),
+            visible=None if rights.read else sorted(rights.groups),
+            zones={name: sorted(parts) for name, parts in rights.parts_by_group.items()},
             problems=call.daemon.status().get("problems", []),
         ),
     }

@@ -121,7 +121,7 @@ def instance_definitions(group: Group, separator: str = fmris.COMMA) -> dict[str
     # SMF cannot require authorisations for several groups, so only operators may stop or move what others need.
     operators = authorisation_line([AUTHORISATIONS[MANAGE], AUTHORISATIONS[CONFIGURE]])
     is_needed = group.rules.before or group.pool_users
-    allowed = operators if is_needed else authorisation_line(group_authorisations(group.name, group_zones(group)))
+    allowed = operators if is_needed else authorisation_line(group_authorisations(group.name))
     for resource in group.resources:
         values = {**instance_properties(group, resource), **_split_long_lists(resource)}
         common = base_definition(values, dependency_fmris(group, resource, separator))

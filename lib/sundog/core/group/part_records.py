@@ -1,0 +1,27 @@
+"""Tells whether a journal entry or a cause is about some resources and monitors of a group, and no others."""
+
+from typing import Any, Mapping, Optional
+
+_PART_FIELDS = ("resource", "monitor", "application")
+_ENTRY_KEYS = ("time", "code", "severity", "group", "node", "text", "at", "seq", "host", "remedy")
+
+
+def list_named_parts(fields: Mapping[str, Any]) -> set[str]:
+    """Return the resources and monitors that a cause, or the fields of a journal entry, are about."""
+    return {str(fields[key]) for key in _PART_FIELDS if fields.get(key)}
+
+
+def is_only_about(fields: Mapping[str, Any], parts: frozenset[str]) -> bool:
+    named = list_named_parts(fields)
+    return bool(named) and named <= parts
+
+
+def view_entry(entry: Mapping[str, Any], parts: Mapping[str, frozenset[str]]) -> Optional[dict[str, Any]]:
+    """Return the entry, or None if it is about one of these groups, but not about its `parts` alone."""
+    if entry.get("group") not in parts:
+        return dict(entry)
+    fields = entry.get("fields") or {}
+    if not is_only_about(fields, parts[entry["group"]]):
+        return None
+    view = {key: entry[key] for key in _ENTRY_KEYS if key in entry}
+    return {**view, "fields": {key: fields[key] for key in _PART_FIELDS if key in fields}}

@@ -1,0 +1,174 @@
+"""No reply to the administrator of a zone tells of its neighbours, and she sees all about her own zone."""
+
+import asyncio
+import json
+from itertools import product
+
+import pytest
+
+from sundog.control.operation_table import OPERATIONS, REQUIRED
+from sundog.control.rights import Rights, filter_status
+from sundog.daemon._clients import caller_rights
+from unit.scenarios.test_application_states import crash_briefly
+from virtual.containment.estate import play
+from virtual.containment.sequence import NO_ANSWER, NO_START
+
+pytestmark = pytest.mark.slow
+
+#: The name of all that is not hers has this word, and so has each text that an operator writes about it.
+HIDDEN = "rival"
+GROUPS = """
+groups:
+  hosting:
+    nodes: [NODES]
+    resources:
+      tank: {type: zpool, pool: tank}
+      rival-base: {type: zone, zone: rival-base, critical: false, needs: [tank]}
+      wiki: {type: zone, zone: wiki, critical: false, needs: [tank, rival-base]}
+      rival-shop: {type: zone, zone: rival-shop, critical: false, needs: [tank]}
+      rival-mail: {type: zone, zone: rival-mail, critical: false, needs: [tank]}
+      rival-core: {type: zone, zone: rival-core, needs: [tank]}
+    monitors:
+      wiki-page: {type: command, run: /opt/wiki, resource: wiki}
+      rival-shop-page: {type: command, run: /opt/rival, resource: rival-shop}
+  rivals:
+    nodes: [NODES]
+    resources:
+      rival-db: {type: zone, zone: rival-db}
+"""
+ANN = {"as_user": "ann"}
+#: The values that a field gets. Any other required field gets the emptiest value of its kind.
+SAMPLES = {
+    "group": ("hosting", ""),
+    "zone": ("wiki",),
+    "resource": ("wiki", ""),
+    "name": ("wiki", "wiki-page"),
+    "monitor": ("wiki-page",),
+    "request": ("start", "explain"),
+    "lines": (1000,),
+    "planned": (True,),
+    "advice": (True,),
+    "for_s": (1,),
+    "reason": ("hers",),
+    "here": (False, True),
+}
+EMPTY = {"text": "", "number": 0, "real": 0, "flag": False, "list": [], "texts": {}}
+#: She may request these, and nothing else.
+HERS = """availability clusterpro-names explain freeze incidents instances journal log method-logs monitors
+node-statuses preview-restart preview-switch replicas resource-restart resource-switch resources rights standbys status
+watch zone-administrators zone-incidents zone-usage""".split()
+
+
+@pytest.fixture(autouse=True)
+def ann(monkeypatch):
+    monkeypatch.setattr(caller_rights, "look_up_account", lambda user: (user, ["solaris.sundog.zone/wiki"]))
+
+
+def list_requests(name):
+    choices = {}
+    for key, field in OPERATIONS[name].words.items():
+        if field.allowed or key in SAMPLES:
+            choices[key] = field.allowed if field.allowed and field.default is REQUIRED else SAMPLES.get(key, (None,))
+        elif field.default is REQUIRED:
+            choices[key] = (EMPTY[field.kind],)
+    return [{"op": name, **dict(zip(choices, values))} for values in product(*choices.values())]
+
+
+async def read_reply(machine, request):
+    """Return the lines up to the first that has `ok`."""
+    reader, writer = await asyncio.open_unix_connection(machine.control, limit=1 << 24)
+    writer.write(json.dumps({**request, **ANN}).encode() + b"\n")
+    lines = [json.loads(await reader.readline())]
+    while "ok" not in lines[-1]:
+        lines.append(json.loads(await reader.readline()))
+    writer.close()
+    return lines
+
+
+async def ask_everything(machine, may_change=False):
+    """Send every operation of the table. Return those that were not denied."""
+    accepted = set()
+    for name, operation in OPERATIONS.items():
+        for request in list_requests(name) if may_change or operation.right != "manage" else ():
+            lines = await read_reply(machine, request)
+            text = json.dumps(lines)
+            assert HIDDEN not in text, (request, text[max(text.index(HIDDEN) - 300, 0) :][:600])
+            assert lines[-1].get("code") != "internal-error", lines
+            if not lines[-1].get("denied") and lines[-1].get("code") != "bad-request":
+                accepted.add(name)
+    rights = Rights.from_plain((await machine.ask(op="rights", **ANN))["rights"])
+    assert HIDDEN not in json.dumps(filter_status(rights, await machine.status()))  # as the console does
+    return accepted
+
+
+def test_no_operation_tells_of_a_neighbour(tmp_path):
+    async def scene(estate):
+        cluster = estate.cluster
+        n1, n2 = cluster.machines
+        await n1.sundog("zone", "stop", "rival-mail", "--reason", "rival has not paid")
+        await n1.sundog("resource", "suspend", "hosting.rival-shop", "--reason", "rival patches", "--for", "1m")
+        await ask_everything(n2)
+        await asyncio.sleep(70)
+        estate.break_resource("hosting.rival-shop", NO_START)
+        await asyncio.sleep(40)
+        assert (await n1.ask(op="status", **ANN))["status"]["health"] == "ok"
+        estate.break_resource("hosting.wiki", NO_ANSWER)
+        await asyncio.sleep(60)
+        await ask_everything(n1)
+        estate.repair("hosting.wiki")
+        await crash_briefly(estate, "hosting.rival-base")
+        estate.repair("hosting.rival-shop")
+        await cluster.until(lambda: estate.server("hosting.rival-shop") and estate.server("hosting.wiki"), 600)
+        estate.break_resource("hosting.rival-core", NO_START, "n1")
+        await cluster.until(lambda: cluster.is_online("hosting", "n2"), 120)
+        await ask_everything(n1)
+        await n1.sundog("zone", "stop", "rival-base", "--yes", "--reason", "rival has left")
+        assert await ask_everything(n2, may_change=True) == set(HERS)
+        n2.power_off()
+        await asyncio.sleep(60)
+        await ask_everything(n1)
+
+    play(tmp_path, GROUPS, scene)
+
+
+def test_she_sees_the_failures_of_her_zone_and_a_refusal_for_other_groups(tmp_path):
+    async def scene(estate):
+        n1, n2 = estate.cluster.machines
+        estate.break_resource("hosting.wiki", NO_START)
+        await asyncio.sleep(40)
+        status = (await n2.ask(op="status", **ANN))["status"]
+        assert status["health"] == "critical" and list(status["groups"]["hosting"]["resources"]) == ["wiki"]
+        assert any("no licence" in problem["message"] for problem in status["problems"])
+        estate.repair("hosting.wiki")
+        await estate.cluster.until(estate.all_serve, 200)
+        await asyncio.sleep(200)
+        await crash_briefly(estate, "hosting.rival-shop")
+        (incident,) = (await n2.ask(op="incidents", group="hosting", **ANN))["incidents"]
+        assert [row["application"] for row in incident["applications"]] == ["wiki"]
+        assert "outside" not in incident["cause"]
+        assert (await n2.ask(op="incidents", id=incident["id"], **ANN))["incidents"] == [incident]
+        entries = (await n2.ask(op="journal", lines=2, **ANN))["entries"]
+        assert [entry["fields"]["resource"] for entry in entries] == ["wiki", "wiki"]
+        for operation in ("incidents", "journal", "resources", "monitors"):
+            present, absent = [await n2.ask(op=operation, group=name, **ANN) for name in ("rivals", "rivalz")]
+            assert present["denied"] and json.dumps(present) == json.dumps(absent).replace("rivalz", "rivals")
+
+    play(tmp_path, GROUPS, scene)
+
+
+def test_the_right_to_the_only_zone_covers_neither_its_group_nor_a_former_neighbour(tmp_path):
+    head = "groups:\n  hosting:\n    nodes: [NODES]\n    resources:\n      tank: {type: zpool, pool: tank}\n"
+    rival, wiki = (
+        f"      {name}: {{type: zone, zone: {name}, critical: false, needs: [tank]}}\n" for name in (HIDDEN, "wiki")
+    )
+
+    async def scene(estate):
+        n1, _ = estate.cluster.machines
+        await crash_briefly(estate, "hosting.rival")
+        exported = await n1.ask(op="export")
+        assert (await n1.ask(op="apply", source=exported["source"].replace(rival, ""), stop=True))["ok"]
+        await asyncio.sleep(30)
+        assert (await n1.ask(op="request", request="offline", group="hosting", **ANN))["denied"]
+        assert await ask_everything(n1, may_change=True) == set(HERS)
+
+    play(tmp_path, head + rival + wiki, scene)
