@@ -197,8 +197,9 @@ def remove(
     and boots the zones by itself from then on, and the standbys forget the zones. The command lists whatever you must
     still do by hand. No data is deleted.
 
-    A zone takes along its addresses, applications and monitors, and any pool that nothing else needs. If its pool stays
-    in the group, the zone blocks a switchover, and no host boots it after a failover.
+    A zone takes along its addresses, applications and monitors, and any pool that nothing else needs. That pool stays
+    imported, and goes back to its host. If a zone keeps running while its pool stays in the group, the zone blocks a
+    switchover, and no host boots it after a failover.
 
     The command asks before it changes anything. A script must pass --yes. You need the right 'configure'.
 

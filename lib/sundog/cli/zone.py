@@ -214,7 +214,9 @@ def remove(session: Session, zones: Sequence[str], keep_running: bool, dry_run: 
     """Shut zones down, and remove them from the cluster.
 
     The other zones keep running, and the standbys forget the removed ones. No data is deleted; the command prints how
-    to do that. A pool and its group leave with their last zone.
+    to do that. A zone that another zone needs can be removed only together with that one.
+
+    A pool leaves with its last zone, but stays imported, and its host imports it at boot from then on.
 
     The command asks before it changes anything. A script must pass --yes. You need the right 'configure'.
 

@@ -767,8 +767,10 @@ OPERATIONS: dict[str, Operation] = {
             "keep_running": RequestField("list", []),
             "next_boot": RequestField("flag", False),
             **_CONSENT,
+            "stop": RequestField("flag", False),
         },
-        "Shows the effects of the given configuration, or of a stored `version`",
+        "Shows the effects of the given configuration, or of a stored `version`. With `stop`, other resources may "
+        "stop beside those of `keep_running`",
     ),
     "check": Operation(
         COMMAND,

@@ -53,3 +53,10 @@ def test_the_last_zones_take_the_group_along(zones):
 def test_removal_is_refused_with_its_reason(zones, more, said):
     with pytest.raises(Failed, match=said):
         remove(zones, more)
+
+
+def test_a_zone_that_another_needs_leaves_only_if_both_are_named():
+    old = parse(TWO + GROUPS.replace("[data, own]", "[a, own]"), name="c.yaml", types=parameters(), files=FILES)
+    with pytest.raises(Failed, match="need a zone that is removed: b"):
+        select_resources(old.groups["web"], ["a"])
+    assert select_resources(old.groups["web"], ["a", "b"]) == ["data", "own", "a", "b", "ip"]

@@ -47,36 +47,51 @@ def remove_group(session: Session, removal: Removal, dry_run: bool, yes: bool, c
     group = old.groups[removal.group]
     names = select_resources(group, removal.zones)
     session.facts.update(resources=names, node=status["owner"])
+    kept = names if removal.keep_running else _select_returned_pools(group, removal, names, status["state"])
+    stop = not removal.keep_running
     request = {
         **config_change.source_texts(without_resources(old, group, names)),
         "base_version": exported["version"],
-        "keep_running": [f"{group.name}.{name}" for name in names if removal.keep_running],
+        "keep_running": [f"{group.name}.{name}" for name in kept],
+        "stop": stop,
     }
     change = config_change.request_preview(session, **request, check=False)
     session.facts["diff"] = change
-    _check_preview(change, removal)
-    session.report(_announce(change, group, removal, names))
+    _check_preview(change, kept)
+    session.report(_announce(change, group, removal, names, kept))
     for text in _describe_consequences(group, names) if removal.keep_running else ():
         session.warn(msg("warning: {text}", text=text))
     if dry_run:
         session.print_result(msg("this dry run has changed nothing"), {"ok": True, **session.facts})
         return
     if not yes:
-        _confirm(session, removal, names)
-    stop = not removal.keep_running
-    reply = config_change.submit_change(session, op="apply", **request, stop=stop, comment=comment)
+        _confirm(session, removal, _name_removed(group, removal, names))
+    reply = config_change.submit_change(session, op="apply", **request, comment=comment)
     zones = [
         configured for configured in group.resources if configured.name in names and configured.exclusive_names("zone")
     ]
     if stop and zones and not reply.get("failed"):
         keeper = status["owner"] or group.nodes[0]
-        reply["notes"] = _zone_remains.clean_standbys(session, group, zones, exported["version"], keeper)
-        steps = [line for zone in zones for line in _zone_remains.describe_deletion(old, group, zone, names, keeper)]
+        notes = reply.setdefault("notes", {})
+        for node, texts in _zone_remains.clean_standbys(session, group, zones, exported["version"], keeper).items():
+            notes[node] = [*notes.get(node, ()), *texts]
+        stopped = [name for name in names if name not in kept]
+        named = [zone for zone in zones if zone.zone_name in removal.zones]
+        steps = [line for zone in named for line in _zone_remains.describe_deletion(old, group, zone, stopped, keeper)]
         reply["text"] = join("\n", [reply["text"], *steps])
     config_change.report_result(session, reply)
 
 
-def _announce(change: ConfigurationDiff, group: Group, removal: Removal, names: Sequence[str]) -> str:
+def _select_returned_pools(group: Group, removal: Removal, names: Sequence[str], state: str) -> list[str]:
+    """Return the imported pools that leave with the zones. They may hold other data, which their host keeps serving."""
+    if not removal.zones or state == "offline":
+        return []
+    return [configured.name for configured in group.resources if configured.name in names and configured.type == "zpool"]
+
+
+def _announce(
+    change: ConfigurationDiff, group: Group, removal: Removal, names: Sequence[str], kept: Sequence[str]
+) -> str:
     """Describe the removal of zones by their names. Anything else that it interrupts needs the full preview."""
     own = [impact for impact in change["groups"] if impact["group"] == group.name]
     is_contained = len(own) == len(change["groups"]) and all(
@@ -89,7 +104,14 @@ def _announce(change: ConfigurationDiff, group: Group, removal: Removal, names: 
         template = msg("zone {zone} is shut down, and leaves the cluster")
     zones = {configured.name: zone for configured in group.resources for zone in configured.exclusive_names("zone")}
     lines = [template.format(zone=zones[name]) for name in names if name in zones]
-    if others := [name for name in names if name not in zones]:
+    pools = {
+        configured.name: pool
+        for configured in group.resources
+        for pool in configured.exclusive_names("pool")
+        if configured.name in kept
+    }
+    lines += [msg("pool {pool} stays imported, and goes back to its host", pool=pool) for pool in pools.values()]
+    if others := [name for name in names if name not in zones and name not in pools]:
         lines.append(
             msg("these resources of group {group} leave too: {names}", group=group.name, names=", ".join(others))
         )
@@ -101,7 +123,10 @@ def _announce(change: ConfigurationDiff, group: Group, removal: Removal, names: 
 
 
 def select_resources(group: Group, zones: Sequence[str]) -> list[str]:
-    """Return the zones' resources, those that need them, and those that only they need. Without zones, return all."""
+    """Return the zones' resources, those that need them, and those that only they need. Without zones, return all.
+
+    Raises Failed if that includes a zone that is not named.
+    """
     present = {zone: configured.name for configured in group.resources for zone in configured.exclusive_names("zone")}
     for zone in (zone for zone in zones if zone not in present):
         raise Failed(
@@ -113,6 +138,11 @@ def select_resources(group: Group, zones: Sequence[str]) -> list[str]:
         for configured in group.resources
     }
     removed = {name for name in needs if not zones or any(present[zone] in needs[name] for zone in zones)}
+    if zones and (unnamed := [zone for zone, name in present.items() if name in removed and zone not in zones]):
+        raise Failed(
+            msg("nothing was applied: these zones need a zone that is removed: {names}", names=", ".join(unnamed)),
+            msg("name them too, or remove that dependency from their 'needs' in cluster.yaml"),
+        )
     below = set().union(*(needs[name] for name in removed)) - removed
     servers = [server for server in group.resources if server.recovery_role in ("application", "container")]
     remaining = {name for name in needs if name not in removed | below}
@@ -176,10 +206,10 @@ def _select_monitors(old: Cluster, group: Group, names: Sequence[str]) -> list[s
     return selected
 
 
-def _check_preview(change: ConfigurationDiff, removal: Removal) -> None:
+def _check_preview(change: ConfigurationDiff, kept: Sequence[str]) -> None:
     if change["refusal"]:
         raise Failed(change["refusal"])
-    if removal.keep_running and "kept_running" not in change:
+    if kept and "kept_running" not in change:
         raise Failed(
             msg("nothing was applied: this node's coordinator runs an earlier version, which would stop the group"),
             msg("upgrade the other nodes first"),
@@ -203,6 +233,18 @@ def _describe_consequences(group: Group, names: Sequence[str]) -> list[str]:
     return texts
 
 
+def _name_removed(group: Group, removal: Removal, names: Sequence[str]) -> Sequence[str]:
+    """Return what the question names: the zones, and each server outside them that stops too."""
+    if not removal.zones:
+        return names
+    servers = [
+        configured.name
+        for configured in group.resources
+        if configured.name in names and configured.has_clients and configured.zone_name not in removal.zones
+    ]
+    return [*removal.zones, *servers]
+
+
 def _confirm(session: Session, removal: Removal, names: Sequence[str]) -> None:
     if not config_change.is_interactive(session):
         raise Failed(_NOTHING_APPLIED, msg("add --yes to confirm"))
@@ -212,5 +254,5 @@ def _confirm(session: Session, removal: Removal, names: Sequence[str]) -> None:
         if removal.keep_running
         else msg("Stop and remove {names} of group {group}?")
     )
-    if not dialogue.confirm(question.format(names=", ".join(removal.zones or names), group=removal.group), err=True):
+    if not dialogue.confirm(question.format(names=", ".join(names), group=removal.group), err=True):
         raise Failed(_NOTHING_APPLIED)

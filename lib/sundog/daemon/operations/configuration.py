@@ -62,6 +62,7 @@ async def diff_config(
     keep_running: Sequence[str] = (),
     next_boot: bool = False,
     accept_outage: bool = False,
+    stop: bool = False,
 ) -> Answer:
     daemon = call.daemon
     rollout = call.daemon.rollout
@@ -83,7 +84,7 @@ async def diff_config(
     change = plan.diff
     shown = rollout.visible_change(new, change)
     same = new.digest == ledger.config_digest
-    refusal = str(plan.refusal or (keep_running and _refuse_stops(plan)) or await _refuse_in_split(daemon, new) or "")
+    refusal = str(plan.refusal or (keep_running and _refuse_stops(plan, stop)) or await _refuse_in_split(daemon, new) or "")
     hosts = await node_checks.check_all_nodes(daemon, new) if check and not same and not refusal else {}
     refusal = refusal or node_checks.format_errors(hosts)
     outages = "" if refusal or accept_outage else await describe_outages(daemon, plan, hosts)
@@ -182,12 +183,12 @@ async def _list_adopted_since(daemon: Daemon, version: int) -> list[str]:
     return [path for summary in summaries if summary["version"] > version for path in summary["adopted"].split()]
 
 
-def _refuse_stops(plan: ChangePlan) -> Optional[ConfigProblem]:
-    """Return an error if a change that is meant to leave everything running would stop a resource."""
+def _refuse_stops(plan: ChangePlan, may_stop_others: bool) -> Optional[ConfigProblem]:
+    """Return an error if a change that is meant to leave resources running would stop one of them, or another."""
     resources = plan.resources
     for name in {path.partition(".")[0] for path in resources.kept} - plan.list_releases().keys():
         return ConfigProblem(msg("group {group} is not online, so it cannot keep running", group=name))
-    if not resources.obstacles and not resources.stopped:
+    if not resources.obstacles and (may_stop_others or not resources.stopped):
         return None
     reason = resources.describe_obstacles() or msg("{names} would stop", names=", ".join(resources.stopped))
     return ConfigProblem(
@@ -237,7 +238,7 @@ async def _apply(
         raise ConfigProblem(msg("nothing was applied: {reason}", reason=refusal))
     keep = keep_running or adopted or ()
     plan = make_plan(rollout, rollout.cluster, new, base, keep=keep)
-    if keep_running and (problem := plan.refusal or _refuse_stops(plan)) is not None:
+    if keep_running and (problem := plan.refusal or _refuse_stops(plan, stop)) is not None:
         raise problem
     if stop and not (accepts_outage or plan.refusal) and (outages := await describe_outages(daemon, plan, hosts)):
         text = msg("nothing was applied: {reason}", reason=outages)
