@@ -6,6 +6,7 @@ from sundog.resource._callers.activity_checks import has_activity_check
 from sundog.resource.parts._zone.zone_edits import ZoneEdit
 from sundog.solaris.host import Host
 from virtual import threads
+from virtual.accounts import VirtualAccounts
 from virtual.packages import VirtualPackages
 from virtual.resource_types import find_type
 from virtual.service_manager import VirtualServiceManager
@@ -17,6 +18,7 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
         self.manager = self
         self._hostid = hostid
         self.power_off_begun = False
+        self.accounts = VirtualAccounts()
         self.packages = VirtualPackages(machine)
         self.problems = {}  # by group: why its preflight fails, as a text or a list of findings
         self.network = {}  # by group: which datalink it lacks
@@ -24,6 +26,9 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
         self.zone_edits = {}  # by zone: its configuration after a change with zonecfg
         self.pools_answer = threads.Event()  # preflights hang while it is clear
         self.pools_answer.set()
+
+    def get_accounts(self):
+        return self.accounts
 
     def hostid(self):
         return self._hostid

@@ -1,6 +1,5 @@
 """Backs up and restores the users' Sundog rights on this host: /etc/user_attr, or on Linux the Unix groups."""
 
-import pwd
 import re
 
 from sundog import platforms
@@ -38,11 +37,7 @@ def read_rights() -> tuple[UserRights, ...]:
 
 
 def has_account(user: str) -> bool:
-    try:
-        pwd.getpwnam(user)
-    except KeyError:
-        return False
-    return True
+    return platforms.current().accounts.has_account(user)
 
 
 def describe_missing(rights: UserRights) -> str:

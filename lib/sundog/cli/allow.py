@@ -60,7 +60,8 @@ def command(
     With GROUP, USER may view and operate that group. With ZONE, USER may stop, start and restart that zone, but not its
     neighbours. With USER alone, the command shows that user's rights. Without arguments, it shows your own.
 
-    Rights are RBAC authorisations, which are set on all nodes. They apply to sundog, svcadm and the console. On
+    Rights are RBAC authorisations, which are set on all nodes, also on those that are down now or join later. They
+    apply to sundog, svcadm and the console. A right to a group or zone ends when that is removed. On
     Linux they are the Unix groups sundog-read, sundog-manage, sundog-configure and sundog-manage-GROUP.
 
     \b
@@ -152,7 +153,7 @@ def _sort_names(session: Session, names: Sequence[str], zones: Sequence[str], re
 
 def _describe_result(user: str, result: NodeRights) -> str:
     if result["error"] or result["rights"] is None:
-        return result["error"]
+        return result["error"] or result.get("pending", "")
     return msg("{user} {rights}", user=user, rights=format_rights(result["rights"]))
 
 

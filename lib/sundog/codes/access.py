@@ -45,6 +45,16 @@ ACCESS: dict[str, JournalCode] = {
         "the node cannot store a secret, so its password file is missing or outdated",
         msg("fix the reported problem; the other nodes send the secret again, as 'sundog secret list' shows"),
     ),
+    "RIGHTS-CHANGED": JournalCode(
+        340, NOTICE, "the node", "the node gave or took a user's right, after `sundog allow` or a removal of its object"
+    ),
+    "RIGHTS-FAILED": JournalCode(
+        341,
+        ERROR,
+        "the node",
+        "the node cannot apply a grant or a revocation to an account; `sundog` honours the revocation nevertheless",
+        msg("fix the reported problem; the node tries again every 30 s"),
+    ),
     "BACKUP-WRITTEN": JournalCode(
         318, NOTICE, "the node", "a backup was written; the entry names the user and the file"
     ),

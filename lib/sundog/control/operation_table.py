@@ -177,6 +177,12 @@ OPERATIONS: dict[str, Operation] = {
         },
         "Removes a secret from all nodes",
     ),
+    "rights-apply": Operation(
+        COMMAND,
+        ROOT,
+        {"version": RequestField("number", 0), "users": RequestField("list", ())},
+        "Between nodes: applies the rights of the ledger with that `version`, and returns those of the `users`",
+    ),
     "secret-offer": Operation(
         COMMAND,
         ROOT,

@@ -14,6 +14,7 @@ from sundog.daemon._history_feeds.history_sync import HistorySync
 from sundog.daemon._panic_report import report_panic
 from sundog.daemon._patching.scheduler import PatchScheduler
 from sundog.daemon._resource_stops import ResourceStops
+from sundog.daemon.cluster_rights import ClusterRights
 from sundog.daemon.components import Daemon
 from sundog.daemon.config.bundle_store_and_transfer import BundleStore
 from sundog.daemon.config.rollout import ConfigRollout
@@ -38,6 +39,7 @@ from sundog.daemon.health_reports.disk_space import DiskSpaceMonitor
 from sundog.daemon.health_reports.exchange import HealthExchange
 from sundog.daemon.health_reports.local_report import LocalReportBuilder
 from sundog.daemon.health_reports.pool_data_errors import DataErrorMonitor
+from sundog.daemon.host_rights import HostRights
 from sundog.daemon.methods.timeout_multipliers import TimeoutMultipliers
 from sundog.daemon.offload.child_process import ChildRunner
 from sundog.daemon.offload.monitor_history_and_tests import MonitorQueries
@@ -257,6 +259,9 @@ def attach_components(
     daemon.host_shutdown = HostShutdown(daemon, daemon.peers, run.host.shut_down, paths.run, paths.var)
     daemon.patching = PatchScheduler(daemon, daemon.control.path, run.host.get_update_host)
     daemon.layout_reports = LayoutReports(rollout, daemon.peers, str(daemon.boot.incarnation), daemon.start_task)
+    daemon.cluster_rights = ClusterRights(
+        daemon, HostRights(run.host.get_accounts(), paths.var), daemon.control.forget_callers
+    )
     daemon.secret_replicator = SecretReplicator(
         loop,
         SecretStore(paths.etc, paths.var),

@@ -29,6 +29,7 @@ from sundog.daemon._readiness.standby_readiness import Readiness
 from sundog.daemon._resource_stops import ResourceStops
 from sundog.daemon._shared_samples import SharedSamples
 from sundog.daemon._vote_file.vote_store import VoteStore
+from sundog.daemon.cluster_rights import ClusterRights
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.config.unit_setup_failures import LayoutReports
@@ -106,6 +107,7 @@ class Daemon(LocalNode):
     health_exchange: HealthExchange
     layout_reports: LayoutReports
     secret_replicator: SecretReplicator
+    cluster_rights: ClusterRights
     peers: PeerClient
     remote_events: RemoteEventService
     child_runner: ChildRunner

@@ -4,6 +4,7 @@ from typing import Protocol
 
 from sundog.config.model import Cluster
 from sundog.daemon._resource_stops import ResourceStops
+from sundog.daemon.cluster_rights import ClusterRights
 from sundog.daemon.config.secret_replication import SecretReplicator
 from sundog.daemon.config_changes._release import Releases
 from sundog.daemon.config_changes.access_migration import AccessMigration
@@ -29,6 +30,7 @@ class PropagationContext(Coordinator, Protocol):
     replication: ReplicationComponent
     resource_stops: ResourceStops
     secret_replicator: SecretReplicator
+    cluster_rights: ClusterRights
     suspensions: Suspensions
     timeout_multipliers: TimeoutMultipliers
 
@@ -46,6 +48,7 @@ def propagate_config(daemon: PropagationContext, old: Cluster) -> None:
     daemon.host_services.follow()
     daemon.access_migration.follow()
     daemon.secret_replicator.wake()
+    daemon.cluster_rights.follow()
     daemon.ledger_changed()
     daemon.pinger.configure(daemon.cluster)
     if daemon.cluster is not old:

@@ -13,12 +13,12 @@ import traceback
 from abc import ABC, abstractmethod
 from collections import Counter
 from contextlib import contextmanager
-from typing import Any, Collection, Iterator, Mapping, Optional
+from typing import Any, Collection, Iterator, Mapping, Optional, Sequence
 
-from sundog import message_codec, runtime
+from sundog import message_codec, platforms, runtime
 from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.control.operation_table import MANAGE, OPERATIONS, READ, BadRequest, parse_request, required_right
-from sundog.control.rights import CONSOLE_USER, Denied, Rights
+from sundog.control.rights import CONSOLE_USER, Denied, Rights, derive_rights
 from sundog.core.ledger._suspensions import list_active
 from sundog.core.ledger.ledger import NEW_ENTRY
 from sundog.core.ledger.maintenance import record_key
@@ -65,7 +65,7 @@ class BaseControlServer(ABC):
         self.path = path
         self.daemon = daemon
         self.journal = journal
-        self.callers = CallerDirectory(loop, self.zones_by_group, self._complete_rights)
+        self.callers = CallerDirectory(loop, self._derive_rights)
         self._server: Optional[asyncio.AbstractServer] = None
         self._clients = TaskSet(loop, "a client of the control socket")
         self._watchers: "list[asyncio.Event]" = []
@@ -93,9 +93,15 @@ class BaseControlServer(ABC):
         """Return the groups and suspensions, on which the rights of a group's administrator depend."""
         raise NotImplementedError
 
-    def _complete_rights(self, rights: Rights) -> Rights:
-        """Return the rights with the parts of their zones."""
-        return rights
+    async def _derive_rights(self, user: str, held: Sequence[str]) -> Rights:
+        """Return the rights that a user's authorisations give in the present configuration. Raises Denied."""
+        zones = self.zones_by_group()
+        return derive_rights(platforms.current().accounts.add_full_names(held, zones), zones)
+
+    def forget_callers(self) -> None:
+        """Look all callers up again, also those that follow the status, because rights have changed."""
+        self.callers.clear_cache()
+        self.notify_watchers()
 
     def check_group_rights(self, call: SharedCall) -> None:
         """Raise Denied unless the rights of `call.caller` cover the request, or BadRequest."""
@@ -378,7 +384,8 @@ class ControlServer(BaseControlServer):
     def zones_by_group(self) -> dict[str, list[str]]:
         return {name: group_zones(group) for name, group in self.daemon.cluster.groups.items()}
 
-    def _complete_rights(self, rights: Rights) -> Rights:
+    async def _derive_rights(self, user: str, held: Sequence[str]) -> Rights:
+        rights = await super()._derive_rights(user, await self.daemon.cluster_rights.withhold_revoked(user, held))
         groups = self.daemon.cluster.groups
         parts = frozenset(
             (name, part)

@@ -266,6 +266,7 @@ class DaemonRun:
         self.daemon.network_watch.start()
         self.daemon.start_task(preflight.run_nightly(self.daemon))
         self.daemon.start_task(self.daemon.secret_replicator.run())
+        self.daemon.start_task(self.daemon.cluster_rights.run())
         self.daemon.start_task(self.daemon.history_sync.run())
         self.daemon.start_task(self.daemon.health_exchange.run())
 

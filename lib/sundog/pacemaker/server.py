@@ -1,12 +1,16 @@
 """The agent's control socket: the coordinator's server, with the operations of a Pacemaker cluster."""
 
+import asyncio
 import os
 import time
-from typing import Any, Awaitable, Callable, Collection, Mapping, NamedTuple, Optional
+from functools import partial
+from typing import Any, Awaitable, Callable, Collection, Mapping, NamedTuple, Optional, Sequence
 
+from sundog import platforms
 from sundog.control.operation_table import OPERATIONS
 from sundog.daemon._clients.authorisation import ClusterFacts
 from sundog.daemon.control_server import BaseControlServer
+from sundog.daemon.host_rights import change_account
 from sundog.daemon.operations import (
     Answer,
     Handler,
@@ -21,6 +25,7 @@ from sundog.daemon.operations import (
     user_rights,
 )
 from sundog.daemon.request_labels import describe_request
+from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.pacemaker.agent import PacemakerAgent
@@ -42,7 +47,6 @@ _SHARED_HANDLERS: dict[str, SharedHandler] = {
     "outages": history.sum_outages,
     "note": operator_actions.write_note,
     "rights": user_rights.get_rights,
-    "allow": user_rights.change_rights,
     "alerts": alert_list_and_test.list_alerts,
     "alert-report": alert_list_and_test.receive_report,
     "alert-receipts": alert_list_and_test.get_receipts,
@@ -64,9 +68,11 @@ class AgentServer(BaseControlServer):
     def __init__(self, path: str, agent: PacemakerAgent, changer: ClusterChanger) -> None:
         self._agent = agent
         self._changer = changer
+        self._rights_lock = asyncio.Lock()  # usermod replaces the whole list of a user
         self._queries = ClusterQueries(agent)
         handlers: dict[str, SharedHandler] = {
             **_SHARED_HANDLERS,
+            "allow": self._change_rights,
             "explain": self._explain,
             "availability": self._report_availability,
             "resources": self._list_resources,
@@ -95,6 +101,24 @@ class AgentServer(BaseControlServer):
         return ClusterFacts(
             {name: _GroupRules(linked) for name, linked in links.items()}, list_authors, lambda group, name: None
         )
+
+    async def _change_rights(
+        self,
+        call: SharedCall,
+        user: str,
+        groups: list[str],
+        rights: list[str],
+        remove: bool,
+        here: bool,
+        by: str,
+        zones: Sequence[str],
+    ) -> Answer:
+        """The agent knows no other node, so a change concerns only this host."""
+        named = user_rights.accept_request(call, user, groups, rights, zones, remove, by)
+        change = partial(change_account, platforms.current().accounts, user, named, remove)
+        async with self._rights_lock:
+            reply = await user_rights.change_local_rights(call, user, lambda: in_thread(self.loop, change))
+        return {**reply, "zones": list(zones)}
 
     async def _explain(self, call: SharedCall, group: str) -> Answer:
         return await self._queries.explain(group)

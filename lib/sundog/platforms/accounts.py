@@ -4,6 +4,7 @@ On every platform, a right is known by the name of its Solaris authorisation (co
 journal record that name too.
 """
 
+import pwd
 from typing import Iterable, Sequence
 
 from sundog.system.run import Run
@@ -11,6 +12,13 @@ from sundog.system.run import Run
 
 class Accounts:
     """Reads and changes rights. A call may block on a name service, and raise SundogError or OSError."""
+
+    def has_account(self, user: str) -> bool:
+        try:
+            pwd.getpwnam(user)
+        except KeyError:
+            return False
+        return True
 
     def list_authorisations(self, run: Run, user: str) -> list[str]:
         """Return all authorisations of a user, or none if there is no such user."""

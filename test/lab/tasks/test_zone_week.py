@@ -118,14 +118,15 @@ def remove(site):
     site.run("n1", "sundog allow ann git")
     before = site.list_running("n1")
     said = site.run("n2", "sundog zone remove git --yes 2>&1")
-    assert "restart" not in said and "wiki" not in said and "sundog allow ann --zone git --remove" in said
+    assert "restart" not in said and "wiki" not in said
     del before["git"]
     assert site.list_running("n1") == before
     assert list_configured(site, "n2") == {WWW.name, "wiki"}
     site.run("n1", " && ".join(re.findall(r"(?m)^    (.*)", said)))
     assert list_configured(site, "n1") == {WWW.name, "wiki"}
     assert "tank/zones/git" not in site.run("n1", "zfs list -H -o name")
-    site.run("n1", "sundog allow ann --zone git --remove && ! grep sundog.zone /etc/user_attr")
+    for host in ("n1", "n2"):
+        site.until("the right has ended", lambda host=host: "sundog.zone" not in site.run(host, "cat /etc/user_attr"))
 
 
 def add_third_node(site):

@@ -172,6 +172,7 @@ def test_ambiguous_name_shows_the_choices(host, sundog):  # noqa: F811
 
 def test_administrator_of_a_zone_learns_nothing_about_its_neighbours(host, sundog):  # noqa: F811
     host.status = filter_status(ANN, status(hosting=zone_group(ZONES)))
+    host.answers["rights"] = {"rights": ANN.plain()}
     assert [row["zone"] for row in json.loads(sundog("zone", "list", "--json")[1])["zones"]] == ["wiki"]
     for verb in ("list", "stop", "start", "restart", "remove"):
         present, absent = (sundog("zone", verb, name) for name in ("www.example.com", "www.example.org"))

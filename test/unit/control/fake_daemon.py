@@ -58,6 +58,7 @@ class FakeDaemon:
         self.node = SimpleNamespace(
             leader=None, ledger=SimpleNamespace(maintenance={}, groups={}, format=formats.NEWEST)
         )
+        self.cluster_rights = SimpleNamespace(withhold_revoked=lambda user, held: asyncio.sleep(0, held))
         self.requests = []
         self.loop = asyncio.new_event_loop()
 

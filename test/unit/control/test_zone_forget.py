@@ -38,7 +38,6 @@ def forget(monkeypatch, zone, keeper, replies):
 
     stored = returning({"source": "", "files": {}})
     monkeypatch.setattr(_zone_removal.past_versions_and_durations, "get_configuration", stored)
-    monkeypatch.setattr(_zone_removal, "_describe_administrators", lambda zones: [])
     return asyncio.run(ask())["notes"], forgotten
 
 

@@ -9,6 +9,7 @@ from sundog.core.ledger._patch_run import PatchRun
 from sundog.core.ledger._resource_stops import StopRecord
 from sundog.core.ledger.fence_records import FenceRecord, PowerOff
 from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.ledger.right_records import RightRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
 from sundog.core.messages import effects, request_codec, requests
 from sundog.core.messages.events import FrameReceived
@@ -107,6 +108,14 @@ WIRE = [
     (requests.AttachNode("n2", "b1", 4097), b'j["Ask",["n1:1","attach","","n2","b1",["4097"],"old"]]'),
     (requests.FenceNode("n2", "b1"), b'j["Ask",["n1:1","fence","","n2","b1",[],"old"]]'),
     (requests.FenceNode("n2", "b1", force=True), b'j["Ask",["n1:1","fence-forced","","n2","b1",[],"old"]]'),
+    (
+        requests.ChangeRights((RightRecord("ann", "zone", "wiki", False),)),
+        b'j["Ask",["n1:1","change-rights","","","",["ann","zone","wiki",""],"old"]]',
+    ),
+    (
+        requests.ChangeRights((RightRecord("ann", "group", "web", True),), is_adoption=True),
+        b'j["Ask",["n1:1","adopt-rights","","","",["ann","group","web","granted"],"old"]]',
+    ),
     (
         requests.RecordPatchRun(PatchRun(1, "ann", 7, 60, ("-f",), ("n2",), ("be",), True, "n2", "check", 8)),
         b'j["Ask",["n1:1","patch","","","",[],"old",{},'

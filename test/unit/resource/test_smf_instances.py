@@ -152,9 +152,10 @@ def test_only_properties_that_differ_are_written() -> None:
     )
 
 
-def test_authorisation_for_all_zones_is_accepted_by_svcadm() -> None:
-    names = '"solaris.sundog.zone/web1" "solaris.zone.manage/web1" "solaris.sundog.zone" "solaris.zone.manage"'
-    assert names in "".join(section(cluster_batch(cluster(), set()), ZONE))
+def test_the_right_to_a_zone_gives_no_right_to_svcadm() -> None:
+    batch = cluster_batch(cluster(), set())
+    assert "solaris.smf.manage.sundog/web" in batch
+    assert "solaris.sundog.zone" not in batch and "solaris.zone.manage" not in batch
 
 
 def test_authorisation_for_one_group_cannot_stop_or_move_related_groups() -> None:

@@ -54,9 +54,32 @@ SAMPLES = {
 }
 EMPTY = {"text": "", "number": 0, "real": 0, "flag": False, "list": [], "texts": {}}
 #: She may request these, and nothing else.
-HERS = """availability clusterpro-names explain freeze incidents instances journal log method-logs monitors
-node-statuses preview-restart preview-switch replicas resource-restart resource-switch resources rights standbys status
-watch zone-administrators zone-incidents zone-usage""".split()
+HERS = [
+    "availability",
+    "clusterpro-names",
+    "explain",
+    "freeze",
+    "incidents",
+    "instances",
+    "journal",
+    "log",
+    "method-logs",
+    "monitors",
+    "node-statuses",
+    "preview-restart",
+    "preview-switch",
+    "replicas",
+    "resource-restart",
+    "resource-switch",
+    "resources",
+    "rights",
+    "standbys",
+    "status",
+    "watch",
+    "zone-administrators",
+    "zone-incidents",
+    "zone-usage",
+]
 
 
 @pytest.fixture(autouse=True)

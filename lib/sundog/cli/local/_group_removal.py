@@ -86,7 +86,9 @@ def _select_returned_pools(group: Group, removal: Removal, names: Sequence[str],
     """Return the imported pools that leave with the zones. They may hold other data, which their host keeps serving."""
     if not removal.zones or state == "offline":
         return []
-    return [configured.name for configured in group.resources if configured.name in names and configured.type == "zpool"]
+    return [
+        configured.name for configured in group.resources if configured.name in names and configured.type == "zpool"
+    ]
 
 
 def _announce(

@@ -29,8 +29,17 @@ class RightsReply(Reply):
 class NodeRights(TypedDict):
     """A user's rights on one node."""
 
-    rights: Annotated[Optional[UserRights], "The rights; null after an error."]
+    rights: Annotated[Optional[UserRights], "The rights; null with `error` or `pending`."]
     error: Annotated[str, "The error; empty otherwise."]
+    pending: NotRequired[Annotated[str, "Only if the node is down or lacks the user, and follows later: why."]]
+
+
+class AppliedRightsReply(Reply):
+    """The rights that some users have directly on one node."""
+
+    granted: Annotated[list[list[str]], "For each right: the user, `cluster`, `group` or `zone`, and its name."]
+    missing_users: Annotated[list[str], "The users who have no account there."]
+    errors: Annotated[dict[str, str], "By user, why a record could not be applied."]
 
 
 class AllowReply(ChangedReply):

@@ -37,6 +37,7 @@ REPLY_TYPES: dict[str, type] = {
     "secrets": access.SecretsReply,
     "secret-set": access.SecretChangeReply,
     "secret-remove": access.SecretChangeReply,
+    "rights-apply": access.AppliedRightsReply,
     "secret-offer": peers.SecretOfferReply,
     "secret-store": common.Reply,
     "backup-written": common.Reply,

@@ -47,6 +47,7 @@ from sundog.core.lead import (
     strays,
     takeover_requests,
     timeout_change,
+    user_rights,
     vote_handover,
 )
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
@@ -119,6 +120,7 @@ def make_plan(
     _used_moves.end_records(view, draft)
     _reset_removed_groups(view, draft)
     draft.ledger = maintenance.prune_maintenance(view.cluster, draft.ledger)
+    draft.ledger = user_rights.end_obsolete_rights(view.cluster, draft.ledger)
     draft.ledger = split_brain.record_in_ledger(draft.ledger, view.me, view.fork)
     _raise_format(view, draft)
     draft.ledger = voter_changes.with_locations(draft.ledger, present.locations, view.cluster.digest)

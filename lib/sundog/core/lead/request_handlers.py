@@ -25,6 +25,7 @@ from sundog.core.lead import (
     operator_requests,
     replica_requests,
     timeout_change,
+    user_rights,
     vote_handover,
 )
 from sundog.core.lead.operator_requests import RequestOutcome
@@ -42,6 +43,7 @@ from sundog.core.messages.requests import (
     BeginMaintenance,
     BeginProbation,
     CancelRemoval,
+    ChangeRights,
     ClearFailures,
     ClearGroups,
     ConfirmFence,
@@ -200,6 +202,10 @@ def _apply_configuration(request: ApplyConfiguration, context: RequestContext) -
     return refused or operator_requests.apply_configuration(
         request, context.base_digest, context.ledger, context.present
     )
+
+
+def _change_rights(request: ChangeRights, context: RequestContext) -> RequestOutcome:
+    return user_rights.change_rights(request, context.view.cluster, context.ledger)
 
 
 def _change_probation(request: Union[BeginProbation, EndProbation], context: RequestContext) -> RequestOutcome:
@@ -384,6 +390,7 @@ _HANDLERS: Mapping[type, Callable[[Any, RequestContext], RequestOutcome]] = {
     FenceNode: _fence_or_confirm,
     ConfirmFence: _fence_or_confirm,
     RecordFenceFindings: _record_fence_findings,
+    ChangeRights: _change_rights,
     RecordPatchRun: _record_patch_run,
     BeginMaintenance: _begin_maintenance,
     EndMaintenance: _end_maintenance,

@@ -24,6 +24,7 @@ from sundog.core.ledger.forced_quorum_generations import ForcedQuorum
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.pool_devices import PoolDevices, without_accepted
 from sundog.core.ledger.replicas import RemovedReplica, ReplicaRecord
+from sundog.core.ledger.right_records import RightRecord
 from sundog.core.ledger.timeouts import LongLease, TimeoutMultiplier, Timeouts
 from sundog.core.ledger.voter_locations import NO_LOCATIONS, VoterLocations
 from sundog.messages import msg
@@ -366,6 +367,7 @@ class Ledger:
     release: Optional[Release] = field(default=None, metadata=formats.IN_SEVENTH)
     # A silent voter that counts towards no majority until it answers -> its store ID (core/vote/voter_changes.py).
     set_aside: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SEVENTH)
+    rights: tuple[RightRecord, ...] = field(default=(), metadata=formats.IN_NINTH)  # see core/lead/user_rights.py
 
     @property
     def voter_names(self) -> set[str]:

@@ -16,6 +16,7 @@ from sundog.core.ledger._resource_stops import StopRecord
 from sundog.core.ledger._suspensions import OWN
 from sundog.core.ledger.fence_records import FenceRecord, PowerOff
 from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.ledger.right_records import RightRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
 from sundog.core.messages import requests
 from sundog.core.messages.frames import Ask
@@ -174,6 +175,17 @@ def _decode_switch(ask: Ask) -> requests.SwitchResource:
         return request
 
 
+def _encode_rights(request: requests.ChangeRights) -> Ask:
+    values = [value for record in request.records for value in (*record.key, "granted" if record.is_granted else "")]
+    return Ask("", "adopt-rights" if request.is_adoption else "change-rights", voters=tuple(values))
+
+
+def _decode_rights(ask: Ask) -> requests.ChangeRights:
+    rows = zip(ask.voters[0::4], ask.voters[1::4], ask.voters[2::4], ask.voters[3::4])
+    records = tuple(RightRecord(user, scope, name, bool(granted)) for user, scope, name, granted in rows)
+    return requests.ChangeRights(records, ask.op == "adopt-rights")
+
+
 def _encode_fence_record(record: FenceRecord) -> tuple[str, ...]:
     return (record.uuid, *map(_join, (record.running_on, record.stale_on, record.distrusted, record.seen_by)))
 
@@ -321,6 +333,7 @@ _ENCODERS: Mapping[type, Callable[[Any], Ask]] = {
     ),
     requests.ConfirmFence: lambda request: Ask("", "fence-confirm", "", request.node, request.boot_id),
     requests.RecordFenceFindings: _encode_fence_findings,
+    requests.ChangeRights: _encode_rights,
     requests.RecordPatchRun: lambda request: Ask("", "patch", patch=request.run),
     requests.BeginMaintenance: lambda request: Ask(
         "",
@@ -407,6 +420,8 @@ _DECODERS: Mapping[str, Callable[[Ask], LeaderRequest]] = {
     "fence-forced": lambda ask: requests.FenceNode(ask.node, boot_id=ask.digest, force=True),
     "fence-confirm": lambda ask: requests.ConfirmFence(ask.node, boot_id=ask.digest),
     "fence-findings": _decode_fence_findings,
+    "change-rights": _decode_rights,
+    "adopt-rights": _decode_rights,
     "patch": lambda ask: requests.RecordPatchRun(ask.patch),
     "suspend": lambda ask: requests.BeginMaintenance(_decode_maintenance(ask), ask.group, ask.node),
     "resume": lambda ask: requests.EndMaintenance(

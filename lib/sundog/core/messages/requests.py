@@ -12,6 +12,7 @@ from sundog.core.ledger._release import Release
 from sundog.core.ledger._resource_stops import StopRecord
 from sundog.core.ledger.fence_records import FenceRecord
 from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.ledger.right_records import RightRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
 from sundog.records import dataclass
 
@@ -310,6 +311,14 @@ class RecordFenceFindings:
 
 
 @dataclass(frozen=True)
+class ChangeRights:
+    """Record grants and revocations. An adoption adds only rights that have no record. It needs format 9."""
+
+    records: tuple[RightRecord, ...]
+    is_adoption: bool = False
+
+
+@dataclass(frozen=True)
 class RecordPatchRun:
     """Replace the previous revision of the ledger's patch run. It needs format 6."""
 
@@ -440,6 +449,7 @@ LeaderRequest = Union[
     ConfirmFence,
     RecordFenceFindings,
     RecordPatchRun,
+    ChangeRights,
     BeginMaintenance,
     EndMaintenance,
     StretchTimeouts,

@@ -6,11 +6,11 @@ A name service can hang, so lookups run in threads.
 import asyncio
 import os
 import pwd
-from typing import Any, Callable, Mapping, NamedTuple, Optional, Sequence, Union
+from typing import Any, Awaitable, Callable, Mapping, NamedTuple, Optional, Sequence, Union
 
 from sundog import platforms
 from sundog.control.operation_table import OPTIONAL_TEXT, TEXT, BadRequest, RequestField, parse_field
-from sundog.control.rights import ALL_RIGHTS, AUTHORISATIONS, CONSOLE_USER, Denied, Rights, derive_rights
+from sundog.control.rights import ALL_RIGHTS, AUTHORISATIONS, CONSOLE_USER, Denied, Rights
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.messages import msg
@@ -54,21 +54,13 @@ def look_up_account(user_id: Union[int, str]) -> Account:
 
 
 class CallerDirectory:
-    """Looks up callers, and caches their authorisations. Their rights follow from the present configuration.
-
-    `zones` returns the zone names of every group, and `complete` adds the parts of a user's zones.
-    """
+    """Looks up callers, and caches their authorisations. `derive_rights` gets a user's name and authorisations."""
 
     def __init__(
-        self,
-        loop: asyncio.AbstractEventLoop,
-        zones: Callable[[], Mapping[str, Sequence[str]]],
-        complete: Callable[[Rights], Rights],
+        self, loop: asyncio.AbstractEventLoop, derive_rights: Callable[[str, Sequence[str]], Awaitable[Rights]]
     ) -> None:
         self._loop = loop
-        self._zones = zones
-        self._complete = complete
-        self.change_lock = asyncio.Lock()  # usermod replaces the whole list of a user
+        self._derive_rights = derive_rights
         self._cache: dict[Union[int, str], tuple[float, "asyncio.Future[Union[Account, SundogError]]"]] = {}
 
     async def identify(self, uid: int, request: Mapping[str, Any]) -> Caller:
@@ -132,9 +124,7 @@ class CallerDirectory:
         if isinstance(account, SundogError):
             raise account
         user, authorisations = account
-        zones = self._zones()
-        held = platforms.current().accounts.add_full_names(authorisations, zones)
-        return Caller(user, self._complete(derive_rights(held, zones)), user)
+        return Caller(user, await self._derive_rights(user, authorisations), user)
 
 
 def _read_person(request: Mapping[str, Any]) -> Caller:

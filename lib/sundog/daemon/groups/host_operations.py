@@ -19,6 +19,7 @@ from sundog.daemon.groups.readiness_queries import Identities
 from sundog.errors import SundogError
 from sundog.kinds import Activity
 from sundog.messages import msg
+from sundog.platforms.accounts import Accounts
 from sundog.platforms.addresses import NextHop
 from sundog.replication._drill_markers import list_marked_datasets
 from sundog.resource._callers import activity_checks
@@ -103,6 +104,10 @@ class HostOperations(GroupHost):
         unknown.
         """
         return None
+
+    def get_accounts(self) -> Accounts:
+        """Return the accounts of the host, with their rights."""
+        return platforms.current().accounts
 
     def get_update_host(self) -> Host:
         """Return the host on which the commands of a patch run are run."""

@@ -2,9 +2,7 @@
 
 from functools import partial
 
-from sundog import platforms
 from sundog.control.operation_table import BadRequest
-from sundog.control.rights import list_zone_authorisations
 from sundog.daemon.config_changes import past_versions_and_durations
 from sundog.daemon.config_changes.node_checks import CHECK_TIMEOUT_S, limit_check_time
 from sundog.daemon.operations import Answer, ClientCall
@@ -40,24 +38,12 @@ async def forget_zones(call: ClientCall, group: str, zones: list[str], version: 
         for node in (node for node in standbys if node != daemon.name):
             reply = replies.get(node, {})
             notes[node] = reply["notes"].get(node, []) if reply.get("ok") else list(map(_describe_remains, zones))
-        notes[daemon.name] += await in_thread(daemon.loop, partial(_describe_administrators, zones))
     return {"ok": True, "notes": {node: texts for node, texts in notes.items() if texts}}
 
 
 def _describe_remains(zone: str) -> str:
     command = f"zonecfg -z {zone} delete -F"
     return msg("zone {zone} may still be configured here; to forget it: {command}", zone=zone, command=command)
-
-
-def _describe_administrators(zones: list[str]) -> list[str]:
-    """Name the users who would administer a later zone of the same name."""
-    text = msg("{user} keeps the right to a zone named {zone}; to revoke it: {command}")
-    return [
-        text.format(user=user, zone=zone, command=f"sundog allow {user} --zone {zone} --remove")
-        for user, (authorisations, _) in platforms.current().accounts.list_granted().items()
-        for zone in zones
-        if any(name in authorisations for name in list_zone_authorisations(zone))
-    ]
 
 
 HANDLERS = {"zone-forget": forget_zones}

@@ -84,7 +84,9 @@ async def diff_config(
     change = plan.diff
     shown = rollout.visible_change(new, change)
     same = new.digest == ledger.config_digest
-    refusal = str(plan.refusal or (keep_running and _refuse_stops(plan, stop)) or await _refuse_in_split(daemon, new) or "")
+    refusal = str(
+        plan.refusal or (keep_running and _refuse_stops(plan, stop)) or await _refuse_in_split(daemon, new) or ""
+    )
     hosts = await node_checks.check_all_nodes(daemon, new) if check and not same and not refusal else {}
     refusal = refusal or node_checks.format_errors(hosts)
     outages = "" if refusal or accept_outage else await describe_outages(daemon, plan, hosts)

@@ -1,0 +1,120 @@
+"""Makes the rights of this host's accounts follow the ledger's records. All calls block.
+
+A grant is applied once, which a file remembers. So it waits for an account that does not exist yet, but does not pass
+to a later account of the same name. A revocation is applied whenever the host has the right.
+"""
+
+import json
+import os
+from contextlib import suppress
+from typing import Collection, NamedTuple, Optional, Sequence
+
+from sundog.atomic_files import write_atomically
+from sundog.control.rights import list_revoked_authorisations, name_authorisation, parse_authorisation
+from sundog.core.ledger.right_records import CLUSTER, RightRecord
+from sundog.errors import SundogError
+from sundog.messages import msg
+from sundog.platforms.accounts import Accounts
+from sundog.system.run import run
+
+#: The scope and the name of a right.
+Right = tuple[str, str]
+
+
+class RightsResult(NamedTuple):
+    """`granted` has the rights that users have directly afterwards, and `changes` what was done to them."""
+
+    granted: dict[str, set[Right]]
+    applied: frozenset[RightRecord] = frozenset()
+    changes: Sequence[RightRecord] = ()
+    errors: dict[str, str] = {}  # by user
+    missing_users: frozenset[str] = frozenset()
+
+
+def change_account(accounts: Accounts, user: str, rights: Sequence[Right], remove: bool) -> bool:
+    """Grant or revoke rights of an account. Return whether anything changed. Raises SundogError."""
+    if not accounts.has_account(user):
+        raise SundogError(msg("there is no user {user}", user=user), f"useradd {user}")
+    names = [name_authorisation(*right) for right in rights]
+    if remove:
+        names = [name for right in rights for name in list_revoked_authorisations(*right)]
+    return bool(names) and accounts.assign_authorisations(run, user, names, remove)
+
+
+class HostRights:
+    def __init__(self, accounts: Accounts, var_directory: str) -> None:
+        self._accounts = accounts
+        self._path = os.path.join(var_directory, "applied-rights")
+
+    def list_granted(self, subjects: Collection[Right]) -> dict[str, set[Right]]:
+        """Return the rights that are assigned directly, by user. Raises SundogError."""
+        groups = [name for _, name in subjects]
+        granted = {}
+        for user, (held, _) in self._accounts.list_granted().items():
+            full = self._accounts.add_full_names(held, groups)
+            shortened = {self._accounts.name_right(name) for name in full[len(held) :] if name not in held}
+            names = [name for name in held if self._accounts.name_right(name) not in shortened] + full[len(held) :]
+            if rights := set(filter(None, map(parse_authorisation, names))):
+                granted[user] = rights
+        return granted
+
+    def apply(self, records: Sequence[RightRecord], subjects: Collection[Right], is_current: bool) -> RightsResult:
+        """Apply the records. Raises SundogError if the host's rights cannot be read.
+
+        If `subjects` are those of the active configuration, revoke the rights to all other groups and zones too.
+        """
+        granted = self.list_granted(subjects)
+        before = self._read_applied()
+        applied = before.intersection(records)
+        due = [
+            record
+            for record in records
+            if record not in applied or not record.is_granted and record.key[1:] in granted.get(record.user, ())
+        ]
+        due += [
+            RightRecord(user, scope, name, False)
+            for user, rights in sorted(granted.items() if is_current else ())
+            for scope, name in sorted(rights)
+            if scope != CLUSTER and (scope, name) not in subjects
+        ]
+        changes = []
+        errors = {}
+        missing = set()
+        for record in due:
+            try:
+                has_changed = self._apply_record(record)
+            except (SundogError, OSError) as error:
+                errors[record.user] = str(error)
+                applied.discard(record)
+                continue
+            if has_changed is None and record.is_granted:
+                missing.add(record.user)
+                continue
+            changes += [record] if has_changed else []
+            applied.add(record)
+        applied.intersection_update(records)
+        if applied != before:
+            with suppress(SundogError, OSError):  # the records are then applied again, which changes nothing
+                rows = sorted([*record.key, record.is_granted, record.version] for record in applied)
+                write_atomically(self._path, json.dumps(rows).encode())
+        granted = self.list_granted(subjects) if changes else granted
+        return RightsResult(granted, frozenset(applied), changes, errors, frozenset(missing))
+
+    def _apply_record(self, record: RightRecord) -> Optional[bool]:
+        """Return whether the host has changed, or None if it has no such account."""
+        if not self._accounts.has_account(record.user):
+            return None
+        return change_account(self._accounts, record.user, [(record.scope, record.name)], not record.is_granted)
+
+    def change(self, user: str, rights: Sequence[Right], remove: bool) -> bool:
+        return change_account(self._accounts, user, rights, remove)
+
+    def has_account(self, user: str) -> bool:
+        return self._accounts.has_account(user)
+
+    def _read_applied(self) -> set[RightRecord]:
+        try:
+            with open(self._path, "rb") as file:
+                return {RightRecord(*row) for row in json.load(file)}
+        except (OSError, ValueError, TypeError):
+            return set()
