@@ -8,7 +8,9 @@ import pytest
 from sundog import platforms
 from sundog.backup import user_attr_rights
 from sundog.config.load import parse
-from sundog.daemon.operations import user_rights
+from sundog.core.ledger import formats
+from sundog.daemon.cluster_rights import ClusterRights
+from sundog.daemon.host_rights import HostRights
 from sundog.resource import parameters
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401  (fixtures)
 from unit.control.test_rights import HOSTING, shop  # noqa: F401  (fixture)
@@ -24,20 +26,30 @@ class Peers:
         self.requests = []
         self.reply = {"ok": True, "hosts": {"n2": {"rights": None, "error": ""}}, "changed": True, "zones": ["wiki"]}
 
-    async def ask_all(self, request, within_s):
+    def others(self):
+        return ["n2"]
+
+    async def ask_all(self, request, nodes, within_s):
         self.requests.append(request)
         return {"n2": self.reply}
 
 
 @pytest.fixture
-def allow(shop, monkeypatch):  # noqa: F811
+def allow(shop, monkeypatch, tmp_path):  # noqa: F811
     def assign(self, run, user, names, remove):
         before = shop.held[user]
         shop.held[user] = [name for name in before if name not in names] + ([] if remove else names)
         return before != shop.held[user]
 
     monkeypatch.setattr(type(platforms.current().accounts), "assign_authorisations", assign)
-    monkeypatch.setattr(user_rights.pwd, "getpwnam", lambda user: None)
+    monkeypatch.setattr(type(platforms.current().accounts), "has_account", lambda self, user: True)
+    # Until all nodes are upgraded, a change goes to each of them. scenarios/test_cluster_rights.py has the records.
+    shop.node.ledger.format = formats.EIGHTH
+    shop.node.ledger.rights = ()
+    shop.node.has_newest_ledger = True
+    shop.cluster.single = False
+    host = HostRights(platforms.current().accounts, str(tmp_path))
+    shop.cluster_rights = ClusterRights(shop, host, shop.control.forget_callers)
     cluster = parse(HOSTING, name="cluster.yaml", types=parameters(), files={"z.cfg": "create -b\n"})
     shop.cluster.groups["web"] = cluster.groups["web"]
     shop.name = "n1"
