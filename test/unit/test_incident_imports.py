@@ -49,8 +49,8 @@ for module in sys.argv[2:]:
     os.wait()
 """
 CHECK_HOOKS = "probe run_secondary_check find_stopped_server get_startup_grace_s"
-STOP_HOOKS = """can_kill_start end_holders explain_impossible_stop find_activity force_unmount get_start_limit_s
-    get_stop_limit_s kill_processes list_down_links list_holders probe stop stop_directly"""
+STOP_HOOKS = """can_kill_start end_holders explain_impossible_stop explain_lost_storage find_activity force_unmount
+    get_start_limit_s get_stop_limit_s kill_processes list_down_links list_holders probe stop stop_directly"""
 
 
 class Daemon(NamedTuple):

@@ -2,6 +2,7 @@
 
 from sundog.core.group.readiness import ADOPTABLE, ERROR, LINK_DOWN, NOTICE, Finding
 from sundog.daemon.groups.host_operations import HostOperations, LocalHostOperations
+from sundog.kinds import MOVE, RESET
 from sundog.resource._callers.activity_checks import has_activity_check
 from sundog.resource.parts._zone.zone_edits import ZoneEdit
 from sundog.solaris.host import Host
@@ -10,6 +11,8 @@ from virtual.accounts import VirtualAccounts
 from virtual.packages import VirtualPackages
 from virtual.resource_types import find_type
 from virtual.service_manager import VirtualServiceManager
+
+_STORAGE_TYPES = ("filesystem", "nas", "zfs-replica", "zpool")
 
 
 class InMemoryHost(HostOperations, VirtualServiceManager):
@@ -115,6 +118,14 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
 
     def accept_stop(self, group, resource):
         self._find_type(group, resource.name).call_host("accept_stop", group)
+
+    def find_lost_storage(self, group):
+        """Storage is also lost while its health check is planted to report a fault of the host."""
+        for config in group.resources:
+            result = self.machine.check_results.get(f"{group.name}.{config.name}")
+            if config.type in _STORAGE_TYPES and getattr(result, "action", "") in (MOVE, RESET):
+                return result.text
+        return self.lost(group)
 
     def holders(self, group, name):
         return list(self.machine.resource(group.name, name).holders)

@@ -146,6 +146,13 @@ class ResourceType(PluginType):
         """Return why the resource and those on it cannot stop without a host reset, or "" if they can."""
         return ""
 
+    def explain_lost_storage(self, host: Host, params: Any) -> str:
+        """Return why this host cannot reach the resource's storage, or "". The resource may be stopped.
+
+        It is called while the stop of its group is unproven, and a reason lets the host be reset.
+        """
+        return self.explain_impossible_stop(host, params)
+
     def kill_processes(self, host: Host, params: Any) -> None:
         """After a failed stop, kill the processes outside the resource's own unit. The next `stop` must succeed."""
 

@@ -273,6 +273,14 @@ GROUPS: dict[str, JournalCode] = {
         "held its storage; or it killed a slow start that delayed the stop",
         msg("correct the stop command, or repeat the job that was ended"),
     ),
+    "STOP-HOST-FAULT": JournalCode(
+        941,
+        WARNING,
+        "owner",
+        "a stop is unproven, and the host has lost the group's network or storage, or a host monitor fails; the host "
+        "is reset if a standby is ready",
+        msg("repair the host"),
+    ),
     "STOP-FAILED": JournalCode(
         45,
         ERROR,

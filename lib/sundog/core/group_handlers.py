@@ -149,6 +149,9 @@ class GroupHandlers:
     def on_proofs_missing(self, now: float, event: events.ProofsMissing) -> None:
         self._agent.handle_proofs_missing(event)
 
+    def on_host_fault_checked(self, now: float, event: events.HostFaultChecked) -> None:
+        self._agent.handle_host_fault_checked(event)
+
     def on_group_failed(self, now: float, event: events.GroupFailed) -> None:
         self._out += self._agent.handle_group_failed(now, event, self._state.ledger)
 

@@ -39,6 +39,7 @@ from sundog.daemon.health_reports.disk_space import DiskSpaceMonitor
 from sundog.daemon.health_reports.exchange import HealthExchange
 from sundog.daemon.health_reports.local_report import LocalReportBuilder
 from sundog.daemon.health_reports.pool_data_errors import DataErrorMonitor
+from sundog.daemon.host_fault_watch import HostFaultWatch
 from sundog.daemon.host_rights import HostRights
 from sundog.daemon.methods.timeout_multipliers import TimeoutMultipliers
 from sundog.daemon.offload.child_process import ChildRunner
@@ -288,6 +289,7 @@ def attach_components(
     daemon.health_tracker.attach(cluster, daemon.monitor_queries.test_on_nodes, reset, daemon.journal.last(1000))
     _attach_strays(run, daemon)
     _attach_reports(run, daemon)
+    HostFaultWatch(daemon, run.host.find_lost_storage)
 
 
 def _attach_reports(run: OpenedRun, daemon: Daemon) -> None:

@@ -42,6 +42,8 @@ DD = "/usr/bin/dd"
 QUERY_TIMEOUT_S = 60.0
 MOUNT_TIMEOUT_S = 300.0
 FSCK_TIMEOUT_S = 6800.0
+#: A change of the path to a disk delays a read for less than this.
+LOST_DISK_S = 45.0
 READ_TIMEOUT_S = 5.0
 DEV = "/dev/"
 MAX_SYMLINKS = 8
@@ -219,6 +221,10 @@ def run_secondary_check(host: Host, params: Params) -> State:
         if result.ok
         else unreadable_state(params)
     )
+
+
+def explain_lost_storage(host: Host, params: Params) -> str:
+    return "" if read_first_block(host, params, LOST_DISK_S).ok else unreadable_state(params).detail
 
 
 def read_first_block(host: Host, params: Params, timeout_s: float = READ_TIMEOUT_S) -> CommandResult:

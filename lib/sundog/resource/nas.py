@@ -32,6 +32,8 @@ STOPPING_TEXT = msg("is being unmounted")
 MOUNT_TIMEOUT_S = 110.0
 UNMOUNT_TIMEOUT_S = 30.0  # a forced unmount follows, with the same timeout
 CONNECT_TIMEOUT_S = 8.0
+#: If the server is down for all hosts, the standbys' preflights have noticed that by this time.
+LOST_SERVER_S = 45.0
 #: Run as `python -c SCRIPT SERVER PORT TRIES`. It is a separate process because the name lookup can hang too.
 CONNECT_SCRIPT = """import socket, sys, time
 for attempt in range(int(sys.argv[3])):
@@ -120,6 +122,12 @@ def run_secondary_check(host: Host, params: Params) -> State:
             ),
         )
     return State(Condition.FAILED, msg("this host cannot reach {host}", host=params.source.server), MOVE)
+
+
+def explain_lost_storage(host: Host, params: Params) -> str:
+    if can_reach_server(host, params, LOST_SERVER_S, tries=int(LOST_SERVER_S)):
+        return ""
+    return msg("this host cannot reach {host}", host=params.source.server)
 
 
 def can_reach_server(host: Host, params: Params, timeout_s: float = CONNECT_TIMEOUT_S, tries: int = 1) -> bool:

@@ -433,6 +433,15 @@ def explain_impossible_stop(host: Host, params: Params) -> str:
     return state.detail if state.condition is Condition.FAILED and state.cure == RESET else ""
 
 
+def explain_lost_storage(host: Host, params: Params) -> str:
+    """A pool that the unproven resource does not need is exported, so only its disks can be checked."""
+    reason = explain_impossible_stop(host, params)
+    if reason or params.pool in zpool.list_imported(host.run):
+        return reason
+    state = run_secondary_check(host, params)
+    return state.detail if state.condition is Condition.FAILED else ""
+
+
 def run_secondary_check(host: Host, params: Params) -> State:
     """Read the pool's disks directly. ZFS does not respond while any pool of the host hangs in an export."""
     disks: Sequence[str] = pool_disk_cache.last_raw_devices(params.pool)

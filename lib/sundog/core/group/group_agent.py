@@ -40,6 +40,7 @@ from sundog.core.messages.events import (
     Deactivated,
     DevicesChecked,
     GroupFailed,
+    HostFaultChecked,
     IdentitiesFound,
     ProofsMissing,
     ResourceHealthy,
@@ -66,6 +67,8 @@ LocalState = Union[ReportedState, Literal["partial"]]
 _MAX_FAILED_CHECKS = 2
 _RUNNING_STATES = ("starting", "online", PARTIAL, STOP_ABORTED)
 _ADOPTED_STATES = ("online", PARTIAL, "stop-failed")
+#: A group with an unproven stop is blocked, or starts again in place.
+_WAITING_STATES = ("stop-failed", "starting")
 _FOUND_AT_STARTUP = Cause(codes.ADOPTED, detail=msg("found in this state when the coordinator started"))
 _CONFIGURATION_DIFFERS = Cause(
     codes.RESOURCE_FAILED,
@@ -139,12 +142,13 @@ class GroupAgent:
         self._sent: Optional[tuple[Ledger, tuple[GroupReport, ...], tuple[GroupReport, ...]]] = None
         self.fenced = False  # rule 10: this host must reset itself
         self._recovery = LocalRecovery(cluster.timing.timeout_s)
-        # These four are no fields of `LocalGroup`: they may precede a group's record, or outlast a change of state.
+        # These five are no fields of `LocalGroup`: they may precede a group's record, or outlast a change of state.
         # The groups whose failures are explained by a host fault or by a failing dependency.
         self._explained: dict[str, bool] = {}  # False if the only sign is that a dependency is in maintenance
         self._assessed: dict[str, ServiceAssessed] = {}
         self._interrupted: set[str] = set()  # their dependents wait
         self._unproven: dict[str, tuple[str, ...]] = {}  # as in GroupEntry
+        self._on_faulty_host: set[str] = set()  # as in HostFaultChecked
         self._devices = pool_device_records.DeviceObservations()
         self.cut_off_groups: set[str] = set()  # this node misses their networks, if only at times
         self._held_stops: set[str] = set()  # groups whose graceful stop waits for a replica to catch up
@@ -170,6 +174,8 @@ class GroupAgent:
         report = self._devices.attach(record.to_report(group))
         if self._unproven.get(group):
             report = replace(report, unproven=self._unproven[group])
+            if group in self._on_faulty_host and (record.is_partly_started or record.state in _WAITING_STATES):
+                report = replace(report, cause=failure_causes.HOST_FAULT)
         if record.is_partly_started:
             return replace(report, state="starting")
         return replace(report, is_interrupted=True) if group in self._interrupted else report
@@ -226,6 +232,11 @@ class GroupAgent:
 
     def handle_proofs_missing(self, event: ProofsMissing) -> None:
         self._unproven[event.group] = event.resources
+        if event.group in self.local:
+            self._set_record(event.group, self.local[event.group])
+
+    def handle_host_fault_checked(self, event: HostFaultChecked) -> None:
+        (self._on_faulty_host.add if event.has_fault else self._on_faulty_host.discard)(event.group)
         if event.group in self.local:
             self._set_record(event.group, self.local[event.group])
 
@@ -773,9 +784,12 @@ class GroupAgent:
 
     def _reconcile_stop_failed(self, group: str, entry: GroupEntry, record: LocalGroup) -> list[Effect]:
         """Apply rule 10 once the ledger has recorded the failed stop."""
-        if entry.state != STOP_FAILED or record.state != "stop-failed" or record.blocked:
+        if entry.state != STOP_FAILED or record.state != "stop-failed":
             return []
-        self._set_record(group, replace(record, blocked=True))
+        if record.blocked and entry.cause.code != codes.STOP_FAILED_RESET:  # the leader may order the reset later
+            return []
+        if not record.blocked:
+            self._set_record(group, replace(record, blocked=True))
         return [] if _host_losses.is_reset_withheld(entry) else self._fence_after_failed_stop(group)
 
     def _fence_after_failed_stop(self, group: str) -> list[Effect]:

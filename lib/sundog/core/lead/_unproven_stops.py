@@ -3,6 +3,9 @@
 The group must not start on another node, and its owner is not reset. The owner reports such resources until their stop
 succeeds or an operator confirms it (`GroupEntry.unproven`). The blocked stop is then repeated. Meanwhile a group that
 should be online starts again on its owner, in the same epoch, because that needs no proof.
+
+The group waits only while its host is healthy. If the owner reports that it has lost the group's network or storage, or
+that a host monitor fails, and a standby is ready, the owner is reset as after any failed stop.
 """
 
 from dataclasses import replace
@@ -10,11 +13,44 @@ from dataclasses import replace
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
+from sundog.core.lead import _host_loss_records, failover, fence_requests
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
+from sundog.core.ledger import failure_causes
 from sundog.core.ledger.ledger import ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_suspension, suspended_parts
-from sundog.core.placement import constraints
+from sundog.core.placement import constraints, state_transitions
 from sundog.core.recovery import failure_records, retries
+from sundog.messages import msg
+
+
+def leave_faulty_host(view: LeaderView, draft: PlanDraft, group: Group, nodes: constraints.NodeConditions) -> None:
+    """Order the reset of a faulty host on which an unproven stop keeps the group down, if that lets it fail over."""
+    entry = draft.entry(group.name)
+    is_blocked = entry.state == STOP_FAILED and entry.cause.code == codes.STOP_UNPROVEN
+    if not entry.unproven or entry.wanted != ONLINE or not (is_blocked or entry.state == STARTING):
+        return
+    owner = entry.owner or ""
+    report = failover.find_owner_report(view, group.name, entry)
+    if report is None or (report.epoch, report.cause) != (entry.epoch, failure_causes.HOST_FAULT):
+        return
+    nodes = constraints.assume_failover(group, nodes, draft.ledger, view.cluster)
+    has_standby = any(
+        node != owner and not constraints.takeover_objection(group, node, nodes, draft.ledger) for node in group.nodes
+    )
+    if (
+        not has_standby
+        or constraints.is_owner_lost(entry, draft.ledger)
+        or not _host_loss_records.may_reset_owner(view, draft, group.name)
+        or fence_requests.would_lose_quorum(view, draft.ledger, owner)
+    ):
+        return
+    resource = entry.unproven[0]
+    detail = msg("the stop of {resource} is unproven, and the host has a fault", resource=resource)
+    if is_blocked:
+        draft.put(group.name, entry.with_causes(Cause(codes.STOP_FAILED_RESET, owner, detail=detail)))
+    else:
+        stopping = state_transitions.begin_stop(entry, Cause(codes.FAILOVER, owner, resource=resource, detail=detail))
+        draft.put(group.name, replace(stopping, stops_by_reset=True))
 
 
 def restart_in_place(view: LeaderView, draft: PlanDraft, group: Group, nodes: constraints.NodeConditions) -> None:

@@ -41,7 +41,7 @@ from sundog.messages import join, msg
 def recover_group(view: LeaderView, draft: PlanDraft, group: Group, nodes: group_placement.NodeConditions) -> None:
     """Take the next recovery step for an online group, based on its owner's newest report."""
     entry = draft.entry(group.name)
-    report = _owner_report(view, group.name, entry)
+    report = find_owner_report(view, group.name, entry)
     if entry.state != ONLINE or report is None or (report.epoch, report.state) != (entry.epoch, "online"):
         return
     if report.finding.code in (codes.NONE, codes.ADOPTED):  # the first release reports ADOPTED for any group
@@ -72,7 +72,7 @@ def plan_consented_failover(
     ledger = draft.ledger
     entry = draft.entry(group.name)
     owner = entry.owner or ""
-    report = _owner_report(view, group.name, entry)
+    report = find_owner_report(view, group.name, entry)
     assert entry.replica is not None
     if node == owner or report is None or report.epoch != entry.epoch or not report.finding.resource:
         return None, msg("it is online on {owner}", owner=owner)
@@ -92,7 +92,7 @@ def plan_consented_failover(
     return (None, reason) if reason else (_begin_failover(consented, report, node), "")
 
 
-def _owner_report(view: LeaderView, group: str, entry: GroupEntry) -> Optional[GroupReport]:
+def find_owner_report(view: LeaderView, group: str, entry: GroupEntry) -> Optional[GroupReport]:
     """Return the newest report on the group from the boot that owns it."""
     peer = view.peers.peers.get(entry.owner) if entry.owner is not None else None
     beat = None if peer is None else peer.beat
@@ -239,7 +239,7 @@ def has_serving_follower(view: LeaderView, draft: PlanDraft, group: Group) -> bo
 
 def _may_serve(view: LeaderView, draft: PlanDraft, name: str) -> bool:
     entry = draft.entry(name)
-    report = _owner_report(view, name, entry)
+    report = find_owner_report(view, name, entry)
     is_down = entry.state == OFFLINE or (report is not None and report.outage == retries.DOWN)
     return not is_down and retries.has_working_part(view.cluster.groups[name], ())
 
@@ -318,7 +318,7 @@ def _check_host_reset(
     ):
         return msg("only a reset of {owner} would help, and no replica is within max_loss", owner=entry.owner)
     for name, other in draft.ledger.groups_assigned_to(entry.owner or "", entry.boot_id).items():
-        report = _owner_report(view, name, other)
+        report = find_owner_report(view, name, other)
         configured = view.cluster.groups.get(name)
         if name == group.name or (report is not None and report.action == RESET):
             continue

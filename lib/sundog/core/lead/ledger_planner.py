@@ -617,6 +617,7 @@ def _move_groups(view: LeaderView, draft: PlanDraft, nodes: group_placement.Node
         before = draft.ledger
         if before.maintenance and find_suspension(before.maintenance, group.name) is not None:
             continue
+        _unproven_stops.leave_faulty_host(view, draft, group, nodes)
         _unproven_stops.restart_in_place(view, draft, group, nodes)
         stalled_starts.move_if_stalled(draft, group, nodes)
         failover.recover_group(view, draft, group, constraints.assume_failover(group, nodes, before, view.cluster))

@@ -138,6 +138,14 @@ class ProofsMissing:
 
 
 @dataclass(frozen=True)
+class HostFaultChecked:
+    """Whether this host has a fault that a group with an unproven stop should leave. It replaces the previous event."""
+
+    group: str
+    has_fault: bool
+
+
+@dataclass(frozen=True)
 class Adopted:
     """The groups that already run when the coordinator starts: group -> "online", "partial" or "stop-failed"."""
 
@@ -369,6 +377,7 @@ Event = Union[
     IdentitiesFound,
     Deactivated,
     ProofsMissing,
+    HostFaultChecked,
     Adopted,
     GroupFailed,
     ResourceUnhealthy,

@@ -73,6 +73,10 @@ class HostOperations(GroupHost):
         """Return the datalinks that are down, for each of these resources by its group and name."""
         return {}
 
+    def find_lost_storage(self, group: Group) -> str:
+        """Describe storage of the group that this host cannot reach, or return ""."""
+        return self.lost(group)
+
     def file_system_id(self, path: str) -> str:
         """Return a value that distinguishes the file system of `path` from its clones, or "" if none is known."""
         return ""
@@ -209,6 +213,9 @@ class LocalHostOperations(LocalStopForces, HostOperations):
 
     def lost(self, group: Group) -> str:
         return stop_blockers.find_unstoppable(self._shared, group)
+
+    def find_lost_storage(self, group: Group) -> str:
+        return stop_blockers.find_lost_storage(self._shared, group)
 
     def share_lost(self) -> Callable[[Group], str]:
         run_once = cache_commands(self._shared.run)

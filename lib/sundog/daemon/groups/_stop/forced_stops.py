@@ -135,21 +135,9 @@ class ForcedStopper(DirectStopper):
             return
         await self._call(self._host.kill_unit, group, resource)
         await self._call(self._host.kill_other_processes, group, resource)
-        try:
-            await self._stop_leftovers(group, resource.name)
-            if resource.name in self._host.list_unproven(group):
-                await self._judge_failure(group, resource, SundogError(msg("its stop command has failed")))
-        except _StopUnproven:
-            await self._require_storage(group)
-            raise
-
-    async def _require_storage(self, group: Group) -> None:
-        """Raise SundogError if only a reset can free the group's storage. No confirmation would help then."""
-        lost = ""
-        with contextlib.suppress(SundogError):
-            lost = await in_thread(self.loop, partial(self._host.lost, group))
-        if lost:
-            raise SundogError(lost)
+        await self._stop_leftovers(group, resource.name)
+        if resource.name in self._host.list_unproven(group):
+            await self._judge_failure(group, resource, SundogError(msg("its stop command has failed")))
 
     async def _stop_without_holders(self, group: Group, resource: Resource) -> None:
         """End the resource's holders, and stop it. If that fails, unmount it by force. Raises SundogError."""

@@ -3,6 +3,7 @@
 All calls block.
 """
 
+import contextlib
 from typing import Any, Callable, Mapping, Optional, Sequence, TypeVar
 
 from sundog import platforms
@@ -58,6 +59,15 @@ def find_unstoppable(host: Host, group: Group) -> str:
             return msg("{resource}: {reason}", resource=resource.name, reason=reason)
     if errors:
         raise errors[0]
+    return ""
+
+
+def find_lost_storage(host: Host, group: Group) -> str:
+    """Describe storage of the group that this host cannot reach, or return "". A check that fails finds nothing."""
+    for resource in group.resources:
+        with contextlib.suppress(SundogError):
+            if reason := _call_operation(load_type(resource.type).explain_lost_storage, host, resource):
+                return msg("{resource}: {reason}", resource=resource.name, reason=reason)
     return ""
 
 

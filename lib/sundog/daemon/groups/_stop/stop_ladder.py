@@ -13,7 +13,7 @@ These steps follow a failed stop:
 
 If none of this helps, the resource is given up. A stop that can be aborted fails at once. One that must finish first
 stops the other applications, because a reset would give them no time. If all resources that were given up are merely
-unproven, no reset follows (core/lead/_unproven_stops.py). daemon/groups/_stop/forced_stops.py carries the steps out.
+unproven, the group waits (core/lead/_unproven_stops.py). daemon/groups/_stop/forced_stops.py carries the steps out.
 
 A unit cannot stop while its start method runs, so the slow start of an application or zone is killed, as its timeout
 would be. The resource is then stopped like any other whose start has failed. A database's crash recovery would only
