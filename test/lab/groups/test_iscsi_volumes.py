@@ -2,6 +2,7 @@
 
 import json
 import re
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, Iterator
 
@@ -9,9 +10,9 @@ import pytest
 import yaml
 
 from lab.example_hosts import describe_host, describe_lab, install_cluster
+from lab.released_package import installing_release
 from lab.site import Site
 from lab.tasks.test_upgrade import FOURTH, RESTARTED, has_new_coordinator, replace_package
-from source_tree import extract_release
 from sunlab import image
 from sunlab.lab import Lab
 
@@ -234,21 +235,11 @@ def test_volumes_keep_their_luns_through_changes_a_switchover_and_a_failover(sit
 
 
 @pytest.fixture
-def old_site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[StorageSite]:
+def old_site(tmp_path: Path) -> Iterator[StorageSite]:
     """Yield hosts with the package of 0.3.0."""
-    tree = extract_release(tmp_path / "released", FOURTH, ":!test", ":!lib/sunlab")
-    install = image.install_product
-
-    def install_old(target: Path) -> None:
-        with monkeypatch.context() as change:
-            change.setattr(image, "HERE", tree / "lib/sunlab")
-            change.setattr(image, "PARTS", tree)
-            change.setattr(image, "PACKAGE", tree / "pkg/sundog.p5m")
-            install(target)
-
-    monkeypatch.setattr(image, "install_product", install_old)
-    with Lab.up(write_lab(tmp_path)) as lab:
-        monkeypatch.setattr(image, "install_product", install)
+    with ExitStack() as stack:
+        with installing_release(FOURTH, tmp_path):
+            lab = stack.enter_context(Lab.up(write_lab(tmp_path)))
         yield StorageSite(lab)
 
 

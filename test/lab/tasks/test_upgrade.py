@@ -1,7 +1,7 @@
 """Upgrades Solaris hosts from an earlier release to this tree one by one, while groups run and a client polls."""
 
 import subprocess
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from functools import partial
 from pathlib import Path
 from typing import Iterator
@@ -9,8 +9,8 @@ from typing import Iterator
 import pytest
 
 from lab.client import start_polling, stop_polling
+from lab.released_package import installing_release
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S, Site, layout
-from source_tree import extract_release
 from sundog.core.ledger import formats
 from sundog.core.messages.effects import VoteState
 from sundog.daemon._vote_file.vote_store import _HEADER, SLOT_BYTES
@@ -91,18 +91,8 @@ def more_groups() -> str:
 
 
 @pytest.fixture
-def old(commit: str, more_groups: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
+def old(commit: str, more_groups: str, tmp_path: Path) -> Iterator[Site]:
     """Yield three hosts with the package of that release, and a group on n1."""
-    tree = extract_release(tmp_path / "released", commit, ":!test", ":!lib/sunlab")
-    install = image.install_product
-
-    def install_old(target: Path) -> None:
-        with monkeypatch.context() as change:
-            change.setattr(image, "HERE", tree / "lib/sunlab")
-            change.setattr(image, "PARTS", tree)
-            change.setattr(image, "PACKAGE", tree / "pkg/sundog.p5m")
-            install(target)
-
     place = layout(
         tmp_path,
         "older",
@@ -114,9 +104,9 @@ def old(commit: str, more_groups: str, tmp_path: Path, monkeypatch: pytest.Monke
         more=SECOND_GROUP + more_groups,
         files={incomplete_instances.FILE: incomplete_instances.PLAIN, UNDOCUMENTED_DUMP_FILE: "accept"},
     )  # the first two releases work on no other Solaris
-    monkeypatch.setattr(image, "install_product", install_old)
-    with Lab.up(place) as lab:
-        monkeypatch.setattr(image, "install_product", install)
+    with ExitStack() as stack:
+        with installing_release(commit, tmp_path):
+            lab = stack.enter_context(Lab.up(place))
         for node in NODES:
             lab.wait_booted(node, 60)
         site = Site(lab, NODES)

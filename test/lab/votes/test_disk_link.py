@@ -1,15 +1,16 @@
 """Hosts that have only their quorum disk. test/unit/scenarios/availability/test_disk_link.py has the other cases."""
 
 import time
+from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 from typing import Iterator
 
 import pytest
 
+from lab.released_package import installing_release
 from lab.site import Site, layout
 from lab.tasks.test_upgrade import RESTARTED, SIXTH, has_new_coordinator, replace_package
-from source_tree import extract_release
 from sundog.core.ledger import formats
 from sunlab import image
 from sunlab.lab import Lab
@@ -66,21 +67,11 @@ def test_three_hosts_keep_their_groups_while_the_switches_reboot(tmp_path: Path)
 
 
 @pytest.fixture
-def old_pair(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
+def old_pair(tmp_path: Path) -> Iterator[Site]:
     """Yield two hosts that run version 0.5.0."""
-    tree = extract_release(tmp_path / "released", SIXTH, ":!test", ":!lib/sunlab")
-    install = image.install_product
-
-    def install_old(target: Path) -> None:
-        with monkeypatch.context() as change:
-            change.setattr(image, "HERE", tree / "lib/sunlab")
-            change.setattr(image, "PARTS", tree)
-            change.setattr(image, "PACKAGE", tree / "pkg/sundog.p5m")
-            install(target)
-
-    monkeypatch.setattr(image, "install_product", install_old)
-    with Lab.up(write_lab_files(tmp_path, ("n1", "n2"))) as lab:
-        monkeypatch.setattr(image, "install_product", install)
+    with ExitStack() as stack:
+        with installing_release(SIXTH, tmp_path):
+            lab = stack.enter_context(Lab.up(write_lab_files(tmp_path, ("n1", "n2"))))
         yield start(lab, ("n1", "n2"))
 
 

@@ -23,11 +23,12 @@ from sundog.journal.writer import JournalWriter
 from sundog.net.key_files import load_key
 from sundog.quorum.disk.client import QuorumDiskClient
 from sundog.resource import parameters
+from unit.compatibility.releases import COMMITS
 
 ARCHIVES = Path(__file__).parents[2] / "data/released"
 
 
-@pytest.fixture(params=["686187b", "217b95d7", "6100036e", "d2152636", "15d44a9e"])
+@pytest.fixture(params=COMMITS.values())
 def commit(request: pytest.FixtureRequest) -> str:
     return request.param
 
@@ -44,10 +45,13 @@ def host(commit: str, tmp_path: Path) -> Path:
     "commit, release, state, epoch",
     [
         ("686187b", formats.FIRST, STARTING, 4),
+        ("f176ad1", formats.SECOND, STARTING, 4),
+        ("b542f470", formats.THIRD, STARTING, 4),
         ("217b95d7", formats.FOURTH, STARTING, 5),
         ("6100036e", formats.FIFTH, ONLINE, 4),
         ("d2152636", formats.SIXTH, ONLINE, 4),
         ("15d44a9e", formats.SEVENTH, ONLINE, 4),
+        ("3cdd9130", formats.EIGHTH, ONLINE, 4),
     ],
 )
 def test_vote_file_returns_the_ledger_and_continues_the_incarnations(
@@ -86,13 +90,13 @@ def test_quorum_disk_keeps_its_store_id_and_all_votes(host: Path) -> None:
     disk.close()
 
 
-@pytest.mark.parametrize("commit", ["6100036e", "d2152636", "15d44a9e"])
+@pytest.mark.parametrize("commit", ["6100036e", "d2152636", "15d44a9e", "3cdd9130"])
 def test_quorum_device_locations_are_in_the_ledger(host: Path) -> None:
     ledger = VoteStore(str(host / "var/sundog/ledger")).load().ledger
     assert ledger.locations.disks == (DiskHolder("disk1", "/dev/rdsk/c0t5d0s6"),)
 
 
-@pytest.mark.parametrize("commit", ["686187b", "217b95d7"])
+@pytest.mark.parametrize("commit", ["686187b", "f176ad1", "b542f470", "217b95d7"])
 def test_quorum_device_locations_are_read(host: Path) -> None:
     assert QuorumDeviceRegistry(str(host / "var/sundog/holders")).devices == {
         "disk1": DiskHolder("disk1", "/dev/rdsk/c0t5d0s6")
@@ -106,6 +110,7 @@ def test_quorum_device_locations_are_read(host: Path) -> None:
         ("6100036e", ["5", "8", "12"], [1.3, 0.5, 1.4]),
         ("d2152636", ["5", "8", "12"], [1.3, 0.5, 1.0]),
         ("15d44a9e", ["5", "8", "12"], [0.3, 0.1, 0.3]),
+        ("3cdd9130", ["5", "8", "12"], [1.0, 0.4, 0.8]),
     ],
 )
 def test_incidents_keep_the_ids_and_the_downtime_that_the_release_showed(host: Path, ids, downtimes) -> None:
