@@ -1,6 +1,7 @@
 """Validates the `exec` and `service` resources that run in a zone, and those that enter a zone by themselves."""
 
 import re
+from functools import partial
 from typing import Mapping
 
 from sundog.config._resource_values import resource_values, zone_files
@@ -20,16 +21,19 @@ def check(top: ParsedSection, files: Mapping[str, str], report: ProblemCollector
     described = zone_files(list(resource_values(top)), dict(files))
     foreign = {zone for zone, (file, text) in described.items() if not file.has_visible_smf(text)}
     for group, spec in top.record("groups").records():
+        has_zone = any(params.value("type") == "zone" for _, params in spec.record("resources").records())
         for resource, params in spec.record("resources").records():
             if not any(params.value(key) for key in _PROGRAM_KEYS):
                 continue
             name = f"{group}.{resource}"
-            _check_zlogin(name, params, files, report)
+            _check_zlogin(name, params, files, has_zone, report)
             if params.value("zone"):
                 _check_in_zone(name, params, foreign, report)
 
 
-def _check_zlogin(name: str, params: ParsedSection, files: Mapping[str, str], report: ProblemCollector) -> None:
+def _check_zlogin(
+    name: str, params: ParsedSection, files: Mapping[str, str], has_zone: bool, report: ProblemCollector
+) -> None:
     for key in _COMMAND_KEYS:
         command = params.value(key, "")
         if not _ZLOGIN.search(command) and not _ZLOGIN.search(files.get(script_of(command), "")):
@@ -42,11 +46,13 @@ def _check_zlogin(name: str, params: ParsedSection, files: Mapping[str, str], re
                 WARNING,
             )
         else:
-            report.say(
+            # Without a stop command or the halt of a zone, nothing ends such a server, and it would run twice.
+            outlives_stop = key == "start" and "stop" not in params and not has_zone
+            say = report.refuse if outlives_stop else partial(report.say, severity=WARNING)
+            say(
                 params[key].mark,
                 msg("{name} calls zlogin, but SMF does not watch the processes that zlogin starts", name=name),
                 msg("set the key zone, and write the commands as they run in that zone"),
-                WARNING,
             )
         return
 

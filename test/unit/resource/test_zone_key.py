@@ -103,6 +103,15 @@ def test_command_with_zlogin_is_pointed_to_the_key(keys, is_warned):
     assert result.cluster is not None and ("set the key zone" in str(result.problems)) == is_warned
 
 
+@pytest.mark.parametrize(("stop", "is_refused"), [("", True), (", stop: /opt/stop", False)])
+def test_server_that_nothing_would_end_is_refused(stop, is_refused):
+    group = f"  app: {{nodes: [n1, n2], resources: {{app: {{type: exec, start: 'zlogin local /opt/app'{stop}}}}}}}\n"
+    text = TEXT.replace("BRAND", "native") + group
+    for in_force in (False, True):
+        result = validate(text, name="test", types=parameters(), fetch=FILES.__getitem__, in_force=in_force)
+        assert (result.cluster is None) == (is_refused and not in_force)
+
+
 def test_path_in_a_zone_is_not_on_the_hosts_pool_of_that_name():
     assert "does not need it" in str(check("type: zpool, pool: opt", COMMAND).problems)
     assert "does not need it" not in str(check("type: zpool, pool: opt", f"{COMMAND}, zone: web1").problems)
