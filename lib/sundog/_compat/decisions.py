@@ -9,9 +9,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.group.dependencies import DependencyState, list_awaited
 from sundog.core.lead.backoff import DoublingPause
 from sundog.core.ledger._features import Feature, supports
-from sundog.core.ledger.device_tags import accepted_tags, current_tags
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
-from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.member.membership import Membership
 from sundog.core.messages.frames import Block
 from sundog.core.placement.constraints import NodeConditions as NodeConditions
@@ -47,15 +45,6 @@ def first_down(group: Group, ledger: Ledger) -> Optional[str]:
 def backoff_key(group: str, host_fault: bool) -> str:
     """Return the group's key in `LeaderView.failover_backoff`."""
     return f"{group}/host" if host_fault else group
-
-
-def from_identities(identities: Mapping[str, str], pool: str) -> PoolDevices:
-    """Decode the record of one pool from the result of `to_identities`. `current` is empty if the pool has no
-    record.
-    """
-    return PoolDevices(
-        current_tags(identities, pool), 0, accepted_tags(identities, pool), f"without log {pool}" in identities
-    )
 
 
 def choose_retry_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:

@@ -342,6 +342,7 @@ def online(
 
     If only an outdated (stale) half of a mirrored pool is available, the group does not start. --accept-loss starts it
     once on that half, and detaches the missing half. Add --dry-run to see the stale devices and their age first.
+    The same applies if a half has vanished together with the owner, unless the pool has 'lost_half: accept'.
 
     A pool whose log device is missing does not start either. --accept-loss gives up the writes in that log.
 

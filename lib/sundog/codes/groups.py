@@ -129,6 +129,16 @@ GROUPS: dict[str, JournalCode] = {
             "the group move"
         ),
     ),
+    "POOL-HALF-DETACHED": JournalCode(
+        454,
+        WARNING,
+        "owner",
+        "a pool was started with an accepted loss; its missing devices, which may have newer writes, are detached",
+        msg(
+            "to rescue those writes, import the detached half on a host outside the cluster that sees no other "
+            "device of the pool. Then add it with 'zpool attach -f', which overwrites it"
+        ),
+    ),
     "REPLICATION-SETUP-FAILED": JournalCode(
         560,
         ERROR,
@@ -177,7 +187,7 @@ GROUPS: dict[str, JournalCode] = {
         453,
         WARNING,
         "the node that got the request",
-        "an operator allowed a group to start on stale devices; the entry names the operator and the "
+        "an operator allowed a group to start on devices that may lack writes; the entry names the operator and the "
         "devices, and gives the age of their data",
         msg(
             "when a device with newer data returns, copy the data that you need from it, then add it with "

@@ -18,6 +18,7 @@ class HostFacts(NamedTuple):
     """What is known about the nodes' hosts, and cannot be read from the configuration."""
 
     guests: frozenset[str] = frozenset()  # the nodes that are virtual machines
+    mirrored_pools: frozenset[str] = frozenset()
 
 
 NO_HOST_FACTS = HostFacts()
@@ -53,6 +54,7 @@ def find_unaccepted_risks(cluster: Cluster, hosts: HostFacts) -> list[Unaccepted
     return [
         *_find_unfenced_guests(cluster, hosts),
         *_find_replicas_without_max_loss(cluster),
+        *_find_mirrors_without_choice(cluster, hosts),
     ]
 
 
@@ -87,6 +89,27 @@ def _find_unfenced_guests(cluster: Cluster, hosts: HostFacts) -> Iterator[Unacce
         if is_required
         else msg("set 'recovery.fencing: required', with a fence device for each"),
     )
+
+
+def _find_mirrors_without_choice(cluster: Cluster, hosts: HostFacts) -> Iterator[UnacceptedRisk]:
+    resources = ((name, resource) for name, group in cluster.groups.items() for resource in group.resources)
+    for group, resource in resources if hosts.mirrored_pools else ():
+        pools = hosts.mirrored_pools.intersection(resource.exclusive_names("pool"))
+        for pool in () if resource.lost_half else sorted(pools):
+            yield UnacceptedRisk(
+                "lost-half-unset",
+                pool,
+                msg(
+                    "group {group} does not start by itself if a half of a mirror of pool {pool} vanishes together "
+                    "with the owner: the other half may lack the last writes",
+                    group=group,
+                    pool=pool,
+                ),
+                ("groups", group, "resources", resource.name),
+                "lost_half: accept",
+                msg("if the group should wait for that half or an operator, write 'lost_half: wait'"),
+                group,
+            )
 
 
 def _find_replicas_without_max_loss(cluster: Cluster) -> Iterator[UnacceptedRisk]:

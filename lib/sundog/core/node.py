@@ -213,7 +213,8 @@ class Node:
     def resource_identities(self, group: str) -> Mapping[str, str]:
         """Return the identities of the group's resources, for example "pool tank" -> its GUID."""
         entry = self.ledger.groups.get(group, GroupEntry())
-        identities = pool_device_records.identities_with_devices(entry)
+        resources = self.cluster.groups[group].resources if group in self.cluster.groups else ()
+        identities = pool_device_records.identities_with_devices(entry, resources)
         has_new_pool = any(key.startswith("pool ") and key not in identities for key in entry.exclusive_resources)
         return {**identities, FIRST_IMPORT: ""} if has_new_pool and entry.state != OFFLINE else identities
 

@@ -7,6 +7,7 @@ from sundog.core.lead import cluster_stop
 from sundog.core.ledger import _patch_run, maintenance, timeouts
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._suspensions import describe_active, list_active
+from sundog.core.ledger.pool_devices import list_mirrored
 from sundog.health import (
     diagnosis,
     group_problems,
@@ -83,7 +84,9 @@ def _risk_problems(evidence: Evidence) -> Iterator[Problem]:
     """Yield the risks that the user has not accepted. Until all nodes are upgraded, `apply` refuses their lines."""
     if not supports(evidence.ledger.format, Feature.CONSENT):
         return
-    for risk in find_unaccepted_risks(evidence.cluster, HostFacts(frozenset(evidence.virtual_machines))):
+    mirrored = frozenset(pool for entry in evidence.ledger.groups.values() for pool in list_mirrored(entry.devices))
+    hosts = HostFacts(frozenset(evidence.virtual_machines), mirrored_pools=mirrored)
+    for risk in find_unaccepted_risks(evidence.cluster, hosts):
         step = {"action": "accept-risk", "section": ".".join(risk.section), "line": risk.line}
         yield Problem(risk.code, risk.name, None, risk.message, risk.remedy, risk.group, next_step=step)
 

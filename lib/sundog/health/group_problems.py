@@ -9,6 +9,7 @@ from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group.service_verdict import FAILED, INTERRUPTED, SERVING
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry
+from sundog.core.ledger.pool_devices import describe_given_up
 from sundog.core.placement import manual_standbys
 from sundog.core.placement.constraints import describe_site_wait, violated_constraint
 from sundog.core.placement.node_load import LoadIndex
@@ -321,8 +322,16 @@ def _recorded_problems(name: str, entry: GroupEntry, service: ServiceState, evid
             "stray-resource", name, stray.node, msg("group {group} is {stray}", group=name, stray=stray), remedy, name
         )
     for identity, devices in entry.devices.items():
+        pool = identity.partition(" ")[2]
+        if devices.gave_up_in:
+            remedy = msg(
+                "to rescue those writes, import that half on a host outside the cluster that sees no other device of "
+                "the pool; then restore the mirror with 'zpool attach -f {pool} DEVICE NEW-DEVICE', which overwrites "
+                "the new device",
+                pool=pool,
+            )
+            yield Problem("half-detached", pool, None, describe_given_up(pool, name), remedy, name)
         if devices.stale_since:
-            pool = identity.partition(" ")[2]
             remedy = msg("reconnect or replace the device; see 'zpool status {pool}'", pool=pool)
             if devices.accepted:
                 remedy += "; " + msg("an operator has accepted the loss for the next start")

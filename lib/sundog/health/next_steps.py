@@ -235,6 +235,13 @@ def _needs_accepted_loss(group: Group, entry: GroupEntry, evidence: Evidence) ->
     return any(node in survivors for node in manual_standbys.automatic_nodes(group, entry))
 
 
+def _may_await_half(group: Group, entry: GroupEntry) -> bool:
+    """Return whether the start of a mirrored pool has failed since the loss of its owner."""
+    failed = filter(None, (group.find_resource(failure.resource) for failure in entry.failures))
+    pools = (pool for resource in failed for pool in resource.holds if pool in entry.devices)
+    return entry.force and any(entry.devices[pool].can_split for pool in pools)
+
+
 def _advise_on_storage(root: Problem, evidence: Evidence) -> str:
     """Say how to reach the storage of a group that starts nowhere. Each retry mounts it only for seconds."""
     group = evidence.cluster.groups.get(root.group or "")
@@ -264,6 +271,12 @@ def _advise_start(root: Problem, evidence: Evidence) -> str:
         # Without a node, the command compares the copies, and names a manual standby only if that has the newest.
         return msg(
             "to give up any newer writes on the nodes that are down, run 'sundog group online {group} --accept-loss'",
+            group=root.name,
+        )
+    if _may_await_half(group, entry):
+        return msg(
+            "if a half of a mirror has vanished together with the owner, reconnect it; to give up its last writes "
+            "instead, run 'sundog group online {group} --accept-loss'",
             group=root.name,
         )
     if entry.replica and not entry.replica.source:

@@ -156,6 +156,7 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "drill-failed": ProblemType(WARNING, "group", 0, "the group's last drill on a standby failed"),
     "drill-overdue": ProblemType(WARNING, "group", 0, "a standby's scheduled drill is two days late"),
     "drill-leftovers": ProblemType(WARNING, "node", 120, "the clones or processes of a drill cannot be removed"),
+    "half-detached": ProblemType(WARNING, "pool", 15, "a pool runs without a half that may have newer writes"),
     "stale-mirror": ProblemType(WARNING, "pool", 15, "a device of a redundant pool has missed recent writes"),
     "stray-resource": ProblemType(WARNING, "group", 15, "a resource is active on a node without a permit"),
     "group-cost-host": ProblemType(
@@ -204,6 +205,7 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "vm-unfenced": ProblemType(
         WARNING, "cluster", 600, "virtual machines share a pool or a disk without required fencing"
     ),
+    "lost-half-unset": ProblemType(WARNING, "pool", 600, "a pool with a mirror has no `lost_half`"),
     "max-loss-unset": ProblemType(WARNING, "group", 600, "a replica has no `max_loss`, so its failover waits"),
     "leader-election": ProblemType(UNKNOWN, "cluster", 30, "the leader is gone, and this node's lease still holds"),
     "manager-output-unknown": ProblemType(

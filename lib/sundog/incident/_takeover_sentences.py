@@ -32,7 +32,7 @@ def list_takeover_steps(incident: Incident, takeover: Takeover) -> Iterator[str]
     restorable = {
         affected.group: affected
         for affected in incident.groups
-        if affected.lost_writes and affected.group not in takeover.returned
+        if affected.has_replica_loss and affected.group not in takeover.returned
     }
     for outcome in restorable.values():
         for run in outcome.double_runs:

@@ -33,7 +33,9 @@ def add_group_details(incidents: Sequence[Incident], history: Sequence[Entry]) -
             if isinstance(loss, dict):
                 max_s = loss["max_s"] if type(loss.get("max_s")) in (int, float) else None
                 found = {"node": entry["node"], "max_s": max_s}
-                if _identify_start(entry) in rounds:
+                if isinstance(loss.get("pools"), list):
+                    found["pools"] = [str(pool) for pool in loss["pools"]]
+                elif _identify_start(entry) in rounds:
                     found["last_round"] = rounds[_identify_start(entry)]
                 _append(result, index, entry["group"], "lost_writes", found)
     periods = _GroupPeriods(incidents)

@@ -42,6 +42,10 @@ class GroupOutcome(NamedTuple):
     min_s: Optional[float] = None  # the bounds of `away_s`, if the history gives them
     max_s: Optional[float] = None
 
+    @property
+    def has_replica_loss(self) -> bool:
+        return any("pools" not in loss for loss in self.lost_writes)
+
 
 class LostNode(NamedTuple):
     """A node that left the cluster during an incident."""

@@ -308,7 +308,13 @@ def _iter_data_risks(incident: Incident) -> Iterator[str]:
         runs += [run for run in outcome.double_runs if run not in runs]
         for loss in outcome.lost_writes:
             node = loss["node"]
-            if loss["max_s"] is None:
+            if "pools" in loss:
+                yield msg(
+                    "{group} may have lost writes that only a missing half of a mirror has, in pool {pools}",
+                    group=outcome.group,
+                    pools=", ".join(loss["pools"]),
+                )
+            elif loss["max_s"] is None:
                 yield msg(
                     "an operator accepted that {group} loses all writes that had not reached {node}",
                     group=outcome.group,
@@ -403,7 +409,9 @@ def _iter_steps_of_history(incident: Incident) -> Iterator[str]:
         yield msg(
             "check the data of {group}, because each copy may have accepted writes", group=incident.double_run.group
         )
-    if any(outcome.lost_writes and not (incident.takeover and outcome.double_runs) for outcome in incident.groups):
+    if any("pools" in loss for outcome in incident.groups for loss in outcome.lost_writes):
+        yield _find_remedy("POOL-HALF-DETACHED")
+    if any(outcome.has_replica_loss and not (incident.takeover and outcome.double_runs) for outcome in incident.groups):
         yield _find_remedy("REPLICA-TAKEOVER")
     if incident.asked:
         return

@@ -120,8 +120,8 @@ def describe_risks(plan: ForcePlan) -> list[str]:
         warnings += [
             msg(
                 "These pools have mirrors or raidz: {redundant_pools}. If the lost side wrote to devices that "
-                "the survivors cannot reach, a pool starts without those writes. Connect every device that is "
-                "left first.",
+                "the survivors cannot reach, a pool waits for --accept-loss, or starts without those writes under "
+                "'lost_half: accept'. Connect every device that is left first.",
                 redundant_pools=", ".join(plan["redundant_pools"]),
             )
         ]

@@ -2,7 +2,7 @@
 
 The pool is imported only with a permit, and by force only if the permit allows that. From its first successful import
 on, it is identified by its GUID (`Permit.known`), so another pool of the same name is never mistaken for it. A mirrored
-pool is not imported from stale devices alone (resource/parts/_pool/pool_stale_check.py).
+pool is not imported from devices that may lack acknowledged writes (resource/parts/_pool/pool_stale_check.py).
 
 A replicated dataset on the pool may be a stale copy. Only its own resource mounts it.
 """
@@ -109,8 +109,8 @@ def get_smf_properties(params: Params) -> Mapping[str, Mapping[str, str]]:
 def start(host: Host, params: Params, permit: Permit) -> None:
     """Import the pool and verify that its file systems are mounted, which the import's exit status does not show.
 
-    Raises PoolInUse, PoolNotFound, PoolForeign, PoolSuspended, PoolStale, PoolDiverged, PoolLogMissing, PlaceTaken,
-    CommandFailed.
+    Raises PoolInUse, PoolNotFound, PoolForeign, PoolSuspended, PoolStale, HalfMissing, PoolDiverged, PoolLogMissing,
+    PlaceTaken, CommandFailed.
     """
     permit = first_import_after_restore.checked_permit(host, params.pool, permit)
     check = make_device_check(host, params, permit.known)
@@ -162,7 +162,7 @@ def ensure_imported(host: Host, params: Params, permit: Permit) -> None:
 def verify_and_mount(host: Host, params: Params, permit: Permit) -> None:
     check = make_device_check(host, params, permit.known)
     if check is not None:
-        check.verify_imported()
+        check.verify_imported(permit.epoch)
     load_encryption_keys(host, params, list_replicas(params, permit))
     # A search for keys, which Solaris always needs, has discarded the listings that the start began.
     with host.prefetching(*_mount_queries(params)) as prefetched:
@@ -188,6 +188,7 @@ def import_from_known_disks(host: Host, params: Params, permit: Permit, guid: st
     known_disks = pool_disk_cache.link_directory(guid)
     check = make_device_check(host, params, permit.known)
     pool_disk_cache.forget_raw_devices(params.pool)
+    pool_disk_cache.record_given_up(params.pool, None)
     mounts = not list_replicas(params, permit)
     without_log = may_lose_log(params, permit)
     # A log is given up only after a search of all disks.
@@ -597,8 +598,11 @@ def inspect_import(
     options = list(zpool.import_options(host.run, name))
     unusual = [*renamed, *map(_describe_import_option, options)]
     check = None if unusual else make_device_check(host, params, known)
-    if check is not None and check.assess_imported().stale:
+    verdict = None if check is None else check.assess_imported()
+    if verdict and verdict.stale:
         unusual.append(msg_in("after 'pool is imported'", "from stale devices alone"))
+    elif check and verdict and check.needs_consent(verdict):
+        unusual.append(msg_in("after 'pool is imported'", "without a half that may have newer writes"))
     return unusual, options
 
 

@@ -69,8 +69,8 @@ class MirrorSite(Site):
         return entry["why"]
 
 
-def write_lab_files(folder, name, nodes, disks, clients=()):
-    file = layout(folder, name, NET, nodes, server="zpool, pool: tank", disks=disks, timeout_s=6)
+def write_lab_files(folder, name, nodes, disks, clients=(), timeout_s=6):
+    file = layout(folder, name, NET, nodes, server="zpool, pool: tank", disks=disks, timeout_s=timeout_s)
     lab = json.loads(file.read_text())
     lab["clients"] = {
         client: {"addresses": {"private": f"192.168.{NET}.{60 + number}/24"}} for number, client in enumerate(clients)
@@ -159,6 +159,59 @@ def test_acknowledged_writes_are_kept_unless_an_operator_accepts_their_loss(tmp_
         site.array(B, "fail")
         refused = site.sundog(first, "group online tcp")
         assert refused.returncode == 1 and "only stale devices" in refused.stderr
+
+
+@pytest.mark.parametrize("lost_half", ["wait", "accept"])
+def test_a_half_that_vanishes_with_the_owner_is_given_up_only_with_consent_and_never_overwritten(tmp_path, lost_half):
+    nodes = ("n1", "n2", "n3")
+    disks = {A: {"size": "80M", "array": "east"}, B: {"size": "80M", "array": "west"}}
+    with Lab.up(write_lab_files(tmp_path, "mic", nodes, disks, ("east", "west"), timeout_s=15)) as lab:
+        site = start_site(lab, nodes, f"mirror {A} {B}")
+        dead = site.owner("n1")
+        first, second = (node for node in nodes if node != dead)
+
+        def problems():
+            return {item["code"] for item in json.loads(site.sundog(first, "health --json").stdout)["problems"]}
+
+        site.until("health asks for the choice", lambda: "lost-half-unset" in problems())
+        epoch = site.entry(first)["epoch"]
+        edit = f"s/pool: tank/pool: tank, lost_half: {lost_half}/"
+        site.sh(first, f"sed '{edit}' /etc/sundog/cluster.yaml > /tmp/new.yaml && sundog apply --yes /tmp/new.yaml")
+        site.until("the choice is made", lambda: "lost-half-unset" not in problems())
+        assert site.entry(first)["epoch"] == epoch
+
+        # One cut separates the network and the arrays. The owner writes to its own half while its lease lasts.
+        site.write(dead, "order", 5)
+        for node in (first, second):
+            lab.disk(node, A, "fail")
+        lab.cut(dead)
+        lab.disk(dead, B, "fail")
+        site.write(dead, "refund", 3)
+        lab.kill(dead)
+        newer = site.digest(A)
+
+        if lost_half == "wait":
+            untouched = site.digest(B)
+            site.until("the start is refused", lambda: "vanished" in site.entry(first).get("why", ""))
+            site.until("health names the command", lambda: "--accept-loss" in site.sundog(first, "health").stdout)
+            assert site.digest(B) == untouched
+            accepted = site.sundog(first, "group online tcp --accept-loss")
+            assert accepted.returncode == 0 and "stale" not in accepted.stdout, accepted.stdout + accepted.stderr
+        owner = site.until("the group is online", lambda: site.owner(first) not in (None, dead) and site.owner(first))
+        assert (site.count(owner, "order"), site.count(owner, "refund")) == (5, 0)
+        site.until("health reports the half", lambda: "half-detached" in problems())
+        assert "stale-mirror" not in problems()
+        site.until("the incident has the loss", lambda: "half of a" in site.sundog(first, "incident show").stdout)
+
+        # The half returns, and stays as it is until an operator attaches it.
+        site.array(A, "ok")
+        site.sh(owner, "zpool clear tank")
+        other = first if owner == second else second
+        assert site.sundog(first, "group clear tcp").returncode == 0
+        site.bring(other, owner, PATIENCE_S)
+        assert site.digest(A) == newer and "half-detached" in problems()
+        site.sh(other, f"zpool attach -f tank {B} {A}")
+        site.until("the mirror is whole", lambda: "half-detached" not in problems())
 
 
 def test_a_single_host_that_reboots_with_the_stale_half_of_its_log_mirror_waits(tmp_path):

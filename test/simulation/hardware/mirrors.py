@@ -6,15 +6,15 @@ check and the start method decide with the product's core/group/stale_pool_devic
 D1: No pool is imported from a half that lacks acknowledged writes, unless an operator has accepted that half or the
 window described in docs/safety.md is open. The window is measured independently of the product. It opens when a half
 drops out, and closes once the owner's coordinator has run with a lease for one check and `_WINDOW` timeouts.
+After the loss of an owner, the window excuses only a pool without a record, or whose other half has been resilvered.
 """
 
 from typing import TYPE_CHECKING, Optional
 from zlib import crc32
 
-from sundog._compat.decisions import from_identities
 from sundog.core.group import stale_pool_devices
 from sundog.core.group.stale_pool_devices import DeviceLabel, DeviceState, Vdev
-from sundog.core.ledger import formats
+from sundog.core.ledger import device_tags, formats
 from sundog.core.ledger.device_tags import Tags
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
@@ -39,6 +39,7 @@ class Half:
         self.is_complete = True  # it has every acknowledged write
         self.is_known_stale = False  # the window has closed
         self.is_accepted = False
+        self.was_dropped = False  # the ledger may not know yet that it is complete again
         self.resilvered_s = 0.0
         self.reported_s = 0.0  # for how long its owner has been able to report that it is stale
 
@@ -68,8 +69,9 @@ class Mirror:
     def _label(self, half: Half) -> DeviceLabel:
         return DeviceLabel(half.name, self.pool, "1", half.guid, 0, self._tree, frozenset({(1, 0)}), 0)
 
-    def judge(self, current: Tags) -> stale_pool_devices.ImportVerdict:
-        return stale_pool_devices.judge_import(current, [self._label(half) for half in self.halves if half.is_up])
+    def judge(self, current: Tags, is_owner_lost: bool) -> stale_pool_devices.ImportVerdict:
+        labels = [self._label(half) for half in self.halves if half.is_up]
+        return stale_pool_devices.judge_import(current, labels, is_owner_lost)
 
     # ---- faults and operators
 
@@ -87,6 +89,7 @@ class Mirror:
         half.resilvered_s = 0.0
         if half.is_complete:
             half.is_complete = False
+            half.was_dropped = True
             half.is_known_stale = False
             half.reported_s = 0.0
 
@@ -97,8 +100,8 @@ class Mirror:
         """
         entry = self.world.entry(group)
         current = entry.devices.get(self.thing, PoolDevices(())).current
-        verdict = self.judge(current)
-        if not verdict.stale:
+        verdict = self.judge(current, entry.force)
+        if not verdict.behind:
             return None
         for half in self.halves:
             half.is_accepted = half.is_accepted or half.is_up
@@ -109,17 +112,25 @@ class Mirror:
 
     def refusal(self, permit: Permit) -> Optional[str]:
         """Return why the import is refused, as resource/parts/_pool/pool_stale_check.py decides, or None."""
-        record = from_identities(permit.identities, self.thing)
+        known = permit.identities
+        is_owner_lost = device_tags.lost_owner_key(self.thing) in known
+        may_lose_half = device_tags.lost_half_key(self.thing) in known
+
+        def needs_consent(tags: Tags) -> bool:
+            verdict = self.judge(tags, is_owner_lost)
+            return bool(verdict.stale or (verdict.unconfirmed and not may_lose_half))
+
+        accepted = device_tags.accepted_tags(known, self.thing)
         if not any(half.is_up for half in self.halves):
             return "no such pool available"
-        if self.judge(record.current).stale and (not record.accepted or self.judge(record.accepted).stale):
+        if needs_consent(device_tags.current_tags(known, self.thing)) and (not accepted or needs_consent(accepted)):
             self.world.mirrors.refusals += 1
-            return "only stale devices"
+            return "the devices may lack writes"
         return None
 
-    def imported(self, machine: "Machine", group: str) -> None:
+    def imported(self, machine: "Machine", group: str, permit: Permit) -> None:
         if not self.serving:
-            self._start_on_stale(machine)
+            self._start_on_stale(machine, group, permit)
         for half in self.halves:
             if not half.is_up:
                 self._drop(half)
@@ -127,10 +138,14 @@ class Mirror:
         self._found = (0, ())
         machine.later(CHECK_S, self._tick, machine, group, self._imports)
 
-    def _start_on_stale(self, machine: "Machine") -> None:
+    def _start_on_stale(self, machine: "Machine", group: str, permit: Permit) -> None:
         """Import from a stale half, whose contents are the pool from now on."""
         half = next(half for half in self.halves if half.is_up)
-        if half.is_known_stale and not half.is_accepted:
+        has_key = any(resource.lost_half == "accept" for resource in self.world.cluster.groups[group].resources)
+        is_other_recorded = f"current {self.thing}" in permit.identities and not any(
+            other.was_dropped for other in self.halves if other is not half
+        )
+        if (half.is_known_stale or (permit.force and is_other_recorded and not has_key)) and not half.is_accepted:
             self.world.invariants.fail(
                 "D1", f"{machine.key} imports {self.pool} from {half.name} alone, which lacks acknowledged writes"
             )

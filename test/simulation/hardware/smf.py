@@ -464,7 +464,7 @@ class SimulatedSmf:
                 pool.imported(self.machine)
                 world.replication.note_pool_change(self.machine, pool.name, is_export=False)
                 if mirror is not None:
-                    mirror.imported(self.machine, instance.name)
+                    mirror.imported(self.machine, instance.name, permit)
             else:
                 world.note(self.machine.key, f"zpool import {pool.name}: {refusal}")
                 ok = False

@@ -160,19 +160,3 @@ def test_a_new_node_extends_an_ipv6_link_and_leaves_the_disk_at_home():
     new = cluster(with_new_node(old, resolve_prefixes(old, NewNode("n2", ("fd01::2/64",), "no", 1, "east"))))
     assert new.sites == {"east": ("n1",), "no": ("n2",)} and new.nodes["n2"].votes == 1
     assert links_between(new, "n1", "n2") == ("lan",) and not new.is_attached("n2", "q1")
-
-
-@pytest.mark.parametrize(
-    "nodes, resource, count",
-    [
-        ("[n1, n3]", "{type: zpool, pool: tank}", 1),
-        ("any", "{type: zpool, pool: tank}", 1),
-        ("[n1, n2]", "{type: zpool, pool: tank}", 0),
-        ("[n1, n9]", "{type: zpool, pool: tank}", 0),
-        ("[n1, n3]", "{type: zpool}", 0),
-        ("[n1, n3]", "{type: zfs-replica, dataset: tank/db}", 0),
-    ],
-)
-def test_a_shared_pool_that_spans_sites_is_a_risk(nodes, resource, count):
-    risks = problems(SITES + f"groups: {{db: {{nodes: {nodes}, resources: {{data: {resource}}}}}}}", "risk")
-    assert sum("pool tank of db.data spans the sites east, west" in text for text in risks) == count

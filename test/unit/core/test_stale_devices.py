@@ -4,11 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from sundog._compat.decisions import from_identities
 from sundog.core.group import exclusive_resources, pool_device_records, stale_pool_devices
 from sundog.core.group.stale_pool_devices import DeviceLabel, DeviceState, Vdev
 from sundog.core.lead import data_loss_consent
-from sundog.core.ledger import formats, pool_devices
+from sundog.core.ledger import device_tags, formats, pool_devices
 from sundog.core.ledger.device_tags import join_tags
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
@@ -49,6 +48,30 @@ def guids(labels):
 
 
 @pytest.mark.parametrize(
+    "tree, current, visible, is_unconfirmed",
+    [
+        (MIRROR, [A, B], [B], True),
+        (MIRROR, [A, B], [A, B], False),
+        (MIRROR, [B], [B], False),
+        (THREE_WAY, [A, B, C], [B, C], True),
+        (WITH_SPARE, [A, C], [A], True),
+        (Vdev(9, tuple(map(Vdev, (A, B, C))), 1), [A, B, C], [A, B], False),
+        (RAIDZ2, [A, B, C, D], [A, B, C], False),
+        (RAIDZ2, [A, B, C, D], [C, D], True),
+    ],
+)
+def test_devices_are_unconfirmed_if_a_lost_owner_could_have_run_on_the_missing_ones(
+    tree, current, visible, is_unconfirmed
+):
+    labels = [label(guid, tree) for guid in visible]
+    verdict = stale_pool_devices.judge_import(tags(current), labels, is_owner_lost=True)
+    assert (guids(verdict.unconfirmed), verdict.stale) == (visible if is_unconfirmed else [], ())
+    assert not stale_pool_devices.judge_import(tags(current), labels).behind
+    accepted = stale_pool_devices.tags_after_accepting(tags(current), verdict)
+    assert not stale_pool_devices.judge_import(accepted, labels, is_owner_lost=True).behind
+
+
+@pytest.mark.parametrize(
     "tree, current, visible, stale",
     [
         (MIRROR, [A], [B], [B]),
@@ -74,13 +97,13 @@ def test_each_top_level_vdev_is_judged_and_one_without_a_record_is_left_to_zfs()
     verdict = stale_pool_devices.judge_import(tags([A], [C]), visible)
     assert guids(verdict.stale) == [D] and stale_pool_devices.abandoned_guids(verdict) == [C]
     assert stale_pool_devices.tags_after_accepting(tags([A], [C]), verdict) == tags([A], [D])
-    assert stale_pool_devices.judge_import(tags([A]), visible) == (tuple(visible), (), ())
+    assert stale_pool_devices.judge_import(tags([A]), visible) == (tuple(visible), (), (), ())
 
 
 def test_the_last_device_of_a_mirror_is_current_under_its_new_guid_and_the_detached_one_is_kept_out():
     alone = label(9, Vdev(9))
     detached = label(B, txg=500, history=1)
-    assert stale_pool_devices.judge_import(tags([A]), [alone, detached]) == ((alone,), (), ())
+    assert stale_pool_devices.judge_import(tags([A]), [alone, detached]) == ((alone,), (), (), ())
     assert guids(stale_pool_devices.judge_import(tags([9]), [detached]).stale) == [B]
 
 
@@ -205,9 +228,9 @@ def test_accepted_loss_is_bound_to_its_epoch_and_node_and_ends_when_the_group_is
     ):
         assert not refused.ok and refused.ledger is ledger
     entry = data_loss_consent.accept_data_loss(ask, ledger, group, NodeConditions()).ledger.groups[group.name]
-    assert from_identities(pool_device_records.identities_with_devices(entry), "pool tank") == PoolDevices(
-        tags([A]), 0, tags([B])
-    )
+    known = pool_device_records.identities_with_devices(entry)
+    assert device_tags.current_tags(known, "pool tank") == tags([A])
+    assert device_tags.accepted_tags(known, "pool tank") == tags([B])
     assert ledger.with_group(group.name, replace(entry, wanted="offline")).groups[group.name].devices == ENTRY.devices
 
 

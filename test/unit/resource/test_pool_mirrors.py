@@ -5,8 +5,11 @@ import os
 import pytest
 
 from sundog.config.fields import PoolName
+from sundog.config.model import Resource
+from sundog.core.group.pool_device_records import identities_with_devices
 from sundog.core.ledger import pool_devices
 from sundog.core.ledger.device_tags import join_tags
+from sundog.core.ledger.ledger import GroupEntry
 from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.errors import SundogError
 from sundog.kinds import Permit
@@ -158,6 +161,81 @@ def test_accepted_half_starts_and_the_missing_half_is_removed(disks):
         f"zpool detach tank {A}",
         f"zpool offline tank {A}",
     ]
+
+
+def failover_permit(current, accepted=(), lost_half=""):
+    records = {"pool tank": PoolDevices(tags(*current), 0, tags(*accepted))}
+    entry = GroupEntry(force=True, identities={"pool tank": str(POOL_GUID)}, devices=records)
+    resource = Resource("data", "zpool", (), POOL, lost_half=lost_half)
+    return Permit(7, True, "", identities_with_devices(entry, [resource]))
+
+
+def standby(pool_status=ONLY_B, listed=AWAY):
+    answers = dict.fromkeys(("zpool_import", "zfs_list", "zpool_detach", "zpool_set", "zpool_get"), NOTHING)
+    return host(zpool_list=listed, zpool_status=pool_status, hostid=(0, "0abc\n", ""), **answers)
+
+
+@pytest.mark.parametrize("lost_half", ["", "wait"])
+def test_nothing_is_written_while_a_half_that_has_vanished_with_the_owner_is_missing(disks, lost_half):
+    (disks / "c0t1d0s0").unlink()
+    here, script = standby()
+    with pytest.raises(pool_stale_check.HalfMissing, match="newer writes than c0t2d0s0"):
+        zpool.start(here, POOL, failover_permit([A, B], lost_half=lost_half))
+    (problem,) = zpool.preflight(here, POOL, failover_permit([A, B]).known)
+    assert "--accept-loss" in problem.remedy and not changes(script)
+
+
+@pytest.mark.parametrize("consent", [{"accepted": [B]}, {"lost_half": "accept"}], ids=["command", "key"])
+def test_a_half_that_is_given_up_leaves_the_pool(disks, consent):
+    (disks / "c0t1d0s0").unlink()
+    here, script = standby()
+    zpool.start(here, POOL, failover_permit([A, B], **consent))
+    assert changes(script) == [f"zpool import -o cachefile=none -f {POOL_GUID} tank", f"zpool detach tank {A}"]
+    assert pool_disk_cache.has_given_up("tank", 7)
+
+
+@pytest.mark.parametrize("granted", [failover_permit([B]), permit([A, B])], ids=["recorded", "planned move"])
+def test_a_dead_disk_needs_no_consent_if_the_owner_has_not_written_to_it_alone(disks, granted):
+    (disks / "c0t1d0s0").unlink()
+    here, script = standby()
+    zpool.start(here, POOL, granted)
+    assert len(changes(script)) == 1 and not pool_disk_cache.has_given_up("tank", granted.epoch)
+
+
+def test_a_half_that_the_owner_has_just_taken_offline_is_not_missing(disks):
+    here, script = standby(status("c0t1d0 OFFLINE 0", "c0t2d0 ONLINE 0"))
+    zpool.start(here, POOL, failover_permit([A, B]))
+    assert len(changes(script)) == 1
+
+
+def test_a_half_in_use_is_not_detached_because_its_label_is_unreadable(disks):
+    (disks / "c0t1d0s0").unlink()
+    here, script = standby(BOTH)
+    with pytest.raises(pool_stale_check.LabelUnreadable):
+        zpool.start(here, POOL, failover_permit([A, B], lost_half="accept"))
+    assert len(changes(script)) == 1
+
+
+def test_a_pool_imported_by_hand_without_that_half_is_adopted_only_under_the_key(disks):
+    here, _ = standby(listed=(0, f"tank\tDEGRADED\t{POOL_GUID}\n", ""))
+    assert not zpool.find_activity(here, POOL, failover_permit([A, B]).known).adoptable
+    assert zpool.find_activity(here, POOL, failover_permit([A, B], lost_half="accept").known).adoptable
+
+
+@pytest.mark.parametrize(
+    ("vdev", "disk_count", "can_split"),
+    [
+        ("mirror-0", 2, True),
+        ("raidz1-0", 3, False),
+        ("raidz2-0", 4, True),
+        ("raidz2-0", 5, False),
+        ("spare-0", 2, False),
+    ],
+)
+def test_status_tells_whether_two_sets_of_devices_could_each_run_a_vdev(vdev, disk_count, can_split):
+    rows = "".join(f"\t    c0t{number}d0 ONLINE 0 0 0\n" for number in range(disk_count))
+    block = f"config:\n\ttank ONLINE 0 0 0\n\t  {vdev} ONLINE 0 0 0\n{rows}\t  c1t1d0 ONLINE 0 0 0\n"
+    assert pool_status.parse_status(block).can_split == can_split
 
 
 def test_accepted_loss_is_not_used_if_the_current_half_is_back(disks):

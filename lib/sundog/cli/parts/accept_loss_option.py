@@ -43,6 +43,10 @@ def describe(group: str, loss: DataLoss, dry_run: bool) -> list[str]:
             "{group} would start on {node} with pool {pool} on stale {devices}, last written {time} "
             "({age} ago); newer data would be given up"
         )
+        on_half = msg(
+            "{group} would start on {node} with pool {pool} on {devices}, last written {time} ({age} ago); writes "
+            "that only the missing half has would be given up, and that half would be detached"
+        )
         on_copy = msg("{group} would start on {node} with its copy of {replica}")
         on_log = msg(
             "{group} would start on {node} without log device {devices} of pool {pool}; writes that are only in "
@@ -53,13 +57,17 @@ def describe(group: str, loss: DataLoss, dry_run: bool) -> list[str]:
             "{group} starts on {node} with pool {pool} on stale {devices}, last written {time} "
             "({age} ago); newer data is given up"
         )
+        on_half = msg(
+            "{group} starts on {node} with pool {pool} on {devices}, last written {time} ({age} ago); writes that "
+            "only the missing half has are given up, and that half is detached"
+        )
         on_copy = msg("{group} starts on {node} with its copy of {replica}")
         on_log = msg(
             "{group} starts on {node} without log device {devices} of pool {pool}; writes that are only in "
             "the log are given up"
         )
     lines = [
-        on_pool.format(
+        (on_half if pool.get("is_unconfirmed") else on_pool).format(
             group=group,
             node=loss.node,
             pool=pool["pool"],

@@ -12,7 +12,10 @@ from sundog.system.run import run
 
 def read_host_facts(session: Session, asks_cluster: bool = True) -> HostFacts:
     guests = {os.uname().nodename.split(".")[0]} if detect_virtual_machine(run) else set()
+    mirrored: set[str] = set()
     if asks_cluster:
         with suppress(SundogError):
-            guests.update(session.control.status().get("virtual_machines", {}))
-    return HostFacts(frozenset(guests))
+            status = session.control.status()
+            guests.update(status.get("virtual_machines", {}))
+            mirrored.update(pool for group in status["groups"].values() for pool in group.get("mirrored_pools", ()))
+    return HostFacts(frozenset(guests), mirrored_pools=frozenset(mirrored))

@@ -2,9 +2,9 @@
 
 from ipaddress import ip_address, ip_network
 
-from sundog.config.fields import Name, PoolName, Word
+from sundog.config.fields import Name, Word
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector
-from sundog.config.validation_errors import RISK, WARNING
+from sundog.config.validation_errors import WARNING
 from sundog.messages import msg
 
 
@@ -118,31 +118,8 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
     if without_site:
         return
     _check_quorum_devices(top, report)
-    _check_spanning_pools(top, report)
     if top.value("site_failover") == "automatic":
         _check_third_place(top, report)
-
-
-def _check_spanning_pools(top: ParsedSection, report: ProblemCollector) -> None:
-    """Report the risk of each shared pool whose nodes are at several sites. The file does not show its layout."""
-    site_of = node_sites(top)
-    for group, spec in top.record("groups").records():
-        sites = sorted({site_of[node.value] for node in spec.value("nodes", ()) if node.value in site_of})
-        for resource, params in spec.record("resources").records():
-            if len(sites) > 1 and isinstance(params.value("pool"), PoolName):
-                report.say(
-                    params["pool"].mark,
-                    msg(
-                        "pool {pool} of {group}.{resource} spans the sites {sites}: if it is a mirror across two "
-                        "arrays, one cut between them can lose acknowledged writes",
-                        pool=params.value("pool"),
-                        group=group,
-                        resource=resource,
-                        sites=", ".join(sites),
-                    ),
-                    msg("give heartbeats and storage separate routes; see docs/safety.md#mirrors-across-two-arrays"),
-                    RISK,
-                )
 
 
 def _check_quorum_devices(top: ParsedSection, report: ProblemCollector) -> None:

@@ -59,6 +59,7 @@ class GroupStalePools(TypedDict):
     """The stale pools of a group."""
 
     stale_pools: NotRequired[Annotated[list[StalePool], "Pools with a stale device; absent if there are none."]]
+    mirrored_pools: NotRequired[Annotated[list[str], "Pools that need the key `lost_half`; absent if there are none."]]
 
 
 class LastKnownService(TypedDict):
@@ -392,6 +393,9 @@ class StaleDevices(TypedDict):
     pool: Annotated[str, "The pool."]
     devices: Annotated[list[str], "The stale disks that the node sees."]
     last_written: Annotated[str, "The time of their last write, in UTC."]
+    is_unconfirmed: NotRequired[
+        Annotated[bool, "True if they are not known to be stale, but their other half has vanished with the owner."]
+    ]
 
 
 class ReplicaLoss(TypedDict):

@@ -58,10 +58,11 @@ class HistoryRecord(JournalEntry):
 
 
 class LostWrites(TypedDict):
-    """A start on a replica that may lack the last writes."""
+    """A start on a replica, or on a half of a mirror, that may lack the last writes."""
 
-    node: Annotated[str, "The node of the replica."]
-    max_s: Annotated[Optional[float], "The most seconds of writes that are lost; null if an operator accepted more."]
+    node: Annotated[str, "The node of the start."]
+    max_s: Annotated[Optional[float], "The most seconds of writes that are lost; null if no bound is known."]
+    pools: NotRequired[Annotated[list[str], "The pools that have started without a half; absent for a replica."]]
     last_round: NotRequired[Annotated[str, "The time of the replica's last round, in UTC by the source's clock."]]
 
 

@@ -52,11 +52,13 @@ def stop_refusal(entry: GroupEntry, group: Optional[Group], resource: str) -> Op
     return None if record is None else msg("{resource} is stopped on request: {record}", resource=origin, record=record)
 
 
-def make_permit(group: str, node: str, entry: GroupEntry, resource: Optional[Resource] = None) -> Permit:
+def make_permit(
+    group: str, node: str, entry: GroupEntry, resource: Optional[Resource] = None, is_last_chance: bool = False
+) -> Permit:
     """Return the permit for one resource, or else for the whole group. It forces only what a lost owner has held."""
     holds = entry.exclusive_resources if resource is None else resource.local_holds
     force = entry.force and set(entry.unforced).isdisjoint(holds)
-    identities = pool_device_records.identities_with_devices(entry)
+    identities = pool_device_records.identities_with_devices(entry, [resource] if resource and is_last_chance else [])
     return Permit(group, node, entry.epoch, force, entry.reason, identities, _replica_permit(node, entry))
 
 
@@ -116,7 +118,11 @@ class PermitQueue:
             refusal = refusal or copy_refusal(entry, event.resource, groups.get(event.group))
             if refusal is None:
                 resource = groups[event.group].find_resource(event.resource) if event.group in groups else None
-                effects.append(AnswerPermit(event.request_id, make_permit(event.group, self._node, entry, resource)))
+                is_last = resource is not None and pool_device_records.is_last_chance(
+                    groups[event.group], self._node, ledger
+                )
+                permit = make_permit(event.group, self._node, entry, resource, is_last)
+                effects.append(AnswerPermit(event.request_id, permit))
             elif (
                 lease_until is None
                 and now < deadline

@@ -4,13 +4,16 @@ core/group/stale_pool_devices.py determines which devices are current.
 """
 
 from dataclasses import replace
-from typing import Mapping
+from typing import Iterable, Mapping
 
-from sundog.core.ledger import pool_devices
+from sundog.config.model import Group, Resource
+from sundog.core.ledger import device_tags, pool_devices
 from sundog.core.ledger.ledger import NEW_ENTRY, GroupEntry, Ledger
+from sundog.core.ledger.maintenance import find_drain
 from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.messages.events import DevicesChecked
 from sundog.core.messages.frames import GroupReport
+from sundog.core.placement.manual_standbys import automatic_nodes
 
 #: The ledger must fit into a quorum disk's slot, even when all groups have failed. It has room for _ROOM devices, less
 #: _ROOM_PER_GROUP for each group.
@@ -86,6 +89,32 @@ def record_devices(entry: GroupEntry, report: GroupReport, ledger: Ledger) -> Gr
     return replace(entry, devices={**entry.devices, **changes}) if changes else entry
 
 
-def identities_with_devices(entry: GroupEntry) -> Mapping[str, str]:
-    """Return the identities and device records that start methods and preflight checks receive for the group."""
-    return {**entry.identities, **pool_devices.to_identities(entry.devices)} if entry.devices else entry.identities
+def identities_with_devices(entry: GroupEntry, accepting: Iterable[Resource] = ()) -> Mapping[str, str]:
+    """Return the identities and device records that start methods and preflight checks receive for the group.
+
+    The key `lost_half` counts only for the pools among `accepting`.
+    """
+    if not entry.devices:
+        return entry.identities
+    identities = {**entry.identities, **pool_devices.to_identities(entry.devices)}
+    if entry.force:
+        accepted = {pool for resource in accepting if resource.lost_half == "accept" for pool in resource.holds}
+        for pool in entry.devices.keys() - set(entry.unforced):
+            identities[device_tags.lost_owner_key(pool)] = "yes"
+            if pool in accepted:
+                identities[device_tags.lost_half_key(pool)] = "yes"
+    return identities
+
+
+def is_last_chance(group: Group, node: str, ledger: Ledger) -> bool:
+    """Return whether a start on this node may lose writes under `lost_half: accept`.
+
+    Another node may see both halves, so each gets its turn first. One that is not ready never does. The group is then
+    retried on a node that has refused already.
+    """
+    entry = ledger.groups.get(group.name, NEW_ENTRY)
+    failed = {failure.node for failure in entry.failures}
+    return node in failed or not any(
+        other in ledger.members and ledger.members[other].joined and not find_drain(ledger.maintenance, other)
+        for other in set(automatic_nodes(group, entry)) - failed - {node}
+    )

@@ -5,6 +5,10 @@ complaint, because only the other half has a record of them. The owner therefore
 (`current_devices`), the ledger stores that list, and every start compares it with the labels that its host reads
 (`judge_import`).
 
+The record follows a failure, and an owner that is cut off cannot make it at all. After an owner was lost, it may thus
+have gone on writing to any current devices that the next host does not see. If those cover a vdev, its visible devices
+are *unconfirmed*: nothing on them tells whether they lack acknowledged writes.
+
 Both functions work on one top-level vdev at a time. A set of devices covers a vdev if ZFS could read all data from that
 set: one device of a mirror, or all but `parity` devices of a raidz.
 """
@@ -56,12 +60,18 @@ class DeviceState(NamedTuple):
 class ImportVerdict(NamedTuple):
     """The result of judging a pool's devices.
 
-    The pool may be imported from `usable` if `stale` and `diverged` are empty.
+    The pool may be imported from `usable` if `stale`, `diverged` and `unconfirmed` are empty.
     """
 
     usable: tuple[DeviceLabel, ...]
     stale: tuple[DeviceLabel, ...]  # the stale devices of the vdevs that the visible current devices do not cover
     diverged: tuple[DeviceLabel, ...]  # not current, but ZFS would prefer them to the current devices
+    unconfirmed: tuple[DeviceLabel, ...] = ()  # a lost owner may have written to missing devices, and not to these
+
+    @property
+    def behind(self) -> tuple[DeviceLabel, ...]:
+        """The devices that lack acknowledged writes, or may."""
+        return self.stale + self.unconfirmed
 
 
 def leaf_guids(vdev: Vdev) -> list[int]:
@@ -137,14 +147,17 @@ def is_current(label: DeviceLabel, tags: Collection[str]) -> bool:
     return device_tag(label.guid) in tags or not label.tree.children
 
 
-def judge_import(current: Tags, labels: Sequence[DeviceLabel]) -> ImportVerdict:
-    """Judge the visible devices of one pool.
+def judge_import(
+    current: Tags, labels: Sequence[DeviceLabel], is_owner_lost: bool = False, dropped: Collection[int] = ()
+) -> ImportVerdict:
+    """Judge the visible devices of one pool. The pool itself has `dropped` these GUIDs, so they are not missing.
 
     A vdev that has too few devices, none of them stale, is left for ZFS to refuse.
     """
     usable: list[DeviceLabel] = []
     stale: list[DeviceLabel] = []
     diverged: list[DeviceLabel] = []
+    unconfirmed: list[DeviceLabel] = []
     for vdev, visible in _by_vdev(labels, lambda label: label.vdev).items():
         tags = vdev_tags(current, vdev)
         good = [label for label in visible if not tags or is_current(label, tags)]
@@ -154,9 +167,13 @@ def judge_import(current: Tags, labels: Sequence[DeviceLabel]) -> ImportVerdict:
         usable += members
         if covers(best.tree, [label.guid for label in good]):
             diverged += [label for label in others if has_diverged(label, best)]
+            missing = {guid for guid in leaf_guids(best.tree) if device_tag(guid) in tags}
+            missing.difference_update(dropped, (label.guid for label in visible))
+            if is_owner_lost and covers(best.tree, missing):
+                unconfirmed += members
         else:
             stale += others
-    return ImportVerdict(tuple(usable), tuple(stale), tuple(diverged))
+    return ImportVerdict(tuple(usable), tuple(stale), tuple(diverged), tuple(unconfirmed))
 
 
 def is_covered(current: Tags, labels: Sequence[DeviceLabel]) -> bool:
@@ -182,19 +199,19 @@ def has_diverged(label: DeviceLabel, current: DeviceLabel) -> bool:
 
 
 def tags_after_accepting(current: Tags, verdict: ImportVerdict) -> Tags:
-    """Return the devices that count as current once an operator has accepted the stale devices of this verdict."""
-    stale = {label.vdev for label in verdict.stale}
+    """Return the devices that count as current once an operator has accepted the loss that this verdict shows."""
+    behind = {label.vdev for label in verdict.behind}
     usable = _by_vdev(verdict.usable, lambda label: label.vdev)
-    return _merge_tags(current, {vdev: join_tags(label.guid for label in usable[vdev]) for vdev in stale})
+    return _merge_tags(current, {vdev: join_tags(label.guid for label in usable[vdev]) for vdev in behind})
 
 
 def abandoned_guids(verdict: ImportVerdict) -> list[int]:
-    """Return the GUIDs of the missing devices in the vdevs with stale ones.
+    """Return the GUIDs of the missing devices in the vdevs with stale or unconfirmed ones.
 
     After an accepted loss they hold another history.
     """
     present = {label.guid for label in verdict.usable}
-    trees = [newest_label(labels).tree for labels in _by_vdev(verdict.stale, lambda label: label.vdev).values()]
+    trees = [newest_label(labels).tree for labels in _by_vdev(verdict.behind, lambda label: label.vdev).values()]
     return [guid for tree in trees for guid in leaf_guids(tree) if guid not in present]
 
 

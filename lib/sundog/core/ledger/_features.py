@@ -119,6 +119,7 @@ class Feature:
     FILLING_POOLS = 8  # a pool that is filling up is a problem with a code of its own
 
     # Version 0.8.0
+    LOST_HALVES = 9  # the record of a pool says whether it has a mirror, and whether a start has given up a half
     ENCRYPTION = 9  # frames, and the blocks on witnesses and in ZooKeeper, are encrypted
     SHARE_ACCESS = 9  # the configuration says `access: all` for each share and target without an access list
     CLUSTER_RIGHTS = 9  # the ledger records the rights of users, and each node applies them to its host

@@ -36,5 +36,15 @@ def accepted_tags(identities: Mapping[str, str], pool: str) -> Tags:
     return _split_vdevs(identities.get(f"accepted {pool}", ""))
 
 
+def lost_owner_key(pool: str) -> str:
+    """Return the key in a permit's `identities` which says that the record may lack the last owner's last moments."""
+    return f"owner lost {pool}"
+
+
+def lost_half_key(pool: str) -> str:
+    """Return the key which says that the configuration accepts the loss of a half that has vanished with that owner."""
+    return f"without half {pool}"
+
+
 def _split_vdevs(joined_tags: str) -> Tags:
     return tuple(joined_tags.split(",")) if joined_tags else ()

@@ -5,6 +5,7 @@ from typing import Mapping
 
 from sundog.core.ledger import formats
 from sundog.core.ledger.device_tags import TAG_DIGITS, Tags
+from sundog.messages import msg
 from sundog.records import dataclass
 
 
@@ -20,6 +21,11 @@ class PoolDevices:
     # An operator has given up the pool's missing logs, for the next start only. A pool without redundancy has a record
     # only during that time, with no `current`.
     without_log: bool = field(default=False, metadata=formats.IN_FIFTH)
+    # The pool has a mirror, or another vdev whose devices form two sets that could each run it.
+    can_split: bool = field(default=False, metadata=formats.IN_NINTH)
+    # The epoch whose start has taken missing devices with possibly newer writes out of the pool; 0 once it has more
+    # current devices again.
+    gave_up_in: int = field(default=0, metadata=formats.IN_NINTH)
 
     @property
     def count(self) -> int:
@@ -29,6 +35,20 @@ class PoolDevices:
 def without_accepted(records: Mapping[str, PoolDevices]) -> dict[str, PoolDevices]:
     """Return the records without the losses that an operator has accepted."""
     return {pool: replace(record, accepted=(), without_log=False) for pool, record in records.items() if record.current}
+
+
+def list_mirrored(records: Mapping[str, PoolDevices]) -> list[str]:
+    """Return the names of the pools that can lose a half together with their owner."""
+    return [key.removeprefix("pool ") for key, record in records.items() if record.can_split]
+
+
+def describe_given_up(pool: str, group: str) -> str:
+    return msg(
+        "pool {pool} of group {group} was started without a half of a mirror, which may have acknowledged writes "
+        "that the pool lacks; that half is kept out of the pool",
+        pool=pool,
+        group=group,
+    )
 
 
 def to_identities(records: Mapping[str, PoolDevices]) -> dict[str, str]:

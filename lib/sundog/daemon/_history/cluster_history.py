@@ -269,7 +269,7 @@ class HistoryRecorder:
             if line.group in after.groups:
                 entry = after.groups[line.group]
                 extra_keys["epoch"] = entry.epoch
-                fields = {**fields, **_describe_lost_writes(old, entry)}
+                fields = {**fields, **_describe_lost_halves(old, entry), **_describe_lost_writes(old, entry)}
                 if line.code == "GROUP-ONLINE" and is_inherited and entry.owner != self._node:
                     extra_keys["late"] = 1  # a new leader has inherited it, and the owner may be dead by now
                 if line.cause == entry.cause and len(entry.causes) > 1:
@@ -423,6 +423,14 @@ def _describe_lost_writes(before: GroupEntry, entry: GroupEntry) -> dict[str, An
     if replica is None or entry.epoch == before.epoch or replica.basis not in (ON_IN_STEP, ON_CONSENT):
         return {}
     return {"lost_writes": {"max_s": replica.max_loss_of(replica.source) if replica.basis == ON_IN_STEP else None}}
+
+
+def _describe_lost_halves(before: GroupEntry, entry: GroupEntry) -> dict[str, Any]:
+    """Return the field `lost_writes` at the end of a start that has given up a half of a mirror."""
+    pools = [key.removeprefix("pool ") for key, record in entry.devices.items() if record.gave_up_in == entry.epoch]
+    if not (pools and entry.epoch) or (before.state != STARTING and before.epoch == entry.epoch):
+        return {}
+    return {"lost_writes": {"max_s": None, "pools": pools}}
 
 
 def _holder(entry: GroupEntry) -> Optional[str]:

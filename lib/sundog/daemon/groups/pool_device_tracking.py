@@ -4,14 +4,15 @@ It is part of the coordinator, so it works without the monitor, with `watch: off
 """
 
 import asyncio
+from dataclasses import replace
 from functools import partial
 from typing import Callable, Collection, Iterator, Optional
 
 from sundog import polling, runtime
 from sundog.core.group import pool_device_records
 from sundog.core.ledger._features import Feature, supports
-from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry, Ledger
-from sundog.core.ledger.pool_devices import PoolDevices
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, STARTING, GroupEntry, Ledger
+from sundog.core.ledger.pool_devices import PoolDevices, describe_given_up
 from sundog.core.messages.events import DevicesChecked, Event
 from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.progress import describe_exclusive
@@ -19,6 +20,7 @@ from sundog.daemon.tasks import SharedCheck, in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.resource.parts._pool.pool_device_survey import DeviceSurvey, PoolSurveyor, survey_pools
+from sundog.solaris.storage import pool_disk_cache
 from sundog.system import host_speed
 from sundog.system.async_wait import wait_for
 from sundog.system.run import Run
@@ -43,6 +45,12 @@ class WatchedPool:
         recorded = entry.devices.get(self.exclusive_name, PoolDevices(()))
         self.surveyor = PoolSurveyor(run, recorded.current)
         self.stale_since = recorded.stale_since
+        self.gave_up_in = recorded.gave_up_in
+        self.count: Optional[int] = recorded.count  # of the current devices; None if the start has changed the pool
+        self.is_loss_unlogged = entry.state == STARTING and pool_disk_cache.has_given_up(name, entry.epoch)
+        if self.is_loss_unlogged:
+            self.gave_up_in = entry.epoch
+            self.count = None
         self.devices: Optional[PoolDevices] = None
         self.stale: tuple[str, ...] = ()
         self.logged_stale: tuple[str, ...] = ()
@@ -173,6 +181,11 @@ class PoolDeviceRecorder:
             (pool.stale_since or int(runtime.current().time())) if survey.stale else 0,
         )
         devices = PoolDevices(survey.current, pool.stale_since)
+        if pool.count is not None and devices.count > pool.count:
+            pool.gave_up_in = 0
+        pool.count = devices.count
+        if supports(self._ledger().format, Feature.LOST_HALVES):
+            devices = replace(devices, can_split=survey.can_split, gave_up_in=pool.gave_up_in)
         if not survey.current:
             self._warn(pool, msg("none of its device labels can be read"))
         elif pool.exclusive_name in self._entry(pool.group).devices or pool_device_records.has_room(
@@ -192,6 +205,9 @@ class PoolDeviceRecorder:
 
     def _report(self, pool: WatchedPool) -> None:
         """Resubmit a result until the ledger has it. Only then may the journal report it as recorded."""
+        if pool.is_loss_unlogged:
+            pool.is_loss_unlogged = False
+            self._log("POOL-HALF-DETACHED", "warning", describe_given_up(pool.name, pool.group), pool.group)
         if pool.devices is None:
             return
         if self._is_pending(pool):

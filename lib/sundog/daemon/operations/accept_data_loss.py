@@ -56,12 +56,13 @@ def _survey_pools(run: Run, entry: GroupEntry) -> Answer:
     stale = [
         {
             "pool": identity_key.removeprefix("pool "),
-            "devices": pool_stale_check.disk_names(verdict.stale),
-            "last_written": format_utc(pool_stale_check.written_at(verdict.stale)),
+            "devices": pool_stale_check.disk_names(verdict.behind),
+            "last_written": format_utc(pool_stale_check.written_at(verdict.behind)),
+            "is_unconfirmed": not verdict.stale,
             "tags": stale_pool_devices.tags_after_accepting(entry.devices[identity_key].current, verdict),
         }
         for identity_key, verdict in verdicts.items()
-        if verdict.stale
+        if verdict.behind
     ]
     listed = _find_importable(run, entry)
     is_unrecorded_visible = all(key in listed or key in verdicts for key in _list_pools(entry))
@@ -174,13 +175,19 @@ async def _accept_in_epoch(
                 ),
                 group,
             )
+        on_stale = msg(
+            "{user} accepts the loss of data: group {group} starts on {node} with pool {pool} on "
+            "stale {devices}, last written {last_written}"
+        )
+        on_half = msg(
+            "{user} accepts the loss of data: group {group} starts on {node} with pool {pool} on {devices}, "
+            "last written {last_written}, without the half that has vanished together with the owner"
+        )
         for pool in stale:
             daemon.log(
                 "LOSS-ACCEPTED",
                 "warning",
-                msg(
-                    "{user} accepts the loss of data: group {group} starts on {node} with pool {pool} on "
-                    "stale {devices}, last written {last_written}",
+                (on_half if pool.get("is_unconfirmed") else on_stale).format(
                     user=one_line(by) or msg("a program"),
                     group=group,
                     node=node,
@@ -237,9 +244,11 @@ def _choose_least_loss(replies: Mapping[str, Answer]) -> tuple[str, list[StalePo
     if not usable or not all(reply["stale"] or reply.get("missing_logs") for reply in usable.values()):
         return "", []
 
-    def rank(node: str) -> tuple[bool, str, int]:
+    def rank(node: str) -> tuple[bool, bool, str, int]:
         written = [pool["last_written"] for pool in usable[node]["stale"]]
-        return not written, min(written, default=""), -sum(map(len, usable[node].get("missing_logs", {}).values()))
+        may_be_complete = all(pool.get("is_unconfirmed") for pool in usable[node]["stale"])
+        missing_logs = sum(map(len, usable[node].get("missing_logs", {}).values()))
+        return not written, may_be_complete, min(written, default=""), -missing_logs
 
     best = max(usable, key=rank)
     return best, usable[best]["stale"]

@@ -22,6 +22,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.group.service_verdict import FAILED
 from sundog.core.lead import link_health
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, GroupEntry
+from sundog.core.ledger.pool_devices import list_mirrored
 from sundog.core.ledger.state_change_causes import render_unhealthy
 from sundog.core.member.power_readings import SILENT_BEATS
 from sundog.core.messages.requests import QueryPlacement
@@ -329,7 +330,7 @@ def _strays(entry: GroupEntry) -> list[StrayStatus]:
 
 
 def _stale_pools(entry: GroupEntry) -> GroupStalePools:
-    """Return the group's pools that have a stale device, or {} if there are none."""
+    """Return the group's pools that have a stale device, and those that have a mirror. An empty list is left out."""
     pools: list[StalePool] = [
         {
             "pool": identity_key.removeprefix("pool "),
@@ -340,7 +341,10 @@ def _stale_pools(entry: GroupEntry) -> GroupStalePools:
         for identity_key, record in entry.devices.items()
         if record.stale_since
     ]
-    return {"stale_pools": pools} if pools else {}
+    result: GroupStalePools = {"stale_pools": pools} if pools else {}
+    if mirrored := list_mirrored(entry.devices):
+        result["mirrored_pools"] = mirrored
+    return result
 
 
 def _require_group(daemon: StatusContext, group: str) -> None:

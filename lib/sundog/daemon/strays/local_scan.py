@@ -102,7 +102,8 @@ class StrayScanner:
 
     async def is_active(self, group: str, resource: Resource, keys: Mapping[str, str] = {}) -> Optional[bool]:
         """Return whether the resource is active on this host, with or without a permit, or None if that is unknown."""
-        known = pool_device_records.identities_with_devices(self._daemon.node.ledger.groups.get(group, NEW_ENTRY))
+        entry = self._daemon.node.ledger.groups.get(group, NEW_ENTRY)
+        known = pool_device_records.identities_with_devices(entry, [resource])
         results = await in_thread(
             self._daemon.loop, partial(self._host.check_activity, [(resource, {**known, **keys})])
         )
@@ -320,7 +321,8 @@ class StrayScanner:
                     self.record_probe(group, resource, runs)
             return () if is_positive is None else (0,)
         questions = [
-            (checked, pool_device_records.identities_with_devices(entry)) for (_, checked), entry in zip(batch, entries)
+            (checked, pool_device_records.identities_with_devices(entry, [checked]))
+            for (_, checked), entry in zip(batch, entries)
         ]
         results = await in_thread(daemon.loop, partial(self._host.check_activity, questions))
         storage = [position for position, activity in results.items() if activity is not None and activity.writes]

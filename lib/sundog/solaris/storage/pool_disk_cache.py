@@ -8,7 +8,7 @@ import contextlib
 import os
 import re
 import time
-from typing import Iterable, Sequence
+from typing import Iterable, Optional, Sequence
 
 from sundog.solaris.storage.path_sets import PathSet
 from sundog.solaris.storage.zpool import ZPOOL, ImportablePool, parse_pools, parse_working_disks
@@ -87,6 +87,20 @@ def forget_raw_devices(pool: str) -> None:
     """Forget the raw devices of a pool, because the record does not apply to a new import."""
     with contextlib.suppress(OSError):
         os.unlink(f"{CACHE_DIRECTORY}/{pool}.disks")
+
+
+def record_given_up(pool: str, epoch: Optional[int]) -> None:
+    """Tell the coordinator that the start in this epoch takes missing devices out of the pool. None withdraws that."""
+    path = f"{CACHE_DIRECTORY}/{pool}.given-up"
+    with contextlib.suppress(OSError):
+        if epoch is None:
+            os.unlink(path)
+        else:
+            _write_lines(path, [str(epoch)])
+
+
+def has_given_up(pool: str, epoch: int) -> bool:
+    return _read_lines(f"{CACHE_DIRECTORY}/{pool}.given-up") == [str(epoch)]
 
 
 def mark_imported(guid: str) -> None:

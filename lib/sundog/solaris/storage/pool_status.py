@@ -1,6 +1,7 @@
 """Parses the device states of imported pools from `zpool status`."""
 
 import re
+from itertools import takewhile
 from typing import NamedTuple, Sequence
 
 from sundog.solaris.storage.zpool import SUSPENDED_MESSAGE, ZPOOL
@@ -8,6 +9,7 @@ from sundog.system._answers import require_answer
 from sundog.system.run import Run
 
 _ROW = re.compile(r"( +)(\S+) +([A-Z]+) +\d\S* +(\d\S*) +\d\S*(.*)")
+_RAIDZ = re.compile(r"raidz(\d)?")
 _SCAN = re.compile(r"^ *scan: (.*)", re.MULTILINE)
 _RESILVERING = re.compile(r"\((?:resilvering|awaiting resilver)\)")
 _FAILED_RESILVER = re.compile(r"resilver.* with [1-9]\d* errors")
@@ -30,6 +32,7 @@ class PoolStatus(NamedTuple):
     is_suspended: bool
     scan: str  # the first line about the last scrub or resilver
     has_data_errors: bool = False
+    can_split: bool = False  # the devices of some vdev form two sets that could each run it, as those of a mirror do
 
     @property
     def needs_resilver(self) -> bool:
@@ -62,8 +65,21 @@ def parse_status(block: str) -> PoolStatus:
     scan = _SCAN.search(block)
     is_suspended = SUSPENDED_MESSAGE.search(block) is not None or "state: SUSPENDED" in block
     return PoolStatus(
-        devices, len(devices) < len(rows), is_suspended, scan[1] if scan else "", bool(_DATA_ERRORS.search(block))
+        devices,
+        len(devices) < len(rows),
+        is_suspended,
+        scan[1] if scan else "",
+        bool(_DATA_ERRORS.search(block)),
+        any(_can_split(row.name, depth, depths[at + 1 :]) for at, (depth, row) in enumerate(rows)),
     )
+
+
+def _can_split(name: str, depth: int, later_depths: Sequence[int]) -> bool:
+    below = list(takewhile(lambda later: later > depth, later_depths))
+    raidz = _RAIDZ.match(name)
+    if below and raidz:
+        return below.count(below[0]) <= 2 * int(raidz[1] or 1)
+    return bool(below) and name.startswith("mirror")
 
 
 def _parse_rows(block: str) -> list[tuple[int, DeviceRow]]:

@@ -29,6 +29,7 @@ class DeviceSurvey(NamedTuple):
 
     current: Tags
     stale: tuple[str, ...]
+    can_split: bool
 
 
 class PoolSurveyor:
@@ -74,7 +75,7 @@ class PoolSurveyor:
         if not stale:
             self.current = self._without_removed_vdevs()
         self._due_at = now + (0.0 if stale and self.current else HEALTHY_INTERVAL_S)
-        return DeviceSurvey(self.current, stale)
+        return DeviceSurvey(self.current, stale, status.can_split)
 
     def _refresh_labels(self, status: PoolStatus, working: list[DeviceRow]) -> None:
         """Read the labels again if GUIDs may have changed: after a detach, or a replacement under the same name."""

@@ -1,11 +1,11 @@
-"""Prevents the import of a pool from stale devices alone (rule 15; core/group/stale_pool_devices.py decides).
+"""Prevents the import of a pool from devices that lack acknowledged writes, or may (rule 15).
 
-Labels are only read, so nothing is written to a device that is refused.
+core/group/stale_pool_devices.py decides. Labels are only read, so nothing is written to a device that is refused.
 """
 
 import os
 import time
-from typing import Mapping, NamedTuple, Optional, Sequence
+from typing import Collection, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.core.group import stale_pool_devices
 from sundog.core.group.stale_pool_devices import DeviceLabel, ImportVerdict
@@ -26,6 +26,10 @@ _MAX_LISTED = 3  # devices in a message
 
 class PoolStale(ConfigProblem):
     """The devices that this host sees lack writes that the pool has acknowledged."""
+
+
+class HalfMissing(ConfigProblem):
+    """Devices have vanished together with the pool's owner, which may have written to them alone."""
 
 
 class PoolDiverged(ConfigProblem):
@@ -59,6 +63,8 @@ class StaleDeviceCheck:
         self._guid = known.get(f"pool {pool}", "")
         self._current = device_tags.current_tags(known, f"pool {pool}")
         self._accepted = device_tags.accepted_tags(known, f"pool {pool}")
+        self._is_owner_lost = device_tags.lost_owner_key(f"pool {pool}") in known
+        self._may_lose_half = device_tags.lost_half_key(f"pool {pool}") in known
 
     def first_queries(self) -> list[Query]:
         """Return the queries with which `is_complete_in` begins for the disks on which this host last saw the pool."""
@@ -95,19 +101,31 @@ class StaleDeviceCheck:
 
     def assess_all_devices(self) -> ImportVerdict:
         """Compare all devices of this host with the record, ignoring any accepted loss. Raises CommandFailed."""
-        return stale_pool_devices.judge_import(
-            self._current, self._filter_own_labels(pool_labels.read_all_labels(self._run))
-        )
+        return self._judge(self._filter_own_labels(pool_labels.read_all_labels(self._run)))
+
+    def _judge(self, labels: Sequence[DeviceLabel], dropped: Collection[int] = ()) -> ImportVerdict:
+        return stale_pool_devices.judge_import(self._current, labels, self._is_owner_lost, dropped)
+
+    def needs_consent(self, verdict: ImportVerdict) -> bool:
+        """Return whether the devices may lack writes whose loss the configuration does not accept."""
+        return bool(verdict.stale or (verdict.unconfirmed and not self._may_lose_half))
+
+    def _require_consent(self, verdict: ImportVerdict, with_age: bool, dropped: Collection[int] = ()) -> None:
+        """Raises PoolStale, HalfMissing. A device that has appeared since an operator's consent needs another."""
+        if not self.needs_consent(verdict):
+            return
+        accepted = stale_pool_devices.judge_import(self._accepted, verdict.usable, self._is_owner_lost, dropped)
+        if not self._accepted or accepted.diverged or self.needs_consent(accepted):
+            raise self._stale_error(verdict, with_age) if verdict.stale else self._missing_half_error(verdict)
 
     def select_devices(self, with_age: bool = False) -> DeviceSelection:
         """Select the devices to import from among all devices of this host.
 
-        Raises PoolStale, PoolDiverged, CommandFailed.
+        Raises PoolStale, HalfMissing, PoolDiverged, CommandFailed.
         """
         labels = self._filter_own_labels(pool_labels.read_all_labels(self._run))
-        assessment = stale_pool_devices.judge_import(self._current, labels)
-        if assessment.stale and not self._is_accepted(labels):
-            raise self._stale_error(assessment, with_age)
+        assessment = self._judge(labels)
+        self._require_consent(assessment, with_age)
         if assessment.diverged:
             raise PoolDiverged(
                 msg(
@@ -143,38 +161,44 @@ class StaleDeviceCheck:
         if directory:
             pool_disk_cache.mark_imported(selection.labels[0].pool_guid)
 
-    def verify_imported(self) -> None:
+    def verify_imported(self, epoch: int) -> None:
         """Check the devices that ZFS really uses: the pool may have been imported by hand, or a disk may just have
         gone.
 
-        After an accepted loss, take the newer devices out of the pool. Raises PoolStale, LabelUnreadable,
-        CommandFailed.
+        After an accepted loss, take the missing devices out of the pool, so that ZFS does not resilver them when they
+        return. A detach erases only a device that ZFS has open (vdev_label.c, vdev_label_init), and neither
+        `zpool clear` nor an import opens one that is offline (vdev.c, vdev_open).
+
+        Raises PoolStale, HalfMissing, LabelUnreadable, CommandFailed.
         """
-        labels = self._labels_in_use()
-        assessment = stale_pool_devices.judge_import(self._current, labels)
-        if assessment.stale and not self._is_accepted(labels):
-            raise self._stale_error(assessment, True)
+        assessment, dropped = self._judge_imported()
+        self._require_consent(assessment, True, dropped)
+        if assessment.behind:
+            pool_disk_cache.record_given_up(self._pool, epoch)
         for guid in stale_pool_devices.abandoned_guids(assessment):
             new_state = zpool.retire_device(self._run, self._pool, guid)
-            log(
-                f"sundog: pool {self._pool} starts on stale devices because an operator accepted the loss; device "
-                f"{guid} is {new_state}"
-            )
+            log(f"sundog: pool {self._pool} starts with an accepted loss of writes; device {guid} is {new_state}")
 
     def assess_imported(self) -> ImportVerdict:
         """Compare the imported pool's devices with the record, ignoring any accepted loss.
 
         Raises LabelUnreadable, CommandFailed.
         """
-        return stale_pool_devices.judge_import(self._current, self._labels_in_use())
+        return self._judge_imported()[0]
 
-    def _labels_in_use(self) -> list[DeviceLabel]:
+    def _judge_imported(self) -> tuple[ImportVerdict, list[int]]:
+        """Also return the GUIDs of the visible devices that the pool's own configuration keeps closed."""
         status = self._read_status(self._run)
-        working = [row.name for row in status.devices if row.state in zpool.WORKING_STATES] if status else []
+        rows = status.devices if status else ()
+        working = [row.name for row in rows if row.state in zpool.WORKING_STATES]
         by_name = pool_labels.read_labels(self._run, working)
         labels = self._filter_own_labels(list(by_name.values()))
+        closed = [row.name for row in rows if row.state in ("OFFLINE", "FAULTED") and self._is_owner_lost]
+        dropped = [label.guid for label in pool_labels.read_labels(self._run, closed).values()]
+        verdict = self._judge(labels, dropped)
         unread = [name for name in working if name not in by_name]
-        if unread and not stale_pool_devices.is_covered(self._current, labels):
+        # Such a device would count as missing, and its detach would erase it.
+        if unread and (verdict.unconfirmed or not stale_pool_devices.is_covered(self._current, labels)):
             raise LabelUnreadable(
                 msg(
                     "pool {pool} may be on stale devices: the label of {unread} cannot be read",
@@ -183,7 +207,7 @@ class StaleDeviceCheck:
                 ),
                 msg("check that device and its paths: iostat -En; fmadm faulty"),
             )
-        return labels
+        return verdict, dropped
 
     def _filter_own_labels(self, labels: Sequence[DeviceLabel]) -> list[DeviceLabel]:
         """Return the labels of this pool. Without a GUID, as after `sundog group accept`, match them by the record."""
@@ -195,15 +219,19 @@ class StaleDeviceCheck:
             if label.pool == self._pool and stale_pool_devices.belongs_to_pool(label, self._current)
         ]
 
-    def _is_accepted(self, labels: Sequence[DeviceLabel]) -> bool:
-        """Return whether an operator has accepted these devices.
-
-        A device that appeared later must be accepted again.
-        """
-        if not self._accepted:
-            return False
-        assessment = stale_pool_devices.judge_import(self._accepted, labels)
-        return not assessment.stale and not assessment.diverged
+    def _missing_half_error(self, assessment: ImportVerdict) -> HalfMissing:
+        return HalfMissing(
+            msg(
+                "pool {pool} lacks a half of a mirror that has vanished together with its owner, and may have newer "
+                "writes than {disk_names}",
+                pool=self._pool,
+                disk_names=format_disk_names(assessment.unconfirmed),
+            ),
+            msg(
+                "the group starts automatically when that half is back; to give up its last writes, run '{command}'",
+                command=f"sundog group online {own_group()} --accept-loss",
+            ),
+        )
 
     def _stale_error(self, assessment: ImportVerdict, with_age: bool) -> PoolStale:
         """Return the error for stale devices. A preflight omits the age, or its result would change all the time.
