@@ -48,6 +48,6 @@ MUTATIONS: tuple[Mutation, ...] = (
         ("if newest.round and any(copies[node].state == MISSING for node in nodes):", "if False:"),
         ("if all(copies[node].round in history for node in holders) else", "if True else"),
     ),
-    *of("lead/forced_quorum", ("forgotten_copies.after_forced_quorum(entry, runs_on)", "entry")),
+    *of("lead/forced_quorum", ("forgotten_copies.after_forced_quorum(entry, runs_on, ledger.members)", "entry")),
     *of("lead/ledger_planner", ("draft.ledger = forgotten_copies.without_copies_of(node, draft.ledger)", "pass")),
 )

@@ -4,13 +4,11 @@ from asyncio import create_task, sleep
 
 import pytest
 
-from sundog.replication.duties import CopyReport, CopyState
 from sundog.units import STOPPED, UnitStatus
 from unit.scenarios.test_host_losses import BOOT_S, panic_in_turn
 from unit.scenarios.test_resource_stops import ALL, REST, list_active, play, run
 from virtual import retry_scenes
 from virtual.defects import estate
-from virtual.two_sites import SiteCluster, run_on_sites
 
 pytestmark = pytest.mark.slow
 
@@ -87,27 +85,3 @@ def test_zone_that_would_start_nowhere_blocks_a_drain(tmp_path, workaround):
         await site.cluster.until(lambda: site.find_owner("hosting") == "n2", 30)
 
     estate.play(tmp_path, scene)
-
-
-def test_forced_quorum_forgets_a_rollback_but_starts_the_undone_data_only_with_consent(tmp_path, monkeypatch):
-    store = SiteCluster._store
-
-    async def scene(cluster):
-        n3 = cluster["n3"]
-        await run(cluster["n1"], "group offline db")
-        await sleep(5)
-        monkeypatch.setattr(SiteCluster, "_store", lambda *arguments: None)
-        cluster.copies["n1"] = CopyReport(CopyState.FOREIGN)
-        await cluster.until(lambda: cluster.entry("n3", "db").replica.is_source_changed, 30)
-        cluster.lose_east()
-        await sleep(20)
-        await run(n3, "quorum force --yes")
-        await cluster.until(lambda: n3.run.node.leader == "n3", 60)
-        await run(n3, "group online db --node n3", 1)
-        await sleep(10)
-        assert not n3.active_groups()
-        monkeypatch.setattr(SiteCluster, "_store", store)
-        ran = await run(n3, "group online db --node n3 --accept-loss")
-        assert "rolled back" not in ran.out + ran.err and cluster.owner("db") == "n3"
-
-    run_on_sites(tmp_path, scene)

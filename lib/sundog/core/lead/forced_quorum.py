@@ -197,7 +197,7 @@ def _with_forced_imports(cluster: Cluster, ledger: Ledger, survivors: Mapping[st
             and ledger.is_detached(owner.node, owner.boot_id)
         )
         entry = entry if runs_on else replace(entry, force=True)
-        entries[name] = forgotten_copies.after_forced_quorum(entry, runs_on)
+        entries[name] = forgotten_copies.after_forced_quorum(entry, runs_on, ledger.members)
     return forgotten_copies.without_removed_replicas(ledger.with_groups(entries))
 
 

@@ -32,17 +32,21 @@ def without_copies_of(node: str, ledger: Ledger) -> Ledger:
     return ledger.with_groups(entries) if entries else ledger
 
 
-def after_forced_quorum(entry: GroupEntry, runs_on: bool) -> GroupEntry:
+def after_forced_quorum(entry: GroupEntry, runs_on: bool, nodes: Collection[str]) -> GroupEntry:
     """Return the entry for the first ledger of a forced quorum (rule 21).
 
     The lost side may have moved the group since, or dropped any standby. So the source is unknown, and a start that
     was already decided is withdrawn. Only a group that still `runs_on` a detached survivor keeps its source.
+
+    A rollback of the source is not forgotten with it: the copies of the other `nodes` still have the undone writes.
     """
     record = entry.replica
     if record is None:
         return entry
     if runs_on:
         return replace(entry, replica=replace(record, in_step=(), following=(), carried=(), fallback=()))
+    if record.is_source_changed and record.source:
+        record = record.with_other_copies_rejected(record.source, nodes)
     basis = record.basis if record.basis == replicas.SOURCE_GONE else ""
     unknown = ReplicaRecord(
         record.dataset,
@@ -66,7 +70,7 @@ def after_abandoned_takeover(ledger: Ledger, survivors: Collection[str]) -> Ledg
         if record is None:
             continue
         if record.source in survivors and len(record.copy_nodes(survivors)) > 1:
-            entries[name] = after_forced_quorum(entry, runs_on=False)
+            entries[name] = after_forced_quorum(entry, False, ledger.members)
             continue
         for node in survivors:
             record = record.without_standby(node)

@@ -58,7 +58,7 @@ def plan_takeover(
     """Return a step for each group, once the groups of the `lost` nodes have been released."""
     entries = {name: ledger.groups.get(name, NEW_ENTRY) for name in cluster.groups}
     released = {
-        name: _release(entry, lost, has_quorum)
+        name: _release(entry, ledger.members, lost, has_quorum)
         for name, entry in entries.items()
         if not (has_quorum and _has_live_owner(entry, ledger))
     }
@@ -87,13 +87,13 @@ def _has_live_owner(entry: GroupEntry, ledger: Ledger) -> bool:
     return member.joined and member.boot_id == entry.boot_id
 
 
-def _release(entry: GroupEntry, lost: Collection[str], has_quorum: bool) -> GroupEntry:
+def _release(entry: GroupEntry, nodes: Collection[str], lost: Collection[str], has_quorum: bool) -> GroupEntry:
     """Return the entry of a group that is down, and has no node until it is requested."""
     # A group with `start: manual` is set offline if the survivors have rebooted, although nobody has stopped it.
     if entry.restarter or (entry.cause.code == codes.MANUAL_START and entry.epoch):
         entry = replace(entry, wanted=ONLINE)
     if not has_quorum:
-        entry = forgotten_copies.after_forced_quorum(entry, runs_on=False)
+        entry = forgotten_copies.after_forced_quorum(entry, False, nodes)
     if entry.replica is not None and entry.replica.source in lost:
         entry = data_placement.after_loss_of_source(entry)
     return replace(entry, state=OFFLINE, target=None, waits_for=(), awaited_sites=()).with_causes(Cause(codes.NO_NODE))

@@ -76,8 +76,8 @@ class ReplicaRecord:
     accepted_restore: tuple[int, ...] = field(default=(), metadata=formats.IN_FIFTH)
     restoring: tuple[int, ...] = field(default=(), metadata=formats.IN_FIFTH)
     restored: int = field(default=0, metadata=formats.IN_FIFTH)  # the timeline of the last finished restore
-    # The nodes that may still have data that an operator has given up: by a restore, by the choice between two
-    # histories, or by abandoning a takeover.
+    # The nodes that may still have data that an operator has given up: by a restore or a rollback, by the choice
+    # between two histories, or by abandoning a takeover.
     rejected: tuple[str, ...] = field(default=(), metadata=formats.IN_FIFTH)
     # Until the group is online: an operator has stopped it.
     was_stopped: bool = field(default=False, metadata=formats.IN_SEVENTH)

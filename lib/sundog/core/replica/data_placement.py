@@ -24,7 +24,9 @@ from sundog.messages import join, msg
 
 #: The verdict on every node while a report that is due may still settle the source.
 AWAITS_REPORTS = msg("it waits for the replication service of every node to report")
-REJECTED_COPY = msg("its copy may still hold the data of an abandoned takeover, or data that a restore has displaced")
+REJECTED_COPY = msg(
+    "its copy may still hold the data of an abandoned takeover, or data that was rolled back or displaced by a restore"
+)
 
 
 def record_of(group: Group, entry: GroupEntry) -> Optional[ReplicaRecord]:

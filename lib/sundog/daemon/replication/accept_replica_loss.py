@@ -57,6 +57,14 @@ async def find_loss(
         # The source may have been writing until now.
         "at_most_s": float(max(math.ceil(runtime.current().time() - created), 1)) if created else None,
     }
+    changed = [name for name, copy in copies.items() if copy.state is CopyState.FOREIGN]
+    if changed and not record.source and chosen not in changed:
+        # The anchor in that node's pool shows a rollback even if the ledger has never learned of it.
+        loss["warning"] = msg(
+            "{dataset} on {node} was rolled back, replaced or never replicated; the group does not get that data",
+            dataset=record.dataset,
+            node=changed[0],
+        )
     if chosen in record.rejected:
         loss["at_most_s"] = None
         loss["warning"] = data_placement.REJECTED_COPY
