@@ -33,5 +33,5 @@ groups:
   data:
     nodes: [n1, n2]
     resources:
-      pool: {type: zpool, pool: tank}
+      pool: {type: zpool, pool: tank, lost_half: wait}
       ip: {type: floating-ip, address: 10.0.0.100/24, needs: [pool]}

@@ -37,7 +37,7 @@ groups:
     nodes: [n1, n2]
     resources:
       # Leave the properties sharenfs and sharesmb off: the resources below do the sharing.
-      data: {type: zpool, pool: tank}
+      data: {type: zpool, pool: tank, lost_half: wait}
       projects:
         type: nfs-share
         path: /tank/projects

@@ -40,7 +40,7 @@ groups:
   disks:
     nodes: [n1, n2]
     resources:
-      data: {type: zpool, pool: tank}
+      data: {type: zpool, pool: tank, lost_half: wait}
       target:
         type: iscsi-target
         target: iqn.2026-01.com.example:shop

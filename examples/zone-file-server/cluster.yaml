@@ -37,7 +37,7 @@ groups:
     nodes: [n1, n2]
     resources:
       # The pool has the zone's root, tank/zone, and the dataset that is delegated to the zone, tank/data.
-      data: {type: zpool, pool: tank}
+      data: {type: zpool, pool: tank, lost_half: wait}
       nic: {type: vnic, vnic: files0, over: net0}
       zone: {type: zone, zone: files, config: zones/files.cfg, needs: [data, nic]}
       # The zone sets this address itself, before its lock daemons start. The resource only checks it.

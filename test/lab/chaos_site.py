@@ -59,13 +59,13 @@ groups:
   web:
     nodes: [n1, n2, n3]
     resources:
-      data: {{type: zpool, pool: shopweb}}
+      data: {{type: zpool, pool: shopweb, lost_half: wait}}
       zone: {{type: zone, zone: web1, config: zones/web1.cfg, needs: [data]}}
       ip:   {{type: floating-ip, address: 10.{net}.0.101/24, zone: web1, needs: [zone]}}
   db:
     nodes: [n2, n3, n1]
     resources:
-      data:   {{type: zpool, pool: shopdb}}
+      data:   {{type: zpool, pool: shopdb, lost_half: wait}}
       server: {{type: exec, start: /opt/shop/store.py 5432 /shopdb/orders &, needs: [data]}}
       ip:     {{type: floating-ip, address: 10.{net}.0.102/24, needs: [data]}}
   ip:

@@ -83,6 +83,7 @@ Rule 14, strays:
 Rule 15, stale mirrors:
 * `pool_device_records.record_devices`: the ledger has the owner's report of a pool's current devices.
 * `stale_pool_devices.is_current`: no pool is imported from stale devices alone.
+* `stale_pool_devices.judge_import`: nor without devices on which a lost owner could have gone on alone.
 
 Rule 16, forced quorum:
 * `forced_quorum_generations.is_outdated`: nothing from an earlier generation counts.

@@ -164,8 +164,8 @@ def test_acknowledged_writes_are_kept_unless_an_operator_accepts_their_loss(tmp_
 @pytest.mark.parametrize("lost_half", ["wait", "accept"])
 def test_a_half_that_vanishes_with_the_owner_is_given_up_only_with_consent_and_never_overwritten(tmp_path, lost_half):
     nodes = ("n1", "n2", "n3")
-    disks = {A: {"size": "80M", "array": "east"}, B: {"size": "80M", "array": "west"}}
-    with Lab.up(write_lab_files(tmp_path, "mic", nodes, disks, ("east", "west"), timeout_s=15)) as lab:
+    disks = {disk: {"size": "80M", "faults": True} for disk in (A, B)}
+    with Lab.up(write_lab_files(tmp_path, "mic", nodes, disks, timeout_s=15)) as lab:
         site = start_site(lab, nodes, f"mirror {A} {B}")
         dead = site.owner("n1")
         first, second = (node for node in nodes if node != dead)

@@ -45,7 +45,7 @@ groups:
   db:
     nodes: [n1, n2]
     resources:
-      data: {type: zpool, pool: tank}
+      data: {type: zpool, pool: tank, lost_half: wait}
       server: {type: postgresql, data: /tank/pg/15}
       ip: {type: floating-ip, address: 10.0.0.110/24, needs: [server]}
   shop:

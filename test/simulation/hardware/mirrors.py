@@ -69,9 +69,9 @@ class Mirror:
     def _label(self, half: Half) -> DeviceLabel:
         return DeviceLabel(half.name, self.pool, "1", half.guid, 0, self._tree, frozenset({(1, 0)}), 0)
 
-    def judge(self, current: Tags, is_owner_lost: bool) -> stale_pool_devices.ImportVerdict:
+    def judge(self, current: Tags, written: Tags) -> stale_pool_devices.ImportVerdict:
         labels = [self._label(half) for half in self.halves if half.is_up]
-        return stale_pool_devices.judge_import(current, labels, is_owner_lost)
+        return stale_pool_devices.judge_import(current, labels, written)
 
     # ---- faults and operators
 
@@ -99,8 +99,9 @@ class Mirror:
         Return the request's key, or None if there is no loss.
         """
         entry = self.world.entry(group)
-        current = entry.devices.get(self.thing, PoolDevices(())).current
-        verdict = self.judge(current, entry.force)
+        record = entry.devices.get(self.thing, PoolDevices(()))
+        current = record.current
+        verdict = self.judge(current, record.written if entry.force else ())
         if not verdict.behind:
             return None
         for half in self.halves:
@@ -113,17 +114,18 @@ class Mirror:
     def refusal(self, permit: Permit) -> Optional[str]:
         """Return why the import is refused, as resource/parts/_pool/pool_stale_check.py decides, or None."""
         known = permit.identities
-        is_owner_lost = device_tags.lost_owner_key(self.thing) in known
+        written = device_tags.written_tags(known, self.thing)
         may_lose_half = device_tags.lost_half_key(self.thing) in known
 
-        def needs_consent(tags: Tags) -> bool:
-            verdict = self.judge(tags, is_owner_lost)
+        def needs_consent(tags: Tags, written: Tags) -> bool:
+            verdict = self.judge(tags, written)
             return bool(verdict.stale or (verdict.unconfirmed and not may_lose_half))
 
         accepted = device_tags.accepted_tags(known, self.thing)
         if not any(half.is_up for half in self.halves):
             return "no such pool available"
-        if needs_consent(device_tags.current_tags(known, self.thing)) and (not accepted or needs_consent(accepted)):
+        is_accepted = accepted and not needs_consent(accepted, accepted if written else ())
+        if needs_consent(device_tags.current_tags(known, self.thing), written) and not is_accepted:
             self.world.mirrors.refusals += 1
             return "the devices may lack writes"
         return None

@@ -64,11 +64,11 @@ def test_devices_are_unconfirmed_if_a_lost_owner_could_have_run_on_the_missing_o
     tree, current, visible, is_unconfirmed
 ):
     labels = [label(guid, tree) for guid in visible]
-    verdict = stale_pool_devices.judge_import(tags(current), labels, is_owner_lost=True)
+    verdict = stale_pool_devices.judge_import(tags(current), labels, written=tags(current))
     assert (guids(verdict.unconfirmed), verdict.stale) == (visible if is_unconfirmed else [], ())
     assert not stale_pool_devices.judge_import(tags(current), labels).behind
     accepted = stale_pool_devices.tags_after_accepting(tags(current), verdict)
-    assert not stale_pool_devices.judge_import(accepted, labels, is_owner_lost=True).behind
+    assert not stale_pool_devices.judge_import(accepted, labels, written=accepted).behind
 
 
 @pytest.mark.parametrize(

@@ -202,6 +202,20 @@ def test_a_dead_disk_needs_no_consent_if_the_owner_has_not_written_to_it_alone(d
     assert len(changes(script)) == 1 and not pool_disk_cache.has_given_up("tank", granted.epoch)
 
 
+@pytest.mark.parametrize(
+    ("row", "may_be_newer"),
+    [("c0t1d0 ONLINE 0", True), ("c0t1d0 ONLINE 4", False), ("c0t1d0 FAULTED 0", False)],
+)
+def test_a_half_that_was_catching_up_may_have_the_newest_writes_too(disks, row, may_be_newer):
+    owner, _ = host(zpool_status=status(row, "c0t2d0 ONLINE 0", scan="resilver in progress since Sat"))
+    survey = pool_device_survey.survey_pools(owner.run, {"tank": pool_device_survey.PoolSurveyor(owner.run, tags(B))})
+    record = PoolDevices(survey["tank"].current, catching_up=survey["tank"].catching_up)
+    entry = GroupEntry(force=True, identities={"pool tank": str(POOL_GUID)}, devices={"pool tank": record})
+    (disks / "c0t1d0s0").unlink()
+    check = zpool.make_device_check(standby()[0], POOL, identities_with_devices(entry))
+    assert record.current == tags(B) and check.needs_consent(check.assess_all_devices()) == may_be_newer
+
+
 def test_a_half_that_the_owner_has_just_taken_offline_is_not_missing(disks):
     here, script = standby(status("c0t1d0 OFFLINE 0", "c0t2d0 ONLINE 0"))
     zpool.start(here, POOL, failover_permit([A, B]))

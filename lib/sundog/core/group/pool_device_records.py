@@ -100,7 +100,7 @@ def identities_with_devices(entry: GroupEntry, accepting: Iterable[Resource] = (
     if entry.force:
         accepted = {pool for resource in accepting if resource.lost_half == "accept" for pool in resource.holds}
         for pool in entry.devices.keys() - set(entry.unforced):
-            identities[device_tags.lost_owner_key(pool)] = "yes"
+            identities[device_tags.lost_owner_key(pool)] = ",".join(entry.devices[pool].written)
             if pool in accepted:
                 identities[device_tags.lost_half_key(pool)] = "yes"
     return identities

@@ -6,8 +6,8 @@ complaint, because only the other half has a record of them. The owner therefore
 (`judge_import`).
 
 The record follows a failure, and an owner that is cut off cannot make it at all. After an owner was lost, it may thus
-have gone on writing to any current devices that the next host does not see. If those cover a vdev, its visible devices
-are *unconfirmed*: nothing on them tells whether they lack acknowledged writes.
+have gone on writing to any devices that were current or catching up, and that the next host does not see. If those
+cover a vdev, its visible devices are *unconfirmed*: nothing on them tells whether they lack acknowledged writes.
 
 Both functions work on one top-level vdev at a time. A set of devices covers a vdev if ZFS could read all data from that
 set: one device of a mirror, or all but `parity` devices of a raidz.
@@ -135,6 +135,13 @@ def _current_of_vdev(previous: Collection[str], states: Sequence[DeviceState]) -
     return next((guids for guids in candidates if covers(tree, guids)), [])
 
 
+def catching_up_devices(current: Tags, labels: Iterable[DeviceLabel]) -> Tags:
+    """Return those of these devices, which take writes without errors, that are not current yet."""
+    behind = (label for label in labels if device_tag(label.guid) not in vdev_tags(current, label.vdev))
+    by_vdev = _by_vdev(behind, lambda label: label.vdev)
+    return _merge_tags((), {vdev: join_tags(label.guid for label in own) for vdev, own in by_vdev.items()})
+
+
 # ---- before an import
 
 
@@ -148,9 +155,12 @@ def is_current(label: DeviceLabel, tags: Collection[str]) -> bool:
 
 
 def judge_import(
-    current: Tags, labels: Sequence[DeviceLabel], is_owner_lost: bool = False, dropped: Collection[int] = ()
+    current: Tags, labels: Sequence[DeviceLabel], written: Tags = (), dropped: Collection[int] = ()
 ) -> ImportVerdict:
-    """Judge the visible devices of one pool. The pool itself has `dropped` these GUIDs, so they are not missing.
+    """Judge the visible devices of one pool.
+
+    If its last owner was lost, `written` has the devices on which that owner may have ended. The pool itself has
+    `dropped` some GUIDs, which therefore do not count as missing.
 
     A vdev that has too few devices, none of them stale, is left for ZFS to refuse.
     """
@@ -167,9 +177,9 @@ def judge_import(
         usable += members
         if covers(best.tree, [label.guid for label in good]):
             diverged += [label for label in others if has_diverged(label, best)]
-            missing = {guid for guid in leaf_guids(best.tree) if device_tag(guid) in tags}
+            missing = {guid for guid in leaf_guids(best.tree) if device_tag(guid) in vdev_tags(written, vdev)}
             missing.difference_update(dropped, (label.guid for label in visible))
-            if is_owner_lost and covers(best.tree, missing):
+            if covers(best.tree, missing):
                 unconfirmed += members
         else:
             stale += others

@@ -37,12 +37,16 @@ def accepted_tags(identities: Mapping[str, str], pool: str) -> Tags:
 
 
 def lost_owner_key(pool: str) -> str:
-    """Return the key in a permit's `identities` which says that the record may lack the last owner's last moments."""
     return f"owner lost {pool}"
 
 
+def written_tags(identities: Mapping[str, str], pool: str) -> Tags:
+    """Return the devices on which a lost owner may have ended, from a permit's `identities`; none if none was lost."""
+    return _split_vdevs(identities.get(lost_owner_key(pool), ""))
+
+
 def lost_half_key(pool: str) -> str:
-    """Return the key which says that the configuration accepts the loss of a half that has vanished with that owner."""
+    """Return the key which says that the configuration accepts the loss of a half that has vanished with its owner."""
     return f"without half {pool}"
 
 

@@ -1,6 +1,7 @@
 """The ledger's record of a redundant pool, which lists the devices that hold every acknowledged write (rule 15)."""
 
 from dataclasses import field, replace
+from itertools import zip_longest
 from typing import Mapping
 
 from sundog.core.ledger import formats
@@ -26,6 +27,13 @@ class PoolDevices:
     # The epoch whose start has taken missing devices with possibly newer writes out of the pool; 0 once it has more
     # current devices again.
     gave_up_in: int = field(default=0, metadata=formats.IN_NINTH)
+    # The devices that take writes, but are not current yet. One may be complete before the ledger learns of that.
+    catching_up: Tags = field(default=(), metadata=formats.IN_NINTH)
+
+    @property
+    def written(self) -> Tags:
+        """The devices that the owner writes to."""
+        return tuple(map("".join, zip_longest(self.current, self.catching_up, fillvalue="")))
 
     @property
     def count(self) -> int:

@@ -93,7 +93,10 @@ class PoolDeviceRecorder:
 
         Nothing that needs the pool runs meanwhile, so no write is acknowledged that the record does not cover.
         """
-        if not self._entry(group).devices or all(pool_unit != unit for pool_unit, _, _ in self._imported_pools({unit})):
+        entry = self._entry(group)
+        keys = [f"pool {name}" for pool_unit, _, name in self._imported_pools({unit}) if pool_unit == unit]
+        # A pool whose GUID is known has been checked before. If that made no record, it has no redundancy.
+        if not keys or (not entry.devices and keys[0] in entry.identities):
             return
         deadline = self._loop.time() + RECORD_TIMEOUT_S
         # A pool that stops may hang, so it shares no command with other pools. One that starts has just responded.
@@ -185,7 +188,9 @@ class PoolDeviceRecorder:
             pool.gave_up_in = 0
         pool.count = devices.count
         if supports(self._ledger().format, Feature.LOST_HALVES):
-            devices = replace(devices, can_split=survey.can_split, gave_up_in=pool.gave_up_in)
+            devices = replace(
+                devices, can_split=survey.can_split, gave_up_in=pool.gave_up_in, catching_up=survey.catching_up
+            )
         if not survey.current:
             self._warn(pool, msg("none of its device labels can be read"))
         elif pool.exclusive_name in self._entry(pool.group).devices or pool_device_records.has_room(

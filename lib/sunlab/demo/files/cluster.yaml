@@ -14,13 +14,13 @@ groups:
     nodes: [n1, n2, n3]
     failback: manual
     resources:
-      data: {type: zpool, pool: shopweb}
+      data: {type: zpool, pool: shopweb, lost_half: wait}
       zone: {type: zone, zone: web1, config: zones/web1.cfg, needs: [data]}
       ip:   {type: floating-ip, address: 10.77.0.100/24, zone: web1, needs: [zone]}
   db:
     nodes: [n2, n3, n1]
     failback: manual
     resources:
-      data:   {type: zpool, pool: shopdb}
+      data:   {type: zpool, pool: shopdb, lost_half: wait}
       server: {type: exec, start: /opt/shop/store.py 5432 /shopdb/orders &, needs: [data]}
       ip:     {type: floating-ip, address: 10.77.0.101/24, needs: [data]}

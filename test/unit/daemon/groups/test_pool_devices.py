@@ -89,6 +89,18 @@ def test_pools_share_a_check_when_they_start_but_not_when_they_stop(phase, pools
     run_in_virtual_time(scenario())
 
 
+@pytest.mark.parametrize("is_first_start", [True, False])
+def test_the_first_start_of_a_pool_waits_for_its_first_record(is_first_start):
+    async def scenario():
+        owner = Owner(ONLY_A, formats.NEWEST)
+        identities = {} if is_first_start else {"pool tank": "1"}
+        owner.ledger = owner.ledger.with_group("db", replace(ENTRY, devices={}, identities=identities))
+        await owner.watch.record_now("db", FMRI)
+        assert owner.events.empty() != is_first_start
+
+    run_in_virtual_time(scenario())
+
+
 def test_failed_check_warns_and_delays_no_method():
     async def scenario():
         owner = Owner((-9, "", ""))

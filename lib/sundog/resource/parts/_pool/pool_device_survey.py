@@ -30,6 +30,7 @@ class DeviceSurvey(NamedTuple):
     current: Tags
     stale: tuple[str, ...]
     can_split: bool
+    catching_up: Tags
 
 
 class PoolSurveyor:
@@ -61,8 +62,9 @@ class PoolSurveyor:
             return None
         if status.is_suspended:
             return None  # it acknowledges no write, and the states of its devices mean little
-        working = [row for row in status.devices if row.state in zpool.WORKING_STATES and not row.is_resilvering]
-        self._refresh_labels(status, working)
+        opened = [row for row in status.devices if row.state in zpool.WORKING_STATES]
+        working = [row for row in opened if not row.is_resilvering]
+        self._refresh_labels(status, opened)
         self._healthy_since = {
             row.name: self._healthy_since.get(row.name, now)
             for row in working
@@ -75,7 +77,9 @@ class PoolSurveyor:
         if not stale:
             self.current = self._without_removed_vdevs()
         self._due_at = now + (0.0 if stale and self.current else HEALTHY_INTERVAL_S)
-        return DeviceSurvey(self.current, stale, status.can_split)
+        written = [self._labels[row.name] for row in opened if row.name in self._labels and row.write_errors == "0"]
+        catching_up = stale_pool_devices.catching_up_devices(self.current, written)
+        return DeviceSurvey(self.current, stale, status.can_split, catching_up)
 
     def _refresh_labels(self, status: PoolStatus, working: list[DeviceRow]) -> None:
         """Read the labels again if GUIDs may have changed: after a detach, or a replacement under the same name."""

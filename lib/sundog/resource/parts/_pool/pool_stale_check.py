@@ -63,7 +63,7 @@ class StaleDeviceCheck:
         self._guid = known.get(f"pool {pool}", "")
         self._current = device_tags.current_tags(known, f"pool {pool}")
         self._accepted = device_tags.accepted_tags(known, f"pool {pool}")
-        self._is_owner_lost = device_tags.lost_owner_key(f"pool {pool}") in known
+        self._written = device_tags.written_tags(known, f"pool {pool}")
         self._may_lose_half = device_tags.lost_half_key(f"pool {pool}") in known
 
     def first_queries(self) -> list[Query]:
@@ -104,7 +104,7 @@ class StaleDeviceCheck:
         return self._judge(self._filter_own_labels(pool_labels.read_all_labels(self._run)))
 
     def _judge(self, labels: Sequence[DeviceLabel], dropped: Collection[int] = ()) -> ImportVerdict:
-        return stale_pool_devices.judge_import(self._current, labels, self._is_owner_lost, dropped)
+        return stale_pool_devices.judge_import(self._current, labels, self._written, dropped)
 
     def needs_consent(self, verdict: ImportVerdict) -> bool:
         """Return whether the devices may lack writes whose loss the configuration does not accept."""
@@ -114,7 +114,8 @@ class StaleDeviceCheck:
         """Raises PoolStale, HalfMissing. A device that has appeared since an operator's consent needs another."""
         if not self.needs_consent(verdict):
             return
-        accepted = stale_pool_devices.judge_import(self._accepted, verdict.usable, self._is_owner_lost, dropped)
+        written = self._accepted if self._written else ()
+        accepted = stale_pool_devices.judge_import(self._accepted, verdict.usable, written, dropped)
         if not self._accepted or accepted.diverged or self.needs_consent(accepted):
             raise self._stale_error(verdict, with_age) if verdict.stale else self._missing_half_error(verdict)
 
@@ -193,7 +194,7 @@ class StaleDeviceCheck:
         working = [row.name for row in rows if row.state in zpool.WORKING_STATES]
         by_name = pool_labels.read_labels(self._run, working)
         labels = self._filter_own_labels(list(by_name.values()))
-        closed = [row.name for row in rows if row.state in ("OFFLINE", "FAULTED") and self._is_owner_lost]
+        closed = [row.name for row in rows if row.state in ("OFFLINE", "FAULTED") and self._written]
         dropped = [label.guid for label in pool_labels.read_labels(self._run, closed).values()]
         verdict = self._judge(labels, dropped)
         unread = [name for name in working if name not in by_name]
