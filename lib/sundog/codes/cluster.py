@@ -26,7 +26,8 @@ CLUSTER: dict[str, JournalCode] = {
         WARNING,
         "the node",
         "other nodes have a quorum on their heartbeat links, and this node reaches them only through the quorum "
-        "disk. If it is isolated, it gets no lease, and failfast resets the host if a group runs there",
+        "disk. If it stays isolated for three timeouts, it gets no further lease, and failfast resets the host if a "
+        "group still runs there",
         msg(
             "check the cables, switch ports and packet filters of this node; see 'sundog link list'. "
             "A node that watches no network is isolated whenever it loses its heartbeat links"

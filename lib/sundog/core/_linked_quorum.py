@@ -1,14 +1,14 @@
 """Finds out whether this node has a quorum on its links, and so need not rely on the notes of a node without one.
 
 While a link is late, the node asks all others for an answer. Those that give one are its side. A side of two or more
-nodes that is a majority with the quorum devices is a linked quorum. It lets no node outside lead, and gives such a node
-no lease if that node alone has lost its routers. Claims 160 to 168 of docs/developer/timing.md have the argument.
-Times are seconds on this node's clock.
+nodes that is a majority with the quorum devices is a linked quorum. It lets no node outside lead. If such a node alone
+has lost its routers, it keeps its lease only for a grace, in which a short fault can pass and its groups can stop in
+order. Claims 160 to 168 of docs/developer/timing.md have the argument. Times are seconds on this node's clock.
 """
 
 from enum import Enum
 from math import inf
-from typing import Iterable, Mapping, Optional, Sequence
+from typing import Iterable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.core.member.reachability import RETURN_PATIENCE_S
 from sundog.core.messages import events
@@ -26,6 +26,7 @@ _DEVICE_BEATS = 10.0  # for which a read of a quorum device counts
 _OUTSIDE_BEATS = 2.0  # for which a node asks before it makes way
 _STALL_BEATS = 1.5  # without a question, after which the asking begins anew
 _OUTAGE_BEATS = 4.0  # within which the notes show a linked quorum, if there is one
+_GRACE_BEATS = 30.0  # three timeouts, for which an isolated node keeps its lease
 _DEPOSED_BEATS = 4.0  # after the end of its authority, within which a leader with a lossy link makes way
 
 _OUTSIDE = msg("{node} has no heartbeat link to {nodes}, which continue without its vote")
@@ -40,6 +41,16 @@ class Standing(Enum):
     FULL = "full"  # all frames
     OUTSIDE = "outside"  # its heartbeats and requests
     ISOLATED = "isolated"  # none
+
+
+class _Grace(NamedTuple):
+    """The time for which a node keeps its lease if it is isolated from now on."""
+
+    until: float
+    awaits_port: bool = False  # the ports of a restarted switch return one by one
+
+
+_NO_GRACE = _Grace(-inf)
 
 
 class LinkedQuorum:
@@ -60,8 +71,7 @@ class LinkedQuorum:
         self._knows_neighbours = True
         self._other_side: tuple[str, ...] = ()  # the linked quorum for which this node has last made way
         self._was_isolated = False  # at that time
-        self._calm_at = -inf  # when the links last needed no test, or a linked quorum was last known to serve
-        self._outage_at = -inf  # when the nodes had last been without one for long
+        self._graces: dict[str, _Grace] = {}  # by node
 
     def run_interval(self, now: float, asked_nodes: Sequence[str], failing: Iterable[str], beat_s: float) -> None:
         """Test the links to these nodes. If there are any, test the groups' networks too.
@@ -77,8 +87,8 @@ class LinkedQuorum:
             self._out += [*(Send(node, AskLink(now)) for node in asked_nodes), PingNeighbours()]
         else:
             self._neighbour_answered_at = -inf  # an answer counts only if it is younger than the fault
-        if not asked_nodes or self._can_serve(now):
-            self._calm_at = now
+            for node in self._graces:
+                self._renew_grace(now, node)
 
     def _is_asking(self, now: float) -> bool:
         """Return whether the last interval had questions. A node that has stalled since cannot judge its links."""
@@ -109,17 +119,17 @@ class LinkedQuorum:
     def _find_answer_at(self, node: str) -> float:
         return self._answers[node].asked_at if node in self._answers else -inf
 
-    def _has_answered(self, now: float, node: str) -> bool:
-        return now < self._find_answer_at(node) + _SIDE_BEATS * self._beat_s
+    def _has_answered(self, now: float, node: str, within_beats: float = _SIDE_BEATS) -> bool:
+        return now < self._find_answer_at(node) + within_beats * self._beat_s
 
     def list_side(self, now: float) -> tuple[str, ...]:
         """Return the other nodes to which this one has a link, even a lossy one. It knows them only while it asks."""
         lossy = self._lossy_until
         return tuple(node for node in self._answers if self._has_answered(now, node) or now < lossy.get(node, -inf))
 
-    def has_quorum(self, now: float) -> bool:
+    def has_quorum(self, now: float, within_beats: float = _SIDE_BEATS) -> bool:
         """Return whether the nodes that have just answered are a linked quorum with this one."""
-        votes = {node: answer.store_id for node, answer in self._answers.items() if self._has_answered(now, node)}
+        votes = {node: self._answers[node].store_id for node in self._answers if self._has_answered(now, node, within_beats)}
         if not votes:
             return False
         since = now - _DEVICE_BEATS * self._beat_s
@@ -127,9 +137,9 @@ class LinkedQuorum:
         votes.update({name: view.store_id for name, view in views.items() if (view.read_at or -inf) > since})
         return voters.has_quorum(self._voting.electorate(), {**votes, self._name: self._own_vote})
 
-    def _can_serve(self, now: float) -> bool:
+    def _can_serve(self, now: float, within_beats: float = _SIDE_BEATS) -> bool:
         """Return whether this node is in a linked quorum, and has no sign that it has lost the clients."""
-        return (self.has_network(now) or not self._knows_neighbours) and self.has_quorum(now)
+        return (self.has_network(now) or not self._knows_neighbours) and self.has_quorum(now, within_beats)
 
     def _is_connected(self, now: float, node: str) -> bool:
         """Return whether the node's side overlaps with that of this node, or with one that does."""
@@ -144,7 +154,7 @@ class LinkedQuorum:
         """Return the standing of another node, given its newest note."""
         if note is None or note.has_quorum or not self.has_quorum(now) or self._is_connected(now, node):
             return Standing.FULL
-        may_return = now < self._outage_at + RETURN_PATIENCE_S or not self._can_serve(now)
+        may_return = now < self._graces.get(node, _NO_GRACE).until or not self._can_serve(now)
         return Standing.OUTSIDE if note.has_network or may_return else Standing.ISOLATED
 
     def list_nearly_isolated(self, now: float, notes: Mapping[str, DiskNote]) -> frozenset[str]:
@@ -155,16 +165,34 @@ class LinkedQuorum:
         return frozenset([self._name] if has_other_side and not self.has_network(now) else [])
 
     def record_note(self, now: float, node: str, note: DiskNote) -> None:
-        """Make way if a new note shows that this node is outside (claim 162), and record an outage (claim 164)."""
+        """Make way if a new note shows that this node is outside (claim 162), and renew its writer's grace (claim 163)."""
         self._sides[node] = (now + _OUTAGE_BEATS * self._beat_s, (node, *note.side))
         is_connected = self._is_connected(now, node)
         is_outside = not is_connected and not self.has_quorum(now)
         if note.has_quorum and (is_outside or (node in self._missed and self._has_just_lost_authority(now))):
-            self._calm_at = now
-            if self._is_asking(now) and now >= self._asking_since + _OUTSIDE_BEATS * self._beat_s:
+            if self._has_asked_for(now, _OUTSIDE_BEATS):
                 self._make_way(now, tuple(sorted({node, *note.side} - {self._name})))
-        elif not is_connected and now > self._calm_at + _OUTAGE_BEATS * self._beat_s:
-            self._outage_at = now
+        if not is_connected and self._is_in_outage(now):
+            self._renew_grace(now, node, awaits_port=True)
+        elif is_connected or note.has_quorum or note.has_network or node not in self._graces:
+            self._renew_grace(now, node)
+
+    def _has_asked_for(self, now: float, beats: float) -> bool:
+        return self._is_asking(now) and now >= self._asking_since + beats * self._beat_s
+
+    def _is_in_outage(self, now: float) -> bool:
+        """Return whether this node has long known of no linked quorum that serves, as while the switches restart."""
+        is_served = self._can_serve(now, _OUTAGE_BEATS) or self.list_other_side(now)
+        return self._has_asked_for(now, _OUTAGE_BEATS) and not is_served
+
+    def _renew_grace(self, now: float, node: str, awaits_port: bool = False) -> None:
+        length_s = max(_GRACE_BEATS * self._beat_s, RETURN_PATIENCE_S if awaits_port else 0.0)
+        self._graces[node] = max(self._graces.get(node, _NO_GRACE), _Grace(now + length_s, awaits_port))
+
+    def end_grace(self, node: str) -> None:
+        """End a node's grace until its next renewal, unless the node's port may still be returning."""
+        if not self._graces.get(node, _NO_GRACE).awaits_port:
+            self._graces[node] = _NO_GRACE
 
     def _has_just_lost_authority(self, now: float) -> bool:
         return 0 <= now - self._voting.leads_until < _DEPOSED_BEATS * self._beat_s

@@ -181,6 +181,8 @@ class DiskRelay:
             self._linked_quorum.record_note(now, writer, note)
             if note.is_outside:
                 self._state.voting.handle_resignation(now, (writer, note.run[0]), block)
+            if any(self._state.is_standby_falling_behind(writer, beat) for beat in other.section.heartbeats):
+                self._linked_quorum.end_grace(writer)  # without a standby in step, its group could not fail over
         if self._judge(now, other) is Standing.ISOLATED:
             return False
         if note.frames or other.section.has_frames:

@@ -17,10 +17,14 @@ from sundog.core.messages.frames import AskLink, Block, LinkWorks
 from sundog.core.placement.survivor_forecast import ClusterCondition, forecast_outage
 from sundog.core.vote.acceptor import Acceptor
 
+GRACE_S = 30.0
+
 
 def await_failover(world, *names, within_s):
+    """`within_s` counts from the end of the grace."""
     world.boot_s = lambda: 120.0  # a quick boot would itself free the groups
     groups = [f"g{name[1:]}" for name in names]
+    assert_unharmed(world.run(GRACE_S))
     world.run(until=lambda: all(world.online(group) not in (None, *names) for group in groups), within_s=within_s)
 
 
@@ -40,7 +44,7 @@ def test_slow_disk_costs_the_linked_nodes_nothing_when_the_leader_is_cut_off(siz
     world.unplug(leader, direction)
     if has_router:
         world.unplugged.clear()
-    assert_only_reset(world.run(30), leader)
+    assert_only_reset(world.run(30 if has_router else GRACE_S + 30), leader)
 
 
 @pytest.mark.parametrize("role", ("leader", "member"))
@@ -89,7 +93,7 @@ def test_nodes_without_any_link_yield_to_a_linked_half(has_leader):
 def test_two_linked_halves_keep_their_groups_without_any_router():
     world = cluster(4)
     world.unplugged.update(world.machines)
-    assert_unharmed(world.cut("n1", "n3", "n4").cut("n2", "n3", "n4").run(40))
+    assert_unharmed(world.cut("n1", "n3", "n4").cut("n2", "n3", "n4").run(GRACE_S + 20))
 
 
 def test_leader_that_has_a_majority_with_two_disks_makes_way():
@@ -100,11 +104,12 @@ def test_leader_that_has_a_majority_with_two_disks_makes_way():
 
 
 @pytest.mark.parametrize("later_s", (7, 40))
-def test_node_that_loses_its_router_later_is_reset_within_three_timeouts(later_s):
+def test_node_that_loses_its_router_later_is_reset_within_three_timeouts_after_its_grace(later_s):
     world = cluster(3)
     name = list_members(world)[0]
     assert_unharmed(world.cut(name).run(later_s))
-    world.unplug(name).run(until=lambda: world.resets, within_s=30)
+    assert_unharmed(world.unplug(name).run(GRACE_S))
+    world.run(until=lambda: world.resets, within_s=30)
 
 
 @pytest.mark.parametrize("role", ("leader", "member"))
@@ -113,8 +118,17 @@ def test_last_port_has_a_minute_to_return(size, role):
     world = cluster(size)
     late = world.leader() if role == "leader" else list_members(world)[-1]
     world.unplugged.update(world.machines)
-    assert_unharmed(cut_all(world).run(15).heal().unplug(late).run(55))
+    assert_unharmed(cut_all(world).run(15).heal().unplug(late).run(55 - GRACE_S))
     await_failover(world, late, within_s=30)
+
+
+@pytest.mark.parametrize("role", ("leader", "member"))
+def test_own_isolation_of_a_node_gives_no_other_node_the_minute_of_an_outage(role):
+    world = cluster(3)
+    first = world.leader() if role == "leader" else list_members(world)[0]
+    world.unplug(first).run(20).heal().unplugged.clear()
+    second = world.run(15).leader()
+    await_failover(world.unplug(second), second, within_s=25)
 
 
 def test_linked_nodes_turn_to_the_disk_when_they_lose_their_links_too():
@@ -159,7 +173,7 @@ def test_reboot_of_the_switch_resets_no_host_beside_two_with_a_cable_of_their_ow
     for name in sorted(world.machines.keys() - set(cabled)):
         world.cut(name)
     world.run(30).unplugged.difference_update(cabled)
-    assert_unharmed(world.run(30))
+    assert_unharmed(world.run(55))
 
 
 def test_node_that_watches_no_network_is_isolated_without_its_links():
@@ -172,7 +186,7 @@ def test_node_that_watches_no_network_is_isolated_without_its_links():
 def test_node_that_cannot_vote_completes_no_linked_quorum():
     world = cluster(4)
     world.machines["n4"].distrusted = "its vote file is outdated"
-    assert_unharmed(world.kill_daemon("n4").run(30).cut("n1").cut("n2").run(40))
+    assert_unharmed(world.kill_daemon("n4").run(30).cut("n1").cut("n2").run(GRACE_S + 20))
 
 
 @pytest.mark.parametrize("seed", range(6))
@@ -268,7 +282,7 @@ def test_resignation_ends_only_the_promise_to_that_boot_and_ballot():
 def test_links_are_not_tested_before_every_node_can_answer(monkeypatch):
     monkeypatch.setattr(Feature, "LINKED_QUORUMS", 99)
     world = cluster(3)
-    assert_unharmed(world.unplug(list_members(world)[0]).run(30))
+    assert_unharmed(world.unplug(list_members(world)[0]).run(GRACE_S + 30))
 
 
 @pytest.mark.parametrize("count, state", ((1, "cut-off"), (2, "up")))
@@ -285,7 +299,7 @@ def test_reset_of_an_isolated_node_leaves_the_others_a_vote_to_spare(role, loses
     world = cluster(3)
     world.boot_s = lambda: 120.0
     isolated = world.leader() if role == "leader" else list_members(world)[0]
-    world.unplug(isolated).run(until=lambda: world.resets, within_s=12)
+    world.unplug(isolated).run(until=lambda: world.resets, within_s=GRACE_S + 12)
     assert world.invariants.latest.set_aside.keys() == {isolated}
     (survivor,) = world.machines.keys() - {isolated, world.leader()}
     if loses_disk:

@@ -52,6 +52,7 @@ def create_relay(name, nodes=THREE, run=THIS_RUN, ledger_format=formats.NEWEST, 
         timing=Timing(10.0),
         leader=None,
         leadership=leadership,
+        is_standby_falling_behind=lambda node, heartbeat: False,
     )
     relay = DiskRelay(state)
     relay.update_relaying(99.0)

@@ -55,7 +55,8 @@ def recover_group(view: LeaderView, draft: PlanDraft, group: Group, nodes: group
             draft.put(group.name, entry.with_causes(entry.cause.with_code(codes.UNVERIFIED)))
     elif report.cause == failure_causes.COPY_ELSEWHERE:
         draft.put(group.name, _moves_by_hand.follow_copy(view, draft, group, nodes, report.finding))
-    elif report.action != RecoveryAction.WAIT and not nodes.awaited:
+    elif report.action != RecoveryAction.WAIT and (not nodes.awaited or report.cause == failure_causes.HOST_FAULT):
+        # A new leader waits before it blames a group. A host's fault may be what has ended the last leadership.
         view.retries[group.name].record_failure(view.now, entry, report.has_served)
         draft.put(group.name, _decide_recovery(view, draft, group, nodes, report))
 

@@ -181,7 +181,8 @@ def test_isolated_node_says_why_it_is_reset_and_does_not_advise_forcing_quorum(t
         machine = room.cluster[room.leader if role == "leader" else room.members[0]]
         others = ", ".join(name for name in room.names if name != machine.name)
         with room.cabling.pull_cables(machine.name, BOTH):
-            await room.cluster.until(lambda: machine.resets, 10)
+            machine.resource(f"g{machine.name[1:]}", "app").stop_s = 300
+            await room.cluster.until(lambda: machine.resets, 42)
             (text,) = (entry["text"] for entry in machine.entries if entry["code"] == "NODE-OUTSIDE")
             assert f"{machine.name} is isolated" in text
             await asyncio.sleep(2 * REBOOT_S)

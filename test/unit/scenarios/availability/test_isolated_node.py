@@ -1,4 +1,4 @@
-"""A node without any network is reset while the others have a quorum on their links, and in no other case."""
+"""A node without any network is reset only if the others have a quorum on their links, and the fault lasts."""
 
 import asyncio
 import contextlib
@@ -76,7 +76,7 @@ def test_group_leaves_an_unplugged_owner_although_its_stop_would_hang(tmp_path, 
     async def scene(cluster, cabling):
         cluster[owner].resource("db", "app").stop_s = 300
         with unplugged(cluster, cabling, owner):
-            await cluster.until(lambda: cluster.owner("db") not in ("", owner), 25)
+            await cluster.until(lambda: cluster.owner("db") not in ("", owner), 25 if REPLICA in resources else 55)
             successor = cluster.owner("db")
             await asyncio.sleep(20)
             assert cluster.owner("db") == successor
@@ -92,7 +92,7 @@ def test_group_leaves_an_unplugged_owner_although_its_stop_would_hang(tmp_path, 
 def test_group_stays_while_the_router_answers_its_owner(tmp_path, owner):
     async def scene(cluster, cabling):
         cluster.isolate(owner)
-        await asyncio.sleep(30)
+        await asyncio.sleep(50)
         assert_untouched(cluster, owner)
 
     run_group(tmp_path, owner, (APP, REPLICA, ADDRESS), scene)
@@ -137,7 +137,7 @@ def test_replicated_group_leaves_an_unplugged_owner_with_a_small_bound(tmp_path,
 def test_group_stays_with_a_short_timeout_while_the_router_answers_its_owner(tmp_path):
     async def scene(cluster, cabling):
         cluster.isolate("n2")
-        await asyncio.sleep(8)
+        await asyncio.sleep(14)
         assert_untouched(cluster, "n2")
 
     run_group(tmp_path, "n2", (APP, REPLICA, ADDRESS), scene, timeout_s=2)
