@@ -1,5 +1,5 @@
 /*
- * An election while the old leader has only the quorum disk (docs/developer/timing.md, claims 160 to 165).
+ * An election while the old leader has only the quorum disk (docs/developer/timing.md, claims 160 to 162).
  *
  * One round is a quarter of a heartbeat interval. In round 0 the leader's last probe is acknowledged, and its links
  * fail: in both directions, or only towards it. The other nodes keep their links. One member stands for them, as a

@@ -129,7 +129,9 @@ class LinkedQuorum:
 
     def has_quorum(self, now: float, within_beats: float = _SIDE_BEATS) -> bool:
         """Return whether the nodes that have just answered are a linked quorum with this one."""
-        votes = {node: self._answers[node].store_id for node in self._answers if self._has_answered(now, node, within_beats)}
+        votes = {
+            node: self._answers[node].store_id for node in self._answers if self._has_answered(now, node, within_beats)
+        }
         if not votes:
             return False
         since = now - _DEVICE_BEATS * self._beat_s
@@ -165,13 +167,13 @@ class LinkedQuorum:
         return frozenset([self._name] if has_other_side and not self.has_network(now) else [])
 
     def record_note(self, now: float, node: str, note: DiskNote) -> None:
-        """Make way if a new note shows that this node is outside (claim 162), and renew its writer's grace (claim 163)."""
+        """Make way if a new note shows that this node is outside (claim 162), and renew the writer's grace."""
         self._sides[node] = (now + _OUTAGE_BEATS * self._beat_s, (node, *note.side))
         is_connected = self._is_connected(now, node)
         is_outside = not is_connected and not self.has_quorum(now)
-        if note.has_quorum and (is_outside or (node in self._missed and self._has_just_lost_authority(now))):
-            if self._has_asked_for(now, _OUTSIDE_BEATS):
-                self._make_way(now, tuple(sorted({node, *note.side} - {self._name})))
+        is_deposed = node in self._missed and self._has_just_lost_authority(now)
+        if note.has_quorum and (is_outside or is_deposed) and self._has_asked_for(now, _OUTSIDE_BEATS):
+            self._make_way(now, tuple(sorted({node, *note.side} - {self._name})))
         if not is_connected and self._is_in_outage(now):
             self._renew_grace(now, node, awaits_port=True)
         elif is_connected or note.has_quorum or note.has_network or node not in self._graces:

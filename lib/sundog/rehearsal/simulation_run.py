@@ -17,6 +17,8 @@ from sundog.rehearsal.simulated_host import RehearsalHost
 #: long as the second.
 _SETTLED_TIMEOUTS = 2.0
 _GIVE_UP_TIMEOUTS = 10.0
+#: A node that is outside may lose its lease this much later (claim 163).
+_GRACE_TIMEOUTS = 3.0
 #: The range of seconds within which SMF restarts a dead coordinator.
 _RESTART_S = (0.2, 0.8)
 _LONGEST_S = 7200.0
@@ -97,7 +99,7 @@ class SimulationRun:
             return False
         starting = self._starting()
         if self._lost_at.keys() <= starting.keys():
-            return self._is_quiet(_SETTLED_TIMEOUTS)
+            return self._is_quiet(_SETTLED_TIMEOUTS + (_GRACE_TIMEOUTS if self._is_any_node_outside() else 0.0))
         return not starting and self._is_quiet(_GIVE_UP_TIMEOUTS)
 
     def _is_long_lease_running_out(self) -> bool:
@@ -112,6 +114,9 @@ class SimulationRun:
             if node.leader == host.name and any(lease.ended_in for lease in node.ledger.long_leases.values()):
                 return True
         return False
+
+    def _is_any_node_outside(self) -> bool:
+        return any(host.node and host.node.list_other_side(self._site.now) for host in self._hosts.values())
 
     def _is_quiet(self, timeouts: float) -> bool:
         return self._site.now >= self._site.changed_at + timeouts * self._timeout_s

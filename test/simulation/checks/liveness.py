@@ -62,6 +62,7 @@ class LivenessChecker:
         self._no_path: dict[tuple[str, str], float] = {}  # disk, host -> when the host last failed to reach the disk
         self._too_slow_at = NEVER  # when a disk was last too slow to carry votes
         self._unplugged_at: dict[str, float] = {}  # host -> when no router last answered it
+        self._unplugged_since: dict[str, float] = {}  # host -> when that began, apart from pauses of less than 2 L
         self._outsider_at = NEVER  # when a host outside the stable partition last led
         self._elected: dict[str, float] = {}  # node -> when a voter last accepted its ballot
         self._lagged: dict[str, float] = {}  # host -> when it last lacked the active configuration
@@ -77,6 +78,7 @@ class LivenessChecker:
         world = self.world
         self.record_link_faults()
         self._record_disk_faults()
+        self._unplugged_since.update({key: world.now for key in world.unplugged if not self._was_just_unplugged(key)})
         self._unplugged_at.update(dict.fromkeys(world.unplugged, world.now))
         self._powered_at.update({key: world.now for key, machine in world.machines.items() if machine.power})
         stable = self.stable_hosts()
@@ -290,9 +292,7 @@ class LivenessChecker:
         slow = world.invariants.latest.voters.keys() == {ENSEMBLE}
         stable = self.stable_hosts()
         if machine.key not in stable:
-            since = world.now - 2 * world.cluster.timing.timeout_s
-            is_isolated = len(world.machines) > 2 and self._unplugged_at.get(machine.key, NEVER) > since
-            if not stuck and not is_isolated and self._can_rely_on_devices():
+            if not stuck and not self._may_have_used_grace(machine) and self._can_rely_on_devices():
                 world.invariants.fail("L3", f"{machine.key} is reset ({reason}), though all reach their devices")
             return
         if stuck:
@@ -306,6 +306,18 @@ class LivenessChecker:
             world.exemptions[exemptions.RESET_IN_ELECTION.name] += 1
         else:
             world.invariants.fail("L2", f"{machine.key} is reset ({reason}), though it is stable")
+
+    def _was_just_unplugged(self, key: str) -> bool:
+        return self._unplugged_at.get(key, NEVER) > self.world.now - 2 * self.world.cluster.timing.timeout_s
+
+    def _may_have_used_grace(self, machine: "Machine") -> bool:
+        """Return whether the host may have been isolated for 3 L, or for as long as `max_loss` allows."""
+        world = self.world
+        if len(world.machines) <= 2 or not self._was_just_unplugged(machine.key):
+            return False
+        entries = world.invariants.latest.groups.values()
+        has_replica = any(entry.replica is not None and entry.owner == machine.name for entry in entries)
+        return has_replica or self._unplugged_since[machine.key] < world.now - 3 * world.cluster.timing.timeout_s
 
     def _can_rely_on_devices(self) -> bool:
         """Return whether all hosts have been undisturbed for 10 L, and each has had a majority through the devices."""

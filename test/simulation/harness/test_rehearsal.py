@@ -103,6 +103,13 @@ def test_both_models_give_the_same_owner_and_about_the_same_downtime(cluster, fa
     assert rehearsed_s == pytest.approx(simulated_s, abs=TOLERANCE_S)
 
 
+def test_both_models_wait_for_the_grace_of_an_isolated_owner():
+    world = World(1, TIMEOUT_S, drift=0.0).nodes("n1", "n2", "n3").disk().group("web", on="n1", pool=False)
+    world.has_routers = False
+    world.settle().run(5)
+    assert rehearse(world.first, OWNER_IS_ISOLATED)[0] == simulate(world, OWNER_IS_ISOLATED)[0] == {"n2"}
+
+
 @pytest.mark.parametrize(
     "max_loss_s, faults, owners",
     [(6.0, [OWNER_CRASHES], {"n2"}), (0.0, [OWNER_CRASHES], set()), (6.0, [COORDINATOR_RESTARTS], {"n1"})],

@@ -43,7 +43,7 @@ def create_relay(name, nodes=THREE, run=THIS_RUN, ledger_format=formats.NEWEST, 
             outside_nodes=frozenset(),
             nodes_denied_long_lease=frozenset(),
         ),
-        linked_quorum=LinkedQuorum(name, SimpleNamespace(outside_until=0.0), []),
+        linked_quorum=LinkedQuorum(name, SimpleNamespace(outside_until=0.0, leads_until=0.0), []),
         name=name,
         voting=SimpleNamespace(
             roll=SimpleNamespace(idle={"disk1": PULSE}), disks=SimpleNamespace(by_name={"disk1": view})

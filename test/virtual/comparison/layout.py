@@ -31,7 +31,7 @@ RESOURCES = {
         "wiki": "type: zone, zone: {name}-wiki, critical: false, needs: [data]",
     },
     REPLICATED: {
-        STORAGE: "type: zfs-replica, dataset: tank/db, max_loss: 15.4s",
+        STORAGE: "type: zfs-replica, dataset: tank/db, max_loss: {max_loss_s:g}s",
         "ip": _ADDRESS,
         APPLICATION: _SCRIPT + ", needs: [data, ip]",
     },
@@ -43,5 +43,5 @@ def build_source(scenario: Scenario) -> str:
     for host, group in enumerate(scenario.groups, 101):
         lines += [f"  {group.name}:", f"    nodes: [{', '.join(group.nodes)}]", "    resources:"]
         for name, keys in RESOURCES[group.kind].items():
-            lines.append(f"      {name}: {{{keys.format(name=group.name, host=host)}}}")
+            lines.append(f"      {name}: {{{keys.format(name=group.name, host=host, max_loss_s=group.max_loss_s)}}}")
     return "\n".join([*lines, ""])

@@ -49,10 +49,12 @@ class Group(NamedTuple):
     nodes: tuple[str, ...]  # it runs on the first when the troubles begin
     stop_habit: str = STOP_WORKS
     stop_s: float = 0.5
+    max_loss_s: float = 60.0  # only for a replica
 
     def describe(self) -> str:
         habit = f"; {self.stop_habit}" if self.stop_habit else ""
-        return f"{self.name} on {', '.join(self.nodes)}: {self.kind}; a stop takes {self.stop_s:g} s{habit}"
+        bound = f"; max_loss is {self.max_loss_s:g} s" if self.kind == REPLICATED else ""
+        return f"{self.name} on {', '.join(self.nodes)}: {self.kind}{bound}; a stop takes {self.stop_s:g} s{habit}"
 
 
 class PathQuality(NamedTuple):

@@ -57,12 +57,12 @@ def assert_no_reset(outcome, longest_s, *affected):
 
 @pytest.mark.parametrize("node", (LEADER, MEMBER))
 def test_node_that_loses_both_networks_hands_its_group_over(play, node):
-    assert_no_reset(play(unplug(12.0, node)), 14.0, node)
+    assert_no_reset(play(unplug(12.0, node)), 12.0, node)
 
 
 @pytest.mark.parametrize("rack", (FOUR[:2], FOUR[2:]))
 def test_two_of_four_nodes_outlast_the_restart_of_their_switch(play, rack):
-    assert_no_reset(play(unplug(15.0, *rack), nodes=FOUR), 16.0, *rack)
+    assert_no_reset(play(unplug(15.0, *rack), nodes=FOUR), 12.0, *rack)
 
 
 @pytest.mark.parametrize("lasts_s", (12.0, 30.0))
