@@ -31,6 +31,7 @@ _LIKELY = {
     "member/quorum_continuity": "silent_sites",
     "lead/abandoned_takeover": "abandoned_takeover",
     "lead/fencing": "fencing",
+    "../config/lease_doubts": "fencing",
     "lead/fence_requests": "fencing",
     "vote/voters": "voters",
     "vote/voter_changes": "voters",

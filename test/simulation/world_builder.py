@@ -130,11 +130,15 @@ class WorldBuilder:
         name: str,
         on: str = "",
         nodes: tuple[str, ...] = (),
-        pool: bool = True,
+        pool: Optional[bool] = None,
         failback: str = "manual",
         steps: Steps = _STEPS,
     ) -> Builder:
-        """Add a group that prefers node `on`, and may run on `nodes` (default: all)."""
+        """Add a group that prefers node `on`, and may run on `nodes` (default: all).
+
+        By default it has a pool, unless the world has ping targets, which move no pool without fencing.
+        """
+        pool = self.cluster.arbiter is None if pool is None else pool
         order = nodes or tuple(self.cluster.nodes)
         if on:
             order = (on, *(node for node in order if node != on))

@@ -116,6 +116,11 @@ def _write_log(lines):
     getattr(_machine(), "service_log", []).append(lines.decode())
 
 
+def _describe_hardware(run, *argv):
+    """Answer smbios and virtinfo."""
+    return "  Manufacturer: QEMU\n" if "-t" in argv and getattr(_machine(), "is_guest", False) else ""
+
+
 _REPLACEMENTS = {
     **fake_commands.REPLACEMENTS,
     "os.fsync": _nothing,
@@ -142,7 +147,6 @@ _REPLACEMENTS = {
     "sundog.daemon.fencing.create_device": _create_fence_device,
     "sundog.daemon.fencing.find_bmc_address": lambda run: "",
     "sundog.daemon.health_reports.disk_space.space_state": _probe("space"),
-    "sundog.daemon.health_reports.local_report.detect_virtual_machine": lambda run: None,
     "sundog.daemon.main.reset_host": lambda how: _machine().reset("the coordinator", how),
     "sundog.daemon.offload.child_process.run": _run_child,
     "sundog.daemon.operations.host_diagnostics.run": _report_no_statistics,
@@ -160,6 +164,7 @@ _REPLACEMENTS = {
     "sundog.monitord.loop.threading": SimpleNamespace(stack_size=_nothing),
     "sundog.monitord.result_history.HistoryWriter": lambda *_: SimpleNamespace(add=_nothing, write_forever=_nothing),
     "sundog.monitord.route_events.prepare_listener": _prepare_route_listener,
+    "sundog.solaris.virtual_machine._query": _describe_hardware,
     "sundog.system.log.write_lines": _write_log,
 }
 

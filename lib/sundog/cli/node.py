@@ -183,7 +183,7 @@ def remove(session: Session, name: str, comment: str) -> None:
       sundog node remove n3
     """
     from sundog.cli.apply import apply_configuration
-    from sundog.cli.local.config_file import load_active, parse_with_nodes, removal_warnings
+    from sundog.cli.local.config_file import load_active, new_warnings, parse_with_nodes
     from sundog.config.membership_edits import without_node
     from sundog.resource._callers.platform_limits import require_cluster_mode
 
@@ -193,7 +193,7 @@ def remove(session: Session, name: str, comment: str) -> None:
     new = parse_with_nodes(without_node(old.source, name), {*old.nodes} - {name})
     text, version = apply_configuration(session, new, comment, base)
     session.record_change()
-    warnings = removal_warnings(old, new)
+    warnings = new_warnings(old, new)
     report = join("\n", (text, *warnings))
     session.print_result(
         report

@@ -110,6 +110,7 @@ def diff(old: Cluster, new: Cluster) -> ConfigDiff:
         "networks": (old.networks, old.routed_networks) != (new.networks, new.routed_networks),
         "fence": old.fence != new.fence,
         "unfenced_vms": old.unfenced_vms != new.unfenced_vms,
+        "no_tie_breaker": old.no_tie_breaker != new.no_tie_breaker,
         "scripts": _script_texts(old) != _script_texts(new),
         "clusterpro": old.clusterpro != new.clusterpro,
     }

@@ -125,23 +125,6 @@ def describe_fault_tolerance(cluster: Cluster) -> FaultTolerance:
     )
 
 
-def no_redundancy_warnings(cluster: Cluster) -> list[str]:
-    """Return a warning if the cluster has several nodes, and its votes tolerate no failure."""
-    all_voters = voters(cluster)
-    if len(cluster.nodes) < 2 or len(all_voters) > 2 or any(voter.kind == "zookeeper" for voter in all_voters):
-        return []
-    return [
-        msg_plural(
-            "{count} vote: if {voters} fails, the cluster has no quorum and every group stops; add a "
-            "vote with 'sundog quorum add', or another node",
-            "{count} votes: if {voters} fails, the cluster has no quorum and every group stops; add "
-            "a vote with 'sundog quorum add', or another node",
-            len(all_voters),
-            voters=join_with_conjunction(list(map(str, all_voters)), "or"),
-        )
-    ]
-
-
 def _describe_majority(cluster: Cluster, all_voters: tuple[Voter, ...]) -> ToleranceText:
     count = len(all_voters)
     names = list(map(str, all_voters))

@@ -7,7 +7,7 @@ from typing import Callable, Iterator
 
 from sundog.config import iscsi_checks, nested_share_warnings
 from sundog.config._address_checks import check_address_order, check_floating_addresses, check_zone_addresses
-from sundog.config._resource_values import ResourceValue, all_dependencies, has_dns_record, resource_values
+from sundog.config._resource_values import all_dependencies, has_dns_record, resource_values
 from sundog.config.application_fields import ApplicationZone
 from sundog.config.fields import BadValue, Field, FileName, quoted
 from sundog.config.implied_dependencies import implied_uses
@@ -17,7 +17,7 @@ from sundog.config.sections import disk_paths, single_mode
 from sundog.config.shared_dataset_checks import check_shared_datasets
 from sundog.config.smf_values import is_long_list, length_problem
 from sundog.config.topology_checks import Topology
-from sundog.config.validation_errors import RISK, WARNING, SourcePosition
+from sundog.config.validation_errors import WARNING, SourcePosition
 from sundog.messages import join, msg, msg_in
 
 #: Returns the contents of a file that the configuration references. Raises BadValue.
@@ -62,7 +62,6 @@ def check(top: ParsedSection, topology: Topology, fetch: Fetch, report: ProblemC
     nested_share_warnings.check_nesting(top, mount_points(top), all_dependencies, report)
     if not single_mode.is_single_mode(top):
         check_floating_addresses(top, topology, texts, report)
-        check_unfenced_storage(top, report)
     return texts
 
 
@@ -352,66 +351,6 @@ def mount_points(top: ParsedSection) -> set[str]:
             if value.word.exclusive in ("pool", "dataset") and value[:2] not in placed
         ),
     }
-
-
-def check_unfenced_storage(top: ParsedSection, report: ProblemCollector) -> None:
-    """Report the risk that, without fencing, a paused host writes to a pool that another host has imported
-    (rule 12).
-    """
-    for place, which, lacking in _find_unfenced_storage(top):
-        category = _describe_category(place.word)
-        report.say(
-            place.mark,
-            msg(
-                "{category} {name} of {group}.{resource} is on {nodes} without {lacking}: pausing a host can "
-                "corrupt the {category}, because the host writes to it again after a failover",
-                category=category,
-                name=place.word,
-                group=place.group,
-                resource=place.resource,
-                nodes=which,
-                lacking=lacking,
-            ),
-            msg("only fencing before the failover prevents that; without it, never suspend or pause these hosts"),
-            RISK,
-        )
-
-
-def check_unfenced_ufs(top: ParsedSection, report: ProblemCollector) -> None:
-    """Report the risk that a panicking host flushes UFS after its lease has expired. It exists only on Solaris."""
-    for place, which, lacking in _find_unfenced_storage(top):
-        group = top.record("groups").record(place.group)
-        params = group.record("resources").record(place.resource)
-        is_ufs = place.word.exclusive == "disk" and params.value("fstype", "ufs") == "ufs"
-        if not is_ufs or len(group.value("nodes", ())) < 2:
-            continue
-        report.say(
-            place.mark,
-            msg(
-                "UFS on {name} of {group}.{resource} is on {nodes} without {lacking}: a Solaris host that panics may "
-                "still flush it while the next owner mounts it",
-                name=place.word,
-                group=place.group,
-                resource=place.resource,
-                nodes=which,
-                lacking=lacking,
-            ),
-            msg("require a fence device for each of the group's nodes, or use a ZFS pool"),
-            RISK,
-        )
-
-
-def _find_unfenced_storage(top: ParsedSection) -> Iterator[tuple[ResourceValue, str, str]]:
-    """Yield each pool or disk that fails over without fencing, with texts for the nodes and for what they lack."""
-    is_required = top.record("recovery").value("fencing", "required") == "required"
-    lacking = msg("a fence device") if is_required else msg("required fencing (recovery.fencing: tried)")
-    for place in resource_values(top):
-        if not place.word.fragile:
-            continue
-        nodes = [str(found.value) for found in top.record("groups").record(place.group).value("nodes", ())]
-        unfenced = [node for node in dict.fromkeys(nodes) if not is_required or node not in top.record("fence").names]
-        if unfenced:
-            yield place, msg("nodes") if len(unfenced) == len(set(nodes)) else ", ".join(unfenced), lacking
 
 
 def read_files(top: ParsedSection, fetch: Fetch, report: ProblemCollector) -> dict[str, str]:

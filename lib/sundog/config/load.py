@@ -22,6 +22,7 @@ from sundog.config import (
     group_checks,
     host_review,
     implied_needs,
+    lease_doubts,
     replicas,
     risks,
     schema,
@@ -199,11 +200,11 @@ def validate(
     cluster = replace(build_cluster(top, types, text, files), setting_formats=report.setting_formats)
     cluster = replace(cluster, unconfirmed_shares=share_access.check(top, cluster, report))
     _monitor_targets.check(top, cluster, report)
-    risks.report_unaccepted_risks(top, cluster, hosts, report)
     if asks_host:
         report.problems += host_review.review_resources(top, cluster, name)
         if host_review.is_solaris_host():
-            group_checks.check_unfenced_ufs(top, report)
+            hosts = hosts.with_trait(lease_doubts.SOLARIS, cluster.nodes)
+    risks.report_unaccepted_risks(top, cluster, hosts, report)
     problems = tuple(sorted(dict.fromkeys(report.problems), key=lambda problem: problem.mark))
     return ValidationResult(None if report.failed else cluster, problems)
 
@@ -341,7 +342,8 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
         files=files,
         scripts=model_value(top.value("scripts", ())),
         clusterpro=clusterpro_names.build(top.record("clusterpro")),
-        unfenced_vms=str(top.value("unfenced_vms")) if "unfenced_vms" in top else None,
+        unfenced_vms=model_value(top.value("unfenced_vms", Cluster.unfenced_vms)),
+        no_tie_breaker=model_value(top.value("no_tie_breaker", Cluster.no_tie_breaker)),
         site_failover=model_value(top.value("site_failover", Cluster.site_failover)),
         silent_site=model_value(top.value("silent_site", Cluster.silent_site)),
         device_sites=sites.device_sites(top),

@@ -352,6 +352,11 @@ class Resource:
         )
 
     @property
+    def is_shared_storage(self) -> bool:
+        """Whether the resource is a pool or a disk, which the writes of a second host would corrupt."""
+        return any(getattr(value, "fragile", False) for value in self.param_values)
+
+    @property
     def startup_timeout_s(self) -> float:
         """The resource's `timeout`, or 0 if it has none.
 
@@ -709,7 +714,7 @@ class Cluster:
     single: bool = False  # single mode: one host, which is never reset by an expired lease
     scripts: tuple[str, ...] = ()  # the names of the `files` that are distributed scripts
     clusterpro: ClusterproNames = ClusterproNames()
-    unfenced_vms: Optional[str] = None  # "warn", "notice" or "accept", as configured; None acts as "notice"
+    unfenced_vms: str = "warn"  # or "accept"; "notice" acts as "warn"
     site_failover: str = "manual"  # or "automatic"
     device_sites: Mapping[str, str] = field(default_factory=dict)  # quorum device or disk link -> its site, if known
     routed_networks: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  # the further subnets of `networks`
@@ -718,6 +723,7 @@ class Cluster:
     silent_site: str = "wait"  # or "ignore"
     # the group and name of each share and target with neither an access list nor `access: all`
     unconfirmed_shares: tuple[tuple[str, str], ...] = field(default=(), compare=False)
+    no_tie_breaker: str = "warn"  # or "accept"
 
     @cached_property
     def subnets(self) -> Mapping[str, tuple[str, ...]]:
@@ -767,16 +773,6 @@ class Cluster:
         if not any(group.depends_on_site for group in self.groups.values()):
             return self
         return replace(self, groups={name: self.group_at_node(name, node) for name in self.groups})
-
-    @cached_property
-    def nodes_with_shared_storage(self) -> "frozenset[str]":
-        """The nodes that may use a pool or a disk that another node could take over."""
-        nodes: set[str] = set()
-        for group in self.groups.values():
-            values = (value for resource in group.resources for value in resource.param_values)
-            if len(group.nodes) > 1 and any(getattr(value, "fragile", False) for value in values):
-                nodes.update(group.nodes)
-        return frozenset(nodes)
 
     @cached_property
     def parts(self) -> "frozenset[str]":

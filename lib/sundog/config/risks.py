@@ -5,8 +5,10 @@ the failure, so each risk makes the health `degraded` (health/assessment.py), an
 (config/load.py). Both name the one line of cluster.yaml that accepts it.
 """
 
-from typing import Iterator, NamedTuple, Optional
+from typing import Iterable, Iterator, Mapping, NamedTuple, Optional
 
+from sundog.config import lease_doubts
+from sundog.config.fault_tolerance import join_with_conjunction, voters
 from sundog.config.model import Cluster
 from sundog.config.replica_routes import suggest_max_loss
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector
@@ -17,8 +19,11 @@ from sundog.messages import msg
 class HostFacts(NamedTuple):
     """What is known about the nodes' hosts, and cannot be read from the configuration."""
 
-    guests: frozenset[str] = frozenset()  # the nodes that are virtual machines
     mirrored_pools: frozenset[str] = frozenset()
+    traits: Mapping[str, tuple[str, ...]] = {}  # by node, as in config/lease_doubts.py
+
+    def with_trait(self, trait: str, nodes: Iterable[str]) -> "HostFacts":
+        return self._replace(traits={**self.traits, **{node: (*self.traits.get(node, ()), trait) for node in nodes}})
 
 
 NO_HOST_FACTS = HostFacts()
@@ -31,12 +36,18 @@ class UnacceptedRisk(NamedTuple):
     name: str
     message: str  # what can happen, and what Sundog does until the user has chosen
     section: tuple[str, ...]  # the keys that lead to the mapping in which `line` belongs; empty for the top level
-    line: str  # the line that accepts the risk, such as "unfenced_vms: accept"
+    line: str  # the line that accepts the risk, such as "unfenced_vms: accept"; "" if it cannot be accepted
     alternative: str  # how to remove the risk instead; "" if there is no way
     group: Optional[str] = None
+    is_refused: bool = False  # only a configuration that is already active may have it
+
+    def __str__(self) -> str:
+        return msg("{message}; {remedy}", message=self.message, remedy=self.remedy)
 
     @property
     def remedy(self) -> str:
+        if not self.line:
+            return self.alternative
         if self.section:
             acceptance = msg(
                 "to accept the risk, write '{line}' under {section} in cluster.yaml",
@@ -52,9 +63,10 @@ class UnacceptedRisk(NamedTuple):
 
 def find_unaccepted_risks(cluster: Cluster, hosts: HostFacts) -> list[UnacceptedRisk]:
     return [
-        *_find_unfenced_guests(cluster, hosts),
         *_find_replicas_without_max_loss(cluster),
         *_find_mirrors_without_choice(cluster, hosts),
+        *find_missing_tie_breaker(cluster),
+        *_find_unfenced_owners(cluster, hosts),
     ]
 
 
@@ -64,30 +76,82 @@ def report_unaccepted_risks(top: ParsedSection, cluster: Cluster, hosts: HostFac
         section = top
         for key in risk.section:
             section = section.record(key)
-        report.say(section.mark, risk.message, risk.remedy, RISK)
+        if risk.is_refused:
+            report.refuse(section.mark, risk.message, risk.remedy)
+        else:
+            report.say(section.mark, risk.message, risk.remedy, RISK)
 
 
-def _find_unfenced_guests(cluster: Cluster, hosts: HostFacts) -> Iterator[UnacceptedRisk]:
-    is_required = cluster.recovery.fencing == "required"
-    nodes = [
-        node
-        for node in sorted(hosts.guests & cluster.nodes_with_shared_storage)
-        if not (is_required and node in cluster.fence)
-    ]
-    if not nodes or cluster.unfenced_vms == "accept":
+def find_missing_tie_breaker(cluster: Cluster) -> Iterator[UnacceptedRisk]:
+    all_voters = voters(cluster)
+    has_spare_vote = len(all_voters) > 2 or any(voter.kind == "zookeeper" for voter in all_voters)
+    if len(cluster.nodes) < 2 or has_spare_vote or cluster.no_tie_breaker == "accept":
         return
     yield UnacceptedRisk(
-        "vm-unfenced",
+        "no-tie-breaker",
         cluster.name,
         msg(
-            "a pause can corrupt the shared storage of virtual machines without required fencing: {names}",
-            names=", ".join(nodes),
+            "the cluster has no tie-breaker: if {voters} fails, it has no quorum and every group stops",
+            voters=join_with_conjunction(list(map(str, all_voters)), "or"),
         ),
         (),
-        "unfenced_vms: accept",
-        msg("give each a fence device (docs/virtual-machines.md)")
-        if is_required
-        else msg("set 'recovery.fencing: required', with a fence device for each"),
+        "no_tie_breaker: accept",
+        msg("add a quorum disk or a witness with 'sundog quorum add', or another voting node"),
+    )
+
+
+def _find_unfenced_owners(cluster: Cluster, hosts: HostFacts) -> Iterator[UnacceptedRisk]:
+    """Yield a risk for each doubt about the lease of a node whose fencing is not required."""
+    doubted: dict[str, set[str]] = {}
+    for group in cluster.groups.values():
+        for node in group.nodes:
+            if not lease_doubts.is_fencing_required(cluster, node):
+                for doubt in lease_doubts.list_lease_doubts(cluster, group, node, hosts.traits.get(node, ())):
+                    doubted.setdefault(doubt, set()).add(node)
+    if nodes := sorted(doubted.get(lease_doubts.SPLIT, ())):
+        yield UnacceptedRisk(
+            "ping-unfenced",
+            cluster.name,
+            _describe_wait(msg("with ping targets, both nodes could write a group's data after a split"), nodes),
+            (),
+            "",
+            msg("use a quorum disk or a witness instead; or {fencing}", fencing=_advise_fencing(cluster, nodes)),
+            is_refused=True,
+        )
+    if nodes := sorted(doubted.get(lease_doubts.PAUSE, ())):
+        yield UnacceptedRisk(
+            "vm-unfenced",
+            cluster.name,
+            _describe_wait(msg("a paused virtual machine could corrupt shared storage after a failover"), nodes),
+            (),
+            "unfenced_vms: accept",
+            _advise_fencing(cluster, nodes),
+        )
+    if nodes := sorted(doubted.get(lease_doubts.PANIC, ())):
+        yield UnacceptedRisk(
+            "ufs-unfenced",
+            cluster.name,
+            _describe_wait(msg("a Solaris host that panics could flush shared UFS after a failover"), nodes),
+            (),
+            "",
+            msg("use a ZFS pool instead; or {fencing}", fencing=_advise_fencing(cluster, nodes)),
+        )
+
+
+def _describe_wait(danger: str, nodes: list[str]) -> str:
+    return msg(
+        "{danger}, so a failover from {nodes} waits until that node is confirmed off",
+        danger=danger,
+        nodes=join_with_conjunction(nodes, "or"),
+    )
+
+
+def _advise_fencing(cluster: Cluster, nodes: list[str]) -> str:
+    if cluster.recovery.fencing != "required":
+        return msg("write 'fencing: required' under recovery, and give each node a fence device")
+    return msg(
+        "give each node a fence device, or keep the wait with {lines} under fence",
+        lines=join_with_conjunction([f"'{node}: [{{type: manual}}]'" for node in nodes]),
     )
 
 

@@ -53,6 +53,10 @@ class OnUnprovenStop(Word):
     allowed = ("wait", "reset")
 
 
+class NoTieBreaker(Word):
+    allowed = ("warn", "accept")
+
+
 class OnStopFailed(Word):
     allowed = ("fence", "block")
 
@@ -117,6 +121,7 @@ def cluster_shape(types: Mapping[str, type]) -> Section:
             "fence": Key(Named(ListOf(Typed(PluginSections(FENCES, fencing.common_keys)), least=1))),
             "on_double_owner": Key(Scalar(ping_tie_breaker.OnDoubleOwner)),
             "unfenced_vms": Key(Scalar(fencing.UnfencedVms), since=4),
+            "no_tie_breaker": Key(Scalar(NoTieBreaker), since=9),
             "site_failover": Key(Scalar(sites.SiteFailover), since=4),
             "silent_site": Key(Scalar(sites.SilentSite), since=5),
             "mode": Key(Scalar(single_mode.Mode), since=2),

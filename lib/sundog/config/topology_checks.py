@@ -172,7 +172,7 @@ def _is_connected_by_disk(top: ParsedSection) -> bool:
 
 
 def check_votes(top: ParsedSection, report: ProblemCollector) -> None:
-    """Check that there are enough votes, and warn of an even number."""
+    """Check that there are enough votes, and warn of an even number. config/risks.py reports a bare pair."""
     check_quorum_devices(top, report)
     nodes = top.record("nodes")
     votes = count_votes(top) + ping_tie_breaker.is_configured(top.record("quorum"))
@@ -184,25 +184,14 @@ def check_votes(top: ParsedSection, report: ProblemCollector) -> None:
             msg("the cluster has no votes"),
             msg("give a node a vote, or add a quorum disk or witness"),
         )
-    elif votes == 1 and len(nodes) > 1:
-        voter_names = [name for name, spec in nodes.records() if spec.value("votes", 1)]
-        voter_names += top.record("quorum").record("holders").names
-        report.say(
-            top["nodes"].key,
-            msg("{voter} has the only vote: when it fails, every group stops on every node", voter=voter_names[0]),
-            msg("use three voting nodes, or two and a quorum disk or witness under quorum.holders"),
-            WARNING,
-        )
-    elif votes == 2:
+    elif votes == 2 and len(nodes) == 1:
         report.say(
             top["nodes"].key,
             msg("2 votes: when either fails, the other has no quorum and resets itself"),
-            msg("add a second node")
-            if len(nodes) == 1
-            else msg("add a quorum disk or witness under quorum.holders, or a third node"),
+            msg("add a second node"),
             WARNING,
         )
-    elif votes % 2 == 0 and not _is_connected_by_disk(top):
+    elif votes > 2 and votes % 2 == 0 and not _is_connected_by_disk(top):
         report.say(
             top["nodes"].key,
             msg(

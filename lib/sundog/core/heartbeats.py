@@ -7,6 +7,7 @@ from sundog.core.ledger import formats
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger._node_readiness import (
     decode_readiness,
+    encode_traits,
 )
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.member import join
@@ -41,6 +42,7 @@ class HeartbeatSender:
         self.strays: Optional[tuple[StrayReport, ...]] = None
         self.lost_networks: tuple[LostNetwork, ...] = ()
         self.has_panicked = False
+        self.traits = state.boot.traits
         self._seq = 0
         self._had_lease = False  # whether the node held a lease at the previous interval
 
@@ -149,7 +151,7 @@ class HeartbeatSender:
             )
         if self.rechecks:
             self.rechecks = failure_rechecks.current_results(self.rechecks, self._state.ledger, self.name)
-        not_ready = {**self.replicas.not_ready, **unconfigured}
+        not_ready = {**self.replicas.not_ready, **unconfigured, **encode_traits(self.traits)}
         return Heartbeat(
             self._seq,
             now,

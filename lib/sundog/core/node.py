@@ -439,6 +439,9 @@ class Node:
     def on_rollout_failed(self, now: float, event: events.RolloutFailed) -> None:
         self._following.record_failed_rollout(event.version)
 
+    def on_host_identified(self, now: float, event: events.HostIdentified) -> None:
+        self._heartbeats.traits = event.traits
+
     def on_preflight_checked(self, now: float, event: events.PreflightChecked) -> None:
         self._heartbeats.unfit = decode_readiness({**event.not_ready, **formats.SHOWN})
 

@@ -41,6 +41,7 @@ from sundog.daemon.health_reports.local_report import LocalReportBuilder
 from sundog.daemon.health_reports.pool_data_errors import DataErrorMonitor
 from sundog.daemon.host_fault_watch import HostFaultWatch
 from sundog.daemon.host_rights import HostRights
+from sundog.daemon.host_traits import HostIdentifier
 from sundog.daemon.methods.timeout_multipliers import TimeoutMultipliers
 from sundog.daemon.offload.child_process import ChildRunner
 from sundog.daemon.offload.monitor_history_and_tests import MonitorQueries
@@ -299,9 +300,10 @@ def _attach_reports(run: OpenedRun, daemon: Daemon) -> None:
         daemon.name, lambda: daemon.rollout.cluster, daemon.group_runner.active
     )
     daemon.start_task(daemon.data_error_monitor.watch(run.host.pool_commands()))
-    local_report = LocalReportBuilder(daemon, space, daemon.readiness.warnings)
+    identifier = HostIdentifier(daemon)
+    local_report = LocalReportBuilder(daemon, space, daemon.readiness.warnings, lambda: identifier.machine)
     if not daemon.cluster.single:
-        daemon.start_task(local_report.detect_hypervisor())
+        daemon.start_task(identifier.identify())
         daemon.start_task(report_panic(daemon, run.host.has_panicked))
     daemon.health_aggregator = HealthAggregator(daemon, local_report, daemon.internal_errors)
     daemon.health_exchange = HealthExchange(

@@ -19,6 +19,7 @@ from sundog import platforms, resource, runtime
 from sundog.alert.syslog import Syslog
 from sundog.atomic_files import write_atomically
 from sundog.config.install import restrict_permissions
+from sundog.config.lease_doubts import UNIDENTIFIED
 from sundog.config.model import Cluster
 from sundog.config.share_access import require_access_lists
 from sundog.config.shared_pools import has_own_pool
@@ -42,6 +43,7 @@ from sundog.daemon.config_changes import preflight
 from sundog.daemon.config_changes.startup_reconciliation import ConfigReplaced, StartupReconciler
 from sundog.daemon.effect_handlers import SplitBrainLost, VoteRestored
 from sundog.daemon.groups.host_operations import HostOperations, LocalHostOperations
+from sundog.daemon.host_traits import list_traits
 from sundog.daemon.monitors import monitord_connection
 from sundog.daemon.protection.deadline_clock import run_on_deadline_clock
 from sundog.daemon.protection.reset_reason import ResetReasonRecorder
@@ -150,7 +152,9 @@ class DaemonRun:
             self.cluster = active
             self._has_replaced_files = True
         load_incident_modules(self.cluster)
-        self.boot = Boot(load_boot_id(os.path.join(paths.run, "boot_id")), stored.incarnation, host.hostid())
+        boot_id = load_boot_id(os.path.join(paths.run, "boot_id"))
+        traits = () if self.cluster.single else list_traits(UNIDENTIFIED)
+        self.boot = Boot(boot_id, stored.incarnation, host.hostid(), traits=traits)
         self.device_registry = QuorumDeviceRegistry(os.path.join(paths.var, "holders"))
         self.cluster = replace(self.cluster.at_node(self.name), retired=self.device_registry.devices)
         self.node = Node(self.cluster, self.name, self.boot, stored, measure_ledger)

@@ -85,9 +85,10 @@ def _risk_problems(evidence: Evidence) -> Iterator[Problem]:
     if not supports(evidence.ledger.format, Feature.CONSENT):
         return
     mirrored = frozenset(pool for entry in evidence.ledger.groups.values() for pool in list_mirrored(entry.devices))
-    hosts = HostFacts(frozenset(evidence.virtual_machines), mirrored_pools=mirrored)
+    traits = {node: member.traits for node, member in evidence.ledger.members.items()}
+    hosts = HostFacts(mirrored_pools=mirrored, traits=traits)
     for risk in find_unaccepted_risks(evidence.cluster, hosts):
-        step = {"action": "accept-risk", "section": ".".join(risk.section), "line": risk.line}
+        step = {"action": "accept-risk", "section": ".".join(risk.section), "line": risk.line} if risk.line else None
         yield Problem(risk.code, risk.name, None, risk.message, risk.remedy, risk.group, next_step=step)
 
 

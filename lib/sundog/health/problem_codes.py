@@ -202,6 +202,11 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "maintenance": ProblemType(
         WARNING, "maintenance", 0, "a drain, suspension, frozen monitor or timeout multiplier is active"
     ),
+    "no-tie-breaker": ProblemType(WARNING, "cluster", 600, "the failure of one node would stop every group"),
+    "ping-unfenced": ProblemType(
+        WARNING, "cluster", 600, "ping targets decide about shared or replicated data without required fencing"
+    ),
+    "ufs-unfenced": ProblemType(WARNING, "cluster", 600, "Solaris hosts share UFS without required fencing"),
     "vm-unfenced": ProblemType(
         WARNING, "cluster", 600, "virtual machines share a pool or a disk without required fencing"
     ),

@@ -8,7 +8,8 @@ import re
 from typing import Optional
 
 from sundog.config.hypervisors import KVM, VMWARE, VirtualMachine
-from sundog.system.run import CommandNotRun, Run
+from sundog.errors import SundogError
+from sundog.system.run import CommandFailed, CommandMissing, Run
 
 SMBIOS = "/usr/sbin/smbios"
 VIRTINFO = "/usr/sbin/virtinfo"
@@ -46,11 +47,17 @@ def read_system_uuid(run: Run) -> str:
 
     The bytes of the first three fields may be in the opposite order to what the hypervisor shows.
     """
-    return _parse_uuid(_read_system_record(run)) or _parse_uuid(_read_domain(run))
+    try:
+        return _parse_uuid(_read_system_record(run)) or _parse_uuid(_read_domain(run))
+    except SundogError:
+        return ""
 
 
 def detect_virtual_machine(run: Run) -> Optional[VirtualMachine]:
-    """Return what kind of virtual machine this host is, or None if nothing shows that it is one."""
+    """Return what kind of virtual machine this host is, or None if nothing shows that it is one.
+
+    Raises SundogError if a command gives no answer, because the host may then be either.
+    """
     system = _read_system_record(run)
     names = " ".join(re.findall(r"^\s*(?:Manufacturer|Product): (.*)$", system, re.M))
     for pattern, hypervisor in _SMBIOS_NAMES.items():
@@ -75,11 +82,13 @@ def _read_domain(run: Run) -> str:
 
 
 def _query(run: Run, *argv: str) -> str:
-    """Return the output of a command, or "" if it is missing or fails."""
+    """Return the output of a command, or "" if it is missing or fails. Raises SundogError if it gives no answer."""
     try:
         result = run(list(argv), timeout_s=QUERY_TIMEOUT_S)
-    except CommandNotRun:
+    except CommandMissing:
         return ""
+    if result.timed_out or result.rc < 0:
+        raise CommandFailed(result)
     return result.out if result.ok else ""
 
 

@@ -36,7 +36,7 @@ class ConfigFaults(FaultMixin):
         if name in cluster.groups:
             new = replace(cluster, groups={**cluster.groups, name: replace(cluster.groups[name], nodes=order)})
         else:
-            new = with_group(cluster, name, order, self.random.random() < 0.8, "manual")
+            new = with_group(cluster, name, order, self.random.random() < 0.8 and cluster.arbiter is None, "manual")
         self.world.apply(new, machine.key)
         return True
 

@@ -476,6 +476,9 @@ def random_world(seed: int, timeout_s: float = 2.0, profile: str = "mixed") -> W
         return world.fence(identified=True)
     # In a split brain, two nodes with fence devices would fence each other.
     with_device = draw.choice((0, 0, count, count - 1)) if kind.honest is not False else 0
+    if world.cluster.arbiter is not None and (with_device < count or world.cluster.recovery.fencing != "required"):
+        for group in world.cluster.groups.values():  # such a configuration may have no shared storage
+            world.group(group.name, nodes=group.nodes, pool=False, failback=group.failback)
     if not with_device:
         return world
     fenced = draw.sample(names, with_device)

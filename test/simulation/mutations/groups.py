@@ -184,15 +184,18 @@ MUTATIONS: tuple[Mutation, ...] = (
         ("replace(self.statuses[boot], is_fenced=False, reason=reason)", "replace(self.statuses[boot], reason=reason)"),
     ),
     *of(
-        "lead/fencing",
+        "../config/lease_doubts",
         (
             "(node in cluster.fence or node not in cluster.nodes)",
             "node in cluster.fence",
             "blind spot: it needs a leader that was away when a node was added, and that node must die before the "
             "leader learns of it",
         ),
-        ("if not is_required(node, cluster) or proofs.is_fenced(node, boot_id):", "if not is_required(node, cluster):"),
         ('and cluster.recovery.fencing == "required"', "and False"),
+    ),
+    *of(
+        "lead/fencing",
+        (" or proofs.is_fenced(node, boot_id):", ":"),
         (
             "if view.proofs.is_fenced(node, beat.boot_id):",
             "if False:",

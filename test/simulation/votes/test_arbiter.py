@@ -222,14 +222,16 @@ def test_arbiter_being_replaced_is_as_safe_as_one_that_stays(leaves: bool) -> No
 
 
 def test_group_started_alone_by_a_dead_node_is_imported_by_force() -> None:
-    """The other node does not know of that start, but knows that the dead node's lease has expired."""
-    world = World(seed=3).nodes("n1", "n2").arbiter(True, "stop-both").group("web", on="n1").settle().run(5)
+    """The other node does not know of that start, so an operator must confirm that the dead node is off."""
+    world = World(seed=3).nodes("n1", "n2").arbiter(True, "stop-both").group("web", on="n1", pool=True).settle().run(5)
     world.await_reply(world.ask("offline", "web"))
     world.run(until=lambda: not world.active_on("web")).run(3).power_off("n2").run(5)
     world.await_reply(world.ask("online", "web", at="n1"))
     world.run(until=lambda: world.online("web") == "n1").run(3)
     world.power_off("n1").boot("n2").run(until=lambda: world.joined("n2"))
     world.await_reply(world.ask("online", "web", at="n2"))
+    assert not world.run(30).active_on("web")
+    assert world.await_reply(world.ask_fence("fence-confirm", "n1", "n2")).ok
     world.run(until=lambda: world.online("web") == "n2")
 
 

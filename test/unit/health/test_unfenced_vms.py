@@ -11,7 +11,6 @@ from sundog.config.load import parse
 from sundog.config.risks import HostFacts, find_unaccepted_risks
 from sundog.config.validation_errors import ConfigError
 from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
-from sundog.daemon.health_reports import local_report
 from sundog.errors import ConfigProblem
 from sundog.health.evidence import NodeReport
 from sundog.health.evidence_codec import read_report
@@ -48,7 +47,7 @@ def load(text):
 )
 def test_only_accept_ends_the_risk(policy, text, guests, is_at_risk):
     cluster = load(text + (policy and f"unfenced_vms: {policy}"))
-    codes = [risk.code for risk in find_unaccepted_risks(cluster, HostFacts(frozenset(guests)))]
+    codes = [risk.code for risk in find_unaccepted_risks(cluster, HostFacts().with_trait("guest", guests))]
     assert codes == ["vm-unfenced"] * (is_at_risk and policy != "accept")
 
 
@@ -106,12 +105,12 @@ def test_running_cluster_is_degraded_until_the_named_line_is_added(tmp_path):
         assert health.status == 1 and "[warning] vm-unfenced" in health.out
         cluster["n2"].power_off()
         await asyncio.sleep(60)
-        assert (await cluster["n3"].status())["virtual_machines"]["n2"]["uuid"] == GUEST.uuid
+        assert (await cluster["n3"].status())["virtual_machines"]["n2"]["hypervisor"] == KVM
 
     async def on_guests(cluster):
-        with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(local_report, "detect_virtual_machine", lambda run: GUEST)
-            cluster.boot()
-            await scene(cluster)
+        for machine in cluster.machines:
+            machine.is_guest = True
+        cluster.boot()
+        await scene(cluster)
 
     run_cluster(tmp_path, source, on_guests, boots=False)

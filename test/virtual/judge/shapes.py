@@ -16,6 +16,7 @@ CHECK_TIMEOUT_S = 1.0
 START_WAIT_S = 4.0
 _EVERY = f"every: {CHECK_INTERVAL_S:g}s, within: {CHECK_TIMEOUT_S:g}s"
 _PING = "quorum: {arbiter: ping, targets: [192.0.2.254]}\n"
+_LOCAL_DATA = "exec, start: /opt/data 0, stop: /opt/data stop"  # without fencing, ping targets move no pool
 
 
 def _add_after(source):
@@ -52,7 +53,7 @@ _OTHER_SHAPES = {
     **shapes.SHAPES,
     "after": _add_after(shapes.build_source(2, shapes.DISK)),
     "replica": _add_replica(shapes.build_source(2, shapes.WITNESS)),
-    "ping targets": shapes.build_source(2, _PING),
+    "ping targets": shapes.build_source(2, _PING).replace("zpool, pool: tank", _LOCAL_DATA),
     "sites": _build_sites(),
     "after a replica": _add_after(_add_replica(shapes.build_source(2, shapes.WITNESS))),
 }

@@ -7,12 +7,11 @@ import os
 from pathlib import Path
 
 from sundog.cli.parts.command_context import Session
-from sundog.config.fault_tolerance import no_redundancy_warnings
 from sundog.config.install import DIRECTORY
 from sundog.config.load import ValidationResult, read_referenced_file, read_text_file, validate
 from sundog.config.membership_edits import CannotEdit
 from sundog.config.model import Cluster, DiskHolder, PassiveHolder
-from sundog.config.validation_errors import WARNING, ConfigError
+from sundog.config.validation_errors import RISK, WARNING, ConfigError
 from sundog.messages import msg
 from sundog.terminal.vocabulary import word
 
@@ -115,17 +114,8 @@ def new_warnings(old: Cluster, new: Cluster) -> list[str]:
                 remedy=warning.remedy,
             )
             for warning in examine_text(cluster.source, "").problems
-            if warning.severity == WARNING
+            if warning.severity in (WARNING, RISK)
         ]
         for cluster in (old, new)
     )
     return [warning for warning in after if warning not in before]
-
-
-def removal_warnings(old: Cluster, new: Cluster) -> list[str]:
-    """Return the warnings of `new_warnings`, plus that the quorum tolerates no failure, even if that was already so."""
-    return new_warnings(old, new) + (
-        [msg("warning: {text}", text=text) for text in no_redundancy_warnings(new)]
-        if no_redundancy_warnings(old)
-        else []
-    )

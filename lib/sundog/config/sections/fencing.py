@@ -47,7 +47,7 @@ class Fencing(Word):
 
 
 class UnfencedVms(Word):
-    """The value of `unfenced_vms`: how health shows shared storage on virtual machines without required fencing."""
+    """The value of `unfenced_vms`: whether shared storage leaves a virtual machine that nobody has fenced."""
 
     allowed = ("warn", "notice", "accept")
 
@@ -253,7 +253,7 @@ def describe_protection(cluster: Cluster) -> list[str]:
 def summarise_protection(cluster: Cluster) -> list[str]:
     """Like `describe_protection`, with one line for all nodes without a device.
 
-    That line omits the danger to pools, which `check_unfenced_storage` reports where it exists.
+    That line omits the danger to pools, which config/risks.py reports where it exists.
     """
     lines = [line for node, line in zip(cluster.nodes, describe_protection(cluster)) if cluster.fence.get(node)]
     unfenced = ", ".join(node for node in cluster.nodes if not cluster.fence.get(node))

@@ -18,6 +18,7 @@ CLUSTER_ONLY_KEYS = (
     "fence",
     "on_double_owner",
     "unfenced_vms",
+    "no_tie_breaker",
     "site_failover",
     "silent_site",
 )

@@ -134,9 +134,14 @@ quorum.threshold:
   default: "`1`"
 unfenced_vms:
   title: Unfenced virtual machines
-  meaning: "If they share storage, `warn` degrades the health, `notice` only mentions it, and `accept` hides it"
-  default: "`notice`"
-  manual: virtual-machines.html#the-warning-in-health
+  meaning: "`accept` lets shared storage fail over from them unattended, although a pause can then corrupt it"
+  default: "`warn`: such a failover waits for an operator"
+  manual: virtual-machines.html#without-a-fence-device
+no_tie_breaker:
+  title: Pair without a tie-breaker
+  meaning: "`accept` states that the failure of either node may stop every group"
+  default: "`warn`: the cluster is degraded"
+  manual: reference/health.html#risks-that-need-your-consent
 on_double_owner:
   title: After a split brain
   meaning: "`stop-both` stops a group that is active on both nodes; `yield` stops it only on the losing node"

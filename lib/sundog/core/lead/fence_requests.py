@@ -55,6 +55,9 @@ def _confirm(request: ConfirmFence, view: LeaderView, draft: PlanDraft) -> Reque
     if reason is not None:
         return _refuse(draft, reason, stopping_groups(msg("switch it off first; then confirm it again")))
     waiting = sorted(draft.ledger.groups_assigned_to(node, member.boot_id))
+    for name, group in view.cluster.groups.items():
+        if fencing.find_possible_owner(view, draft.ledger, group) == node:
+            waiting.append(name)
     if not waiting:
         return _refuse(draft, msg("no group is waiting for {node} to be fenced", node=node), "sundog status")
     draft.confirmed[fence_status.boot_key(node, member.boot_id)] = msg("an operator confirmed it")

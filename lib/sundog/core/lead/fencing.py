@@ -4,6 +4,8 @@ The leader evicts a node when its lease has expired (core/member/lease_expiry.py
 itself. Where fencing is required, that is not enough: the node keeps its groups in the ledger until there is proof that
 its boot has ended. Proof is a fence device's confirmation, a later boot of the same host, or an operator's
 confirmation. Where fencing is not required, a fence device is still tried, but the failover does not wait for it.
+The exception is a group whose data the node may still write after its lease (config/lease_doubts.py). Such a group
+always waits for proof, while the node's other groups fail over.
 
 A device that only blocks the node's disk access (the node is "barred") does not remove its IP addresses. Those end with
 its lease, so a barred node gets no further lease. A detached node runs groups without a lease, so its silence never
@@ -16,22 +18,26 @@ A boot that is proven to have ended before its lease (core/proof_handlers.py) is
 earlier leaders do not delay its groups. An announced reset only ends the lease, and does not replace required fencing.
 """
 
+from dataclasses import replace
 from typing import Optional
 
-from sundog.config.model import Cluster
+from sundog.config import lease_doubts
+from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
 from sundog.core.lead import _host_loss_records, fence_status
 from sundog.core.lead.fence_status import FenceTracker
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
-from sundog.core.ledger.ledger import STOP_FAILED, Ledger, Member
+from sundog.core.ledger._features import Feature, supports
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, STOP_FAILED, Ledger, Member
 from sundog.core.member import join
-from sundog.core.member.membership import LastHeartbeat
+from sundog.core.member.membership import NEVER, LastHeartbeat
 from sundog.core.messages.effects import Fence, JournalMessage
 from sundog.core.messages.events import FenceDone
 from sundog.core.messages.frames import Refused
-from sundog.core.placement import state_transitions
+from sundog.core.placement import fence_waits, state_transitions
 from sundog.core.recovery import _host_losses
+from sundog.core.vote import voters
 from sundog.messages import msg
 
 _FORCED_QUORUM_PROOF = msg("an operator confirmed it by forcing quorum")
@@ -67,25 +73,59 @@ def is_fence_wanted(proofs: FenceTracker, node: str, boot_id: str, ledger: Ledge
     )
 
 
-def is_required(node: str, cluster: Cluster) -> bool:
-    """Return whether a device must confirm that the node is off before its groups start elsewhere.
+def record_traits(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
+    """Record the traits of each member's host, which the leader after its failure may never have heard.
 
-    A node that our configuration does not include yet is assumed to have a device, because the active configuration may
-    give it one.
+    A boot is admitted in the same plan, so it owns no group before the ledger has its traits.
     """
-    return (node in cluster.fence or node not in cluster.nodes) and cluster.recovery.fencing == "required"
+    if not supports(draft.ledger.format, Feature.CONSENT):
+        return
+    for node, member in draft.ledger.members.items():
+        peer = view.peers.peers.get(node)
+        if peer is None or peer.beat is None or peer.beat.boot_id != member.boot_id:
+            continue
+        traits = peer.beat.unfit.traits
+        # A restarted coordinator asks its host again, but a boot keeps its traits.
+        is_recorded = supports(chosen.format, Feature.CONSENT) and join.is_member(node, member.boot_id, chosen)
+        if traits != member.traits and not (is_recorded and lease_doubts.UNIDENTIFIED in traits):
+            draft.ledger = draft.ledger.with_member(node, replace(member, traits=traits))
 
 
-def check_fenced(node: str, boot_id: str, cluster: Cluster, proofs: FenceTracker) -> Optional[Cause]:
-    """Return why an evicted node's groups may not fail over yet, or None if its boot has ended or needs no proof (rule
+def check_fenced(node: str, group: str, ledger: Ledger, cluster: Cluster, proofs: FenceTracker) -> Optional[Cause]:
+    """Return why an evicted member's group may not fail over yet, or None if its boot has ended or needs no proof (rule
     5).
 
     Call this only for a node that has been silent for the timeout, and whose lease has expired
     (`lease_expiry.check_leases_expired`).
     """
-    if not is_required(node, cluster) or proofs.is_fenced(node, boot_id):
+    boot_id = ledger.members[node].boot_id
+    if not fence_waits.is_fencing_required(cluster, ledger, group, node) or proofs.is_fenced(node, boot_id):
         return None
-    return Cause(codes.WAITS_FOR_FENCE, node, detail=proofs.status_of(node, boot_id).reason)
+    detail = proofs.status_of(node, boot_id).reason or fence_waits.describe_operator_wait(cluster, ledger, group, node)
+    return Cause(codes.WAITS_FOR_FENCE, node, detail=detail)
+
+
+def find_possible_owner(view: LeaderView, ledger: Ledger, group: Group) -> Optional[str]:
+    """Return the node that may run an offline group without this leader's knowledge, or None (rule 9).
+
+    Ping targets store no ledger. A host that boots into a split therefore cannot know whether the other node has taken
+    its data over. Fencing that node would end the service, so the group waits for it, or for an operator.
+    """
+    entry = ledger.groups.get(group.name, NEW_ENTRY)
+    has_data = group.replica is not None or any(resource.is_shared_storage for resource in group.resources)
+    if not (voters.ARBITER in ledger.voter_names and has_data and supports(ledger.format, Feature.CONSENT)):
+        return None
+    if entry.state != OFFLINE or not entry.epoch or join.is_member(view.me, entry.boot_id, ledger):
+        return None
+    for node in group.nodes:
+        member = ledger.members.get(node)
+        if node == view.me or member is None or view.proofs.is_fenced(node, member.boot_id):
+            continue
+        heard_at = view.peers.last_heard(node)
+        is_rejoining = not member.joined and heard_at > view.now - view.cluster.timing.timeout_s
+        if heard_at == NEVER or is_rejoining:
+            return node
+    return None
 
 
 def runs_detached(node: str, boot_id: str, ledger: Ledger, proofs: FenceTracker) -> bool:
@@ -137,11 +177,11 @@ def decide_join(view: LeaderView, ledger: Ledger, node: str, beat: LastHeartbeat
         member is not None
         and not member.joined
         and not _is_same_or_later_boot(node, member, beat, ledger)
-        and (
-            check_fenced(node, member.boot_id, view.cluster, view.proofs) is not None
+        and any(
+            check_fenced(node, group, ledger, view.cluster, view.proofs) is not None
             or runs_detached(node, member.boot_id, ledger, view.proofs)
+            for group in ledger.groups_assigned_to(node, member.boot_id)
         )
-        and ledger.groups_assigned_to(node, member.boot_id)
     )
     return join.WAIT if unfenced else None
 
@@ -233,37 +273,27 @@ def _plan_for_evicted(
     stopping = join.groups_being_stopped(view.now, node, draft.ledger, view.peers, timing)
     if confirmation is None and runs_detached(node, member.boot_id, draft.ledger, view.proofs):
         owned = {}  # its silence frees no group, and is no reason to fence it
-    waits, ended = _judge_boot_end(view, draft.ledger, node, member, confirmation, bool(stopping))
-    has_ended = view.proofs.has_ended(view.now, node, member.boot_id)
+    proof = confirmation or (status.reason if status.is_fenced else "")
     lost = {group: entry for group, entry in owned.items() if group not in stopping}  # those are active in a later boot
-    if waits is not None:
-        for group, entry in lost.items():
-            draft.put(group, entry.with_causes(waits))
-    elif lost and (has_ended or view.have_earlier_leases_expired(draft.ledger, node)):
+    checks = {group: check_fenced(node, group, draft.ledger, view.cluster, view.proofs) for group in lost}
+    waits = {group: cause for group, cause in checks.items() if cause is not None and confirmation is None}
+    beat = view.peers.peers[node].beat if stopping else None
+    if waits and beat is not None and _is_same_or_later_boot(node, member, beat, draft.ledger):
+        waits = {}
+        proof = msg("it has booted again")
+    for group, cause in waits.items():
+        draft.put(group, lost.pop(group).with_causes(cause))
+    has_ended = view.proofs.has_ended(view.now, node, member.boot_id)
+    if lost and (has_ended or view.have_earlier_leases_expired(draft.ledger, node)):
         # Until then, a later boot may have reported them to another leader.
+        code = codes.NODE_BARRED if status.barred else codes.NODE_OFF
+        ended = Cause(code, node, detail=proof) if proof else describe_loss(view, draft.ledger, node)
         _host_loss_records.release_groups(draft, lost, ended)
     ordered = fence_status.boot_key(node, member.boot_id) in view.proofs.ordered
     if not stopping and (
         ordered or (owned and node in view.cluster.fence and confirmation is None and not status.is_fenced)
     ):
         _request_fence(view, draft, node, member, sentences.render_cause(describe_loss(view, draft.ledger, node)))
-
-
-def _judge_boot_end(
-    view: LeaderView, ledger: Ledger, node: str, member: Member, confirmation: Optional[str], is_stopping: bool
-) -> tuple[Optional[Cause], Cause]:
-    """Return the cause that the boot's groups wait for (or None), and the cause to record when they are freed.
-
-    `is_stopping` says that a later boot reports groups that it is stopping.
-    """
-    status = view.proofs.status_of(node, member.boot_id)
-    beat = view.peers.peers[node].beat if is_stopping else None
-    waits = None if confirmation is not None else check_fenced(node, member.boot_id, view.cluster, view.proofs)
-    ended = codes.NODE_BARRED if status.barred else codes.NODE_OFF
-    if waits is not None and beat is not None and _is_same_or_later_boot(node, member, beat, ledger):
-        return None, Cause(ended, node, detail=msg("it has booted again"))
-    proof = confirmation or (status.reason if status.is_fenced else "")
-    return waits, Cause(ended, node, detail=proof) if proof else describe_loss(view, ledger, node)
 
 
 def describe_loss(view: LeaderView, ledger: Ledger, node: str) -> Cause:

@@ -125,6 +125,7 @@ def make_plan(
     _raise_format(view, draft)
     draft.ledger = voter_changes.with_locations(draft.ledger, present.locations, view.cluster.digest)
     _record_releases(view, draft)
+    fencing.record_traits(view, draft, ledger)
     strays.update_strays(view, draft, ledger)
     replica_records.update_records(view, draft)
     replica_positions.record_positions(view, draft, ledger)

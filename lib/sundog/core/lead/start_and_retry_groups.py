@@ -13,6 +13,7 @@ from sundog.core.ledger.ledger import STARTING, GroupEntry
 from sundog.core.ledger.maintenance import find_failover_block
 from sundog.core.placement import group_placement, manual_standbys, ranking, scheduler, state_transitions
 from sundog.core.recovery import _host_losses, failure_records, retries
+from sundog.messages import msg
 
 
 def start_due_groups(view: LeaderView, draft: PlanDraft, nodes: group_placement.NodeConditions) -> None:
@@ -27,11 +28,11 @@ def start_due_groups(view: LeaderView, draft: PlanDraft, nodes: group_placement.
     barred = _barred_groups(view, draft, due)
     # A group that no node can run is due at every heartbeat. Skip unchanged inputs, or many such groups would keep the
     # leader busy.
-    inputs = [view.cluster, draft.ledger, replace(nodes, load=None)]
+    inputs = [view.cluster, draft.ledger, replace(nodes, load=None), barred]
     if inputs != view.unchanged_inputs:
         decisions = scheduler.place_groups(view.cluster, nodes, draft.ledger, barred)
         changed = {
-            name: _force_import_if_alone(view, draft, decision.entry)
+            name: _force_import_if_alone(view, draft, name, decision.entry)
             for name, decision in decisions.items()
             if decision.entry != draft.ledger.groups.get(name)
         }
@@ -66,12 +67,18 @@ def _barred_groups(view: LeaderView, draft: PlanDraft, due: list[Group]) -> dict
             barred[group.name] = Cause(codes.SUSPENDED, detail=str(suspension))
             continue
         objection = exclusive_resources.start_objection(group, draft.entry(group.name), view.cluster, differing)
+        if rival := fencing.find_possible_owner(view, ledger, group):
+            objection = msg(
+                "{node} may have taken it over, and ping targets cannot tell; reconnect {node}, or once it is off, "
+                "run 'sundog fence confirm {node}'",
+                node=rival,
+            )
         if objection is not None:
             barred[group.name] = Cause(codes.NO_NODE, detail=objection)
     return barred
 
 
-def _force_import_if_alone(view: LeaderView, draft: PlanDraft, entry: GroupEntry) -> GroupEntry:
+def _force_import_if_alone(view: LeaderView, draft: PlanDraft, name: str, entry: GroupEntry) -> GroupEntry:
     """Force the pool import of a start while this node is alone.
 
     The other node may have run the group without our knowledge, and its leases have expired.
@@ -81,7 +88,9 @@ def _force_import_if_alone(view: LeaderView, draft: PlanDraft, entry: GroupEntry
         and entry.state == STARTING
         and entry.epoch > 1
         and any(
-            node != view.me and not member.joined and not fencing.is_required(node, view.cluster)
+            node != view.me
+            and not member.joined
+            and fencing.check_fenced(node, name, draft.ledger, view.cluster, view.proofs) is None
             for node, member in draft.ledger.members.items()
             if node in view.cluster.nodes
         )
@@ -107,7 +116,7 @@ def _retry_failed_group(
         entry = state_transitions.begin_start(
             entry, node, draft.ledger.members[node].boot_id, (Cause(codes.RETRIED),), group.holds
         )
-        draft.put(group.name, _force_import_if_alone(view, draft, entry))
+        draft.put(group.name, _force_import_if_alone(view, draft, group.name, entry))
 
 
 def _choose_disruptive_retry(

@@ -17,6 +17,7 @@ from sundog.records import dataclass
 FORMAT_KEY = "/format"
 RELEASE_KEY = "/v"
 SHUTDOWN_MARK = "/leaves"
+_TRAITS_KEY = "/host"
 #: A group's name follows each of these.
 DOUBT_PREFIX = "/doubt/"
 SWITCHOVER_PREFIX = "/move/"
@@ -26,7 +27,7 @@ _START_PREFIX = "/start/"
 #: A pool may have hundreds of zones. Only the first faults of a group travel with their causes.
 _MAX_CAUSES = 5
 _MAX_CAUSES_OF_NODE = 10
-_VERSION_KEYS = {FORMAT_KEY, RELEASE_KEY}
+_LASTING_KEYS = {FORMAT_KEY, RELEASE_KEY, _TRAITS_KEY}
 
 #: The encoded form.
 Entries = Mapping[str, str]
@@ -48,6 +49,7 @@ class NodeReadiness(Entries):
     format: int  # the newest that the node supports
     release: str  # empty for the first release
     starts: Mapping[str, StartFacts]  # by group, where the node has any that are no reason in `objections`
+    traits: tuple[str, ...]  # of the host, as in config/lease_doubts.py
 
     @property
     def shutdown_reason(self) -> Optional[str]:
@@ -95,7 +97,7 @@ def decode_readiness(entries: Entries, previous: Optional[NodeReadiness] = None)
     """
     if type(entries) is NodeReadiness:
         return entries
-    if previous is not None and previous.entries == entries and entries.keys() <= _VERSION_KEYS:
+    if previous is not None and previous.entries == entries and entries.keys() <= _LASTING_KEYS:
         return previous
     reasons = {}
     unchecked = []
@@ -125,6 +127,7 @@ def decode_readiness(entries: Entries, previous: Optional[NodeReadiness] = None)
         advertised_format(entries),
         entries.get(RELEASE_KEY, ""),
         {group: StartFacts(**fields) for group, fields in starts.items()},
+        tuple(entries.get(_TRAITS_KEY, "").split()),
     )
 
 
@@ -140,6 +143,10 @@ def advertised_format(not_ready: Entries) -> int:
 
 def encode_version(format_number: int, release: str) -> Entries:
     return {FORMAT_KEY: str(format_number), RELEASE_KEY: release}
+
+
+def encode_traits(traits: Collection[str]) -> Entries:
+    return {_TRAITS_KEY: " ".join(traits)} if traits else {}
 
 
 def encode_shutdown(groups: Iterable[str], reason: str) -> Entries:

@@ -312,6 +312,7 @@ class Member:
     incarnation: int
     hostid: str
     joined: bool = True  # False: the node was expelled, and may rejoin only with no group active (rule 11)
+    traits: tuple[str, ...] = field(default=(), metadata=formats.IN_NINTH)  # as in config/lease_doubts.py
 
 
 @dataclass(frozen=True)

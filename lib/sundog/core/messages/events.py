@@ -23,6 +23,7 @@ class Boot:
     incarnation: int  # grows with every start of the coordinator
     hostid: str
     distrust: str = ""  # the reason why this host's stored votes cannot be trusted
+    traits: tuple[str, ...] = ()  # of the host (config/lease_doubts.py), until `HostIdentified` replaces them
 
 
 @dataclass(frozen=True)
@@ -287,6 +288,13 @@ class RolloutFailed:
 
 
 @dataclass(frozen=True)
+class HostIdentified:
+    """The traits of this host (config/lease_doubts.py) are known."""
+
+    traits: tuple[str, ...]
+
+
+@dataclass(frozen=True)
 class PreflightChecked:
     """The groups that this node is not ready to run, each with the reason. The node is ready for all other groups."""
 
@@ -394,6 +402,7 @@ Event = Union[
     PanicFound,
     DeadlineAcknowledged,
     RolloutFailed,
+    HostIdentified,
     PreflightChecked,
     Rechecked,
     ContactsListed,

@@ -13,6 +13,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Le
 from sundog.core.placement import (
     balance,
     cut_off_nodes,
+    fence_waits,
     forecast,
     link_failure_forecast,
     manual_standbys,
@@ -59,7 +60,11 @@ def simulate_failures(
         if _active_node(entry) in lost
     }
     obstacles = {node: survivor_forecast.find_fence_obstacle(cluster, present, node, lost) for node in lost}
-    unfenced = {name: reason for name, entry in freed.items() if (reason := obstacles.get(entry.owner or ""))}
+    unfenced = {}
+    for name, entry in freed.items():
+        owner = entry.owner or ""
+        if reason := obstacles.get(owner) or fence_waits.describe_operator_wait(cluster, ledger, name, owner):
+            unfenced[name] = reason
     nodes = replace(nodes, blocked_groups={**nodes.blocked_groups, **unfenced})
     cut = link_failure_forecast.find_lost_addresses(cluster, kinds)
     nodes = replace(nodes, down={**nodes.down, **lost}, not_ready=link_failure_forecast.not_ready_nodes(nodes, cut))

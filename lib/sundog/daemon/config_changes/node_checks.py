@@ -12,8 +12,9 @@ from typing import Any, Awaitable, Mapping, Optional, Protocol, Sequence, TypeVa
 from sundog import alert
 from sundog._interfaces.resource_type import load_type
 from sundog.config.diff import resources_to_stop
-from sundog.config.fault_tolerance import missed_removal_warnings, no_redundancy_warnings
+from sundog.config.fault_tolerance import missed_removal_warnings
 from sundog.config.model import Cluster, Group, Monitor, Resource, ZooKeeperHolder
+from sundog.config.risks import find_missing_tie_breaker
 from sundog.core.cause import legacy
 from sundog.core.group import readiness
 from sundog.core.group.readiness import Finding
@@ -100,7 +101,7 @@ async def check_all_nodes(daemon: NodeCheckContext, new: Cluster) -> dict[str, N
     for node in results.keys() - replies.keys():
         results[node]["warnings"] += missed_removal_warnings(daemon.rollout.cluster, new, node)
     if daemon.name in results and daemon.rollout.cluster.nodes.keys() - new.nodes.keys():
-        results[daemon.name]["warnings"] += no_redundancy_warnings(new)
+        results[daemon.name]["warnings"] += map(str, find_missing_tie_breaker(new))
     return results
 
 

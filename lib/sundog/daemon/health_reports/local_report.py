@@ -1,7 +1,5 @@
 """Builds this node's health report from its core, its host probes, its daemons and its health checks."""
 
-import asyncio
-from contextlib import suppress
 from dataclasses import replace
 from typing import Callable, Iterator, Mapping, Optional, Protocol
 
@@ -32,9 +30,7 @@ from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.quorum.pinger import Pinger
 from sundog.daemon.quorum.worker_manager import QuorumDevices
 from sundog.daemon.reachability.network_watch import NetworkWatch
-from sundog.daemon.tasks import in_thread
 from sundog.daemon.timestamps.group_state_times import GroupTimestamps
-from sundog.errors import SundogError
 from sundog.health import core_evidence, group_problems, health_check_problems, replica_problems, service_state
 from sundog.health._impaired_networks import find_network_problems
 from sundog.health._slow_disks import find_limit_s
@@ -44,13 +40,10 @@ from sundog.health.redundancy import find_ping_target_problems
 from sundog.json_types import Plain
 from sundog.messages import join, msg
 from sundog.quorum.device import QuorumDeviceRefused
-from sundog.solaris.virtual_machine import detect_virtual_machine
-from sundog.system.run import run
 from sundog.text import clean
 
 #: The reports of all nodes travel in one message. Each node gets an equal share of this many problems.
 MAX_PROBLEMS = 1000
-_DETECTION_INTERVAL_S = 3600.0
 _MAX_MESSAGE_CHARS = 400
 
 
@@ -85,22 +78,14 @@ class LocalReportBuilder:
         self,
         daemon: LocalReportContext,
         space_watch: disk_space.DiskSpaceMonitor,
-        standby_warnings: Callable[[], list[Problem]] = list,
+        standby_warnings: Callable[[], list[Problem]],
+        find_machine: Callable[[], Optional[VirtualMachine]],
     ) -> None:
         self._standby_warnings = standby_warnings
         self._daemon = daemon
         self._space = space_watch
         self._name = daemon.name
-        self._machine: Optional[VirtualMachine] = None
-
-    async def detect_hypervisor(self) -> None:
-        """Ask until a hypervisor is found, because a query that has failed looks like a physical host."""
-        while True:
-            with suppress(SundogError, OSError, MemoryError):
-                self._machine = await in_thread(self._daemon.loop, lambda: detect_virtual_machine(run))
-            if self._machine is not None:
-                return
-            await asyncio.sleep(_DETECTION_INTERVAL_S)
+        self._find_machine = find_machine
 
     def build(self) -> NodeReport:
         daemon = self._daemon
@@ -153,9 +138,9 @@ class LocalReportBuilder:
             drill_results=dict(daemon.drills.stored.results),
             running_drill=daemon.drills.running.group if daemon.drills.running else "",
         )
-        if self._machine is not None:
-            uuid = report.system_uuid or self._machine.uuid
-            report = report._replace(hypervisor=self._machine.hypervisor, system_uuid=uuid)
+        if (machine := self._find_machine()) is not None:
+            uuid = report.system_uuid or machine.uuid
+            report = report._replace(hypervisor=machine.hypervisor, system_uuid=uuid)
         arbiter = daemon.pinger.state()
         if arbiter and arbiter["reached"]:
             return report._replace(reached=(*report.reached, voters.ARBITER))

@@ -91,7 +91,7 @@ def _outlook(view: LeaderView, ledger: Ledger, nodes: NodeConditions, owner: str
         return "needs-consent"
     if all(node in nodes.down for node in standbys) or is_stranded:
         return "no-standby"
-    return "failover" if fencing.check_fenced(owner, boot_id, view.cluster, view.proofs) is None else "fencing"
+    return "failover" if fencing.check_fenced(owner, name, ledger, view.cluster, view.proofs) is None else "fencing"
 
 
 def _seen_without_leader(node: Node, now: float) -> list[Silence]:
