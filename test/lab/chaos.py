@@ -9,7 +9,7 @@ to the two groups with pools. A group that is active on two nodes is a violation
 is missing at the end. Ordinary administration (lab/administration.py) goes on all the time, except with --idle-hosts.
 
 A host that has a group's pool is frozen only for less than the timeout. After a longer freeze it could write between
-its resume and its reset, a risk that `sundog check` reports for pools without a fence device.
+its resume and its reset, which is why the pool of a guest without a fence device waits for an operator.
 
 The exit status is 0 without violations and 1 otherwise. FOLDER receives the nodes' journals and a merged timeline.
 """

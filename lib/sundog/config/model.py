@@ -714,7 +714,7 @@ class Cluster:
     single: bool = False  # single mode: one host, which is never reset by an expired lease
     scripts: tuple[str, ...] = ()  # the names of the `files` that are distributed scripts
     clusterpro: ClusterproNames = ClusterproNames()
-    unfenced_vms: str = "warn"  # or "accept"; "notice" acts as "warn"
+    unfenced_vms: str = "warn"  # or "wait", "accept"; "notice" acts as "warn"
     site_failover: str = "manual"  # or "automatic"
     device_sites: Mapping[str, str] = field(default_factory=dict)  # quorum device or disk link -> its site, if known
     routed_networks: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  # the further subnets of `networks`

@@ -41,7 +41,8 @@ class UnacceptedRisk(NamedTuple):
     group: Optional[str] = None
     is_refused: bool = False  # only a configuration that is already active may have it
 
-    def __str__(self) -> str:
+    @property
+    def text(self) -> str:
         return msg("{message}; {remedy}", message=self.message, remedy=self.remedy)
 
     @property
@@ -118,14 +119,14 @@ def _find_unfenced_owners(cluster: Cluster, hosts: HostFacts) -> Iterator[Unacce
             msg("use a quorum disk or a witness instead; or {fencing}", fencing=_advise_fencing(cluster, nodes)),
             is_refused=True,
         )
-    if nodes := sorted(doubted.get(lease_doubts.PAUSE, ())):
+    if (nodes := sorted(doubted.get(lease_doubts.PAUSE, ()))) and cluster.unfenced_vms != "wait":
         yield UnacceptedRisk(
             "vm-unfenced",
             cluster.name,
             _describe_wait(msg("a paused virtual machine could corrupt shared storage after a failover"), nodes),
             (),
             "unfenced_vms: accept",
-            _advise_fencing(cluster, nodes),
+            msg("give each a fence device and require fencing, or keep the wait with 'unfenced_vms: wait'"),
         )
     if nodes := sorted(doubted.get(lease_doubts.PANIC, ())):
         yield UnacceptedRisk(

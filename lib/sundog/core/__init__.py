@@ -26,7 +26,7 @@ Rule 4, self-fencing:
 
 Rule 5, failover after a node failure:
 * `lease_expiry.check_leases_expired`: a node must be silent on all links for the timeout before its groups move.
-* `fencing.check_fenced`: where fencing is required, a device must confirm that the boot has ended.
+* `fencing.check_fenced`: where fencing is required, or a lease is no proof, the boot must be known to have ended.
 * `fence_status.boot_key`: the proof for one boot applies to no other.
 * `fence_status.is_leasable`: a node that is only fenced from its disks gets no further lease.
 * `fencing.refute_wrong_device`: a device that reports a live node as off is not believed.

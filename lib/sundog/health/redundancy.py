@@ -3,7 +3,9 @@
 from collections import Counter
 from typing import Any, Iterator, Mapping, Sequence
 
+from sundog.config.risks import find_missing_tie_breaker
 from sundog.core.ledger import maintenance
+from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.placement.group_placement import expected_standbys
 from sundog.core.placement.survivor_forecast import ClusterCondition, find_failover_obstacles
@@ -82,6 +84,8 @@ def find_blocked_failovers(evidence: Evidence) -> list[Notice]:
     """Return a notice for each owner whose groups would not fail over. The fault behind it has its own problem."""
     if not evidence.has_quorum or evidence.view is None:
         return []
+    if supports(evidence.ledger.format, Feature.CONSENT) and any(find_missing_tie_breaker(evidence.cluster)):
+        return []  # that problem says the same
     return [
         Notice(
             "failover-blocked",

@@ -159,7 +159,7 @@ def test_a_group_is_built_from_pick_lists_without_a_cluster_and_downloaded(alone
 def test_virtual_machine_is_offered_its_fence_device(window, coordinator):
     guest = VirtualMachine(KVM, "4214a3c8-7b1e-4f52-9d06-5c2e8f1a7b30")
     machine = {"hypervisor": KVM, "uuid": guest.uuid, "fence_offers": offer_devices(guest)}
-    notice = {"code": "vm-unfenced", "message": "a pause can corrupt the pool", "remedy": "add a device"}
+    notice = {"code": "failover-blocked", "message": "n2 cannot fence n1", "remedy": "repair the device"}
     activate(coordinator, SOURCE, 9)
     machines = {"n1": machine, "n2": machine}
     coordinator.show({**STATUS, "config_version": 9, "virtual_machines": machines, "notices": [notice]})

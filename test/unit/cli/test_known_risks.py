@@ -15,26 +15,31 @@ groups:
 """
 
 
-def with_pools(*pools):
+def with_replicas(*names):
     return HEAD + "".join(
-        f"  {one}: {{nodes: [n1, n2], resources: {{data: {{type: zpool, pool: {one}}}}}}}\n" for one in pools
+        f"  {one}: {{nodes: [n1, n2], resources: {{data: {{type: zfs-replica, dataset: tank/{one}}}}}}}\n"
+        for one in names
     )
 
 
 @pytest.mark.parametrize(
     "active, named",
-    [(None, ["erp", "web", "wiki"]), (with_pools("erp"), ["web", "wiki"]), (with_pools("erp", "web", "wiki"), [])],
-    ids=["no coordinator", "two new pools", "no new pool"],
+    [
+        (None, ["erp", "web", "wiki"]),
+        (with_replicas("erp"), ["web", "wiki"]),
+        (with_replicas("erp", "web", "wiki"), []),
+    ],
+    ids=["no coordinator", "two new groups", "no new group"],
 )
-def test_the_fencing_risk_is_one_line_about_the_new_pools(active, named, tmp_path, capsys):
+def test_a_risk_is_one_line_about_the_new_groups(active, named, tmp_path, capsys):
     def ask(op):
         if active is None:
             raise SundogError("no coordinator")
         return {"source": active, "files": {}}
 
     file = tmp_path / "cluster.yaml"
-    file.write_text(with_pools("erp", "web", "wiki"))
+    file.write_text(with_replicas("erp", "web", "wiki"))
     config_change.load_file(SimpleNamespace(control=SimpleNamespace(ask=ask)), str(file))
-    lines = [line for line in capsys.readouterr().err.splitlines() if "fence device" in line]
+    lines = [line for line in capsys.readouterr().err.splitlines() if "max_loss" in line]
     assert len(lines) == bool(named)
-    assert all(f"pool {named[0]} " in line and line.endswith(f"({len(named) - 1} more like this)") for line in lines)
+    assert all(f"group {named[0]} " in line and line.endswith(f"({len(named) - 1} more like this)") for line in lines)

@@ -121,5 +121,5 @@ def test_change_prints_its_new_warnings(tmp_path: Path) -> None:
     three = two.replace("links:", "  n3: {addresses: [10.0.0.3]}\nlinks:")
     before = config_file.read(three, "")
     after = config_file.read(two, "")
-    assert [one.partition(":")[2][:8] for one in config_file.new_warnings(before, after)] == [" 2 votes"]
+    assert ["no_tie_breaker" in one for one in config_file.new_warnings(before, after)] == [True]
     assert config_file.new_warnings(after, before) == config_file.new_warnings(after, after) == []

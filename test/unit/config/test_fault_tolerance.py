@@ -5,6 +5,8 @@ from typing import Any
 import pytest
 
 from sundog.config.fault_tolerance import describe_fault_tolerance
+from sundog.config.load import validate
+from sundog.resource import parameters
 from unit.two_nodes import TWO, WITNESS, cluster, read
 
 THREE = TWO.replace("links:", "  n3: {addresses: [10.0.0.3, 10.1.0.3]}\nlinks:")
@@ -192,14 +194,29 @@ def test_even_votes_are_no_risk_if_a_disk_connects_the_halves(text: str, is_risk
     assert ("equal halves" in describe_fault_tolerance(cluster(text)).lines()[2]) == is_risk
 
 
-def test_a_single_vote_is_a_warning() -> None:
+def test_a_single_vote_is_a_risk() -> None:
     [problem] = read(ONE).problems
-    assert str(problem) == (
-        "c.yaml:2:1: warning: n1 has the only vote: when it fails, every group stops on every node; use three voting "
-        "nodes, or two and a quorum disk or witness under quorum.holders"
-    )
+    assert problem.severity == "risk" and "if n1 fails" in problem.text and "'no_tie_breaker: accept'" in problem.remedy
     alone = TWO.replace("  n2: {addresses: [10.0.0.2, 10.1.0.2]}\n", "")
-    assert not [one for one in read(alone).problems if "only vote" in one.text]
+    assert not [one for one in read(alone).problems if "tie-breaker" in one.text]
+
+
+@pytest.mark.parametrize(
+    "data, addition, is_refused",
+    [
+        ("zpool, pool: tank", "", True),
+        ("filesystem, device: /dev/dsk/c0t1d0s0, mountpoint: /u", "", True),
+        ("zfs-replica, dataset: tank/a, max_loss: 60s", "", True),
+        ("zfs-replica, dataset: tank/a, max_loss: 0s", "", False),
+        ("zpool, pool: tank", "fence: {n1: [{type: manual}]}", True),
+        ("zpool, pool: tank", "fence: {n1: [{type: manual}], n2: [{type: manual}]}\nrecovery: {fencing: tried}", True),
+        ("zpool, pool: tank", "fence: {n1: [{type: manual}], n2: [{type: manual}]}", False),
+    ],
+)
+def test_ping_targets_need_fencing_for_data_unless_the_file_is_active(data: str, addition: str, is_refused: bool):
+    text = PING + f"groups: {{db: {{nodes: [n1, n2], resources: {{data: {{type: {data}}}}}}}}}\n{addition}"
+    new, active = (validate(text, name="c", types=parameters(), fetch=str, in_force=flag) for flag in (False, True))
+    assert (new.cluster is None) == is_refused and active.cluster is not None
 
 
 def test_a_single_server_of_zookeeper_is_a_warning() -> None:

@@ -266,24 +266,20 @@ def test_quorum_or_heartbeat_disk_cannot_be_a_fence_disk(section: str, name: str
     assert [line for line in errors(text) if f"/dev/rdsk/c0t3d0s2 is on the disk of {name}" in line], errors(text)
 
 
-def risks(text: str) -> list[str]:
-    return [p.text for p in read(text).problems if p.severity == "risk" and "pool" in p.text]
-
-
-def test_pool_is_at_risk_without_required_fencing() -> None:
-    assert risks(TEXT) == []
-    assert "on n3 without a fence device" in risks(TEXT.replace("[n1, n2]", "[n1, n3]"))[0]
-    assert "required" in risks(TEXT.replace("links:", "recovery: {fencing: tried}\nlinks:"))[0]
+def test_pool_of_physical_hosts_is_no_risk() -> None:
+    text = TEXT.replace("[n1, n2]", "[n1, n3]")
+    assert not [problem for problem in read(text).problems if problem.severity == "risk" and "pool" in problem.text]
 
 
 @pytest.mark.parametrize(
     ("release", "old", "new", "lacks"),
     [
-        ("11.4.42.111.0", "[n1, n2]", "[n1, n3]", "on n3 without a fence device"),
-        ("11.4.42.111.0", "links:", "recovery: {fencing: tried}\nlinks:", "on nodes without required fencing"),
+        ("11.4.42.111.0", "[n1, n2]", "[n1, n3]", "a failover from n3 waits"),
+        ("11.4.42.111.0", "links:", "recovery: {fencing: tried}\nlinks:", "a failover from n1 or n2 waits"),
         ("11.4.42.111.0", "[n1, n2]", "[n2, n1]", ""),
         ("11.4.42.111.0", "[n1, n2]", "[n3]", ""),
         ("11.4.42.111.0", "[n1, n2], resources: {data: {", "[n1, n3], resources: {data: {fstype: pcfs, ", ""),
+        ("11.4.42.111.0", "[n1, n2], resources: {data: {", "[n1, n3], resources: {data: {options: ro, ", ""),
         ("omnios-r151050-1f2e3d", "[n1, n2]", "[n1, n3]", ""),
     ],
 )

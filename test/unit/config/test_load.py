@@ -305,19 +305,14 @@ def test_nodes_without_a_common_link_are_an_error() -> None:
 
 def test_two_votes_are_warned_of_and_a_disk_makes_them_three() -> None:
     alone = GOOD.replace("  holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}\n", "")
-    assert [line for line in messages(alone) if line.startswith("4:1: warning: 2 votes")]
+    assert [line for line in messages(alone) if "risk: the cluster has no tie-breaker" in line]
+    assert not [line for line in messages(alone + "no_tie_breaker: accept\n") if "tie-breaker" in line]
     assert not [line for line in messages(GOOD) if " warning: " in line]
 
 
 def test_cluster_without_votes_is_an_error() -> None:
     text = GOOD.replace("  holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}\n", "")
     assert any("the cluster has no votes" in line for line in errors(text.replace("]}\n", "], votes: 0}\n")))
-
-
-def test_a_pool_on_nodes_without_a_fence_device_is_a_risk() -> None:
-    assert [
-        line for line in messages(GOOD) if line.startswith(place(GOOD, "shopweb") + ": risk: pool shopweb of web.data")
-    ]
 
 
 @pytest.mark.parametrize(

@@ -10,6 +10,7 @@ from sundog.clusterpro.commands import clpgrp, clptoratio
 from sundog.clusterpro.commands.names import find
 from sundog.config import fault_tolerance
 from sundog.config.load import parse
+from sundog.config.risks import find_missing_tie_breaker
 from sundog.config.validation_errors import ConfigError
 from sundog.control.client import Control
 from sundog.errors import SundogError
@@ -71,7 +72,7 @@ def test_fault_tolerance(text):
     cluster = load(text)
     lines = [
         *fault_tolerance.describe_fault_tolerance(cluster).lines(),
-        *fault_tolerance.no_redundancy_warnings(cluster),
+        *(risk._replace(line="K").text for risk in find_missing_tie_breaker(cluster)),
     ]
     assert [line for line in lines if english_in(line)] == []
 

@@ -69,7 +69,6 @@ LATE_DEFAULTS = {
     "sync": "always",
     "timeout": "1m",
     "ttl": "30s",
-    "unfenced_vms": "notice",
 }
 
 

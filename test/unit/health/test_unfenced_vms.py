@@ -32,7 +32,7 @@ def load(text):
     return parse(text, name="cluster.yaml", types=parameters(), files={})
 
 
-@pytest.mark.parametrize("policy", ["", "notice", "warn", "accept"])
+@pytest.mark.parametrize("policy", ["", "notice", "warn", "wait", "accept"])
 @pytest.mark.parametrize(
     "text, guests, is_at_risk",
     [
@@ -42,13 +42,18 @@ def load(text):
         pytest.param(SOURCE + FENCE_N1, ["n1"], False, id="fenced"),
         pytest.param(SOURCE, ["n3"], False, id="guest without the pool"),
         pytest.param(SOURCE.replace("[n1, n2]", "[n1]"), ["n1"], False, id="local pool"),
-        pytest.param(SOURCE.replace("zpool, pool: tank", "zfs-replica, dataset: tank/a"), ["n1"], False, id="replica"),
+        pytest.param(
+            SOURCE.replace("zpool, pool: tank", "zfs-replica, dataset: tank/a, max_loss: 60s"),
+            ["n1"],
+            False,
+            id="replica",
+        ),
     ],
 )
-def test_only_accept_ends_the_risk(policy, text, guests, is_at_risk):
+def test_only_a_choice_ends_the_risk(policy, text, guests, is_at_risk):
     cluster = load(text + (policy and f"unfenced_vms: {policy}"))
     codes = [risk.code for risk in find_unaccepted_risks(cluster, HostFacts().with_trait("guest", guests))]
-    assert codes == ["vm-unfenced"] * (is_at_risk and policy != "accept")
+    assert codes == ["vm-unfenced"] * (is_at_risk and policy not in ("wait", "accept"))
 
 
 def test_report_of_an_earlier_release_is_read():

@@ -86,10 +86,7 @@ def test_host_joins_with_the_code_that_invite_prints(
     assert run(["--control", str(tmp_path / "control"), "invite", "--json"]) == 0
     joined, done = [json.loads(line) for line in capsys.readouterr()[0].splitlines()]
     assert ended == [0] and done["ok"] and done["joined"] == {"n2": ["127.0.0.2"]}
-    assert done["warnings"] == [
-        "warning: 2 votes: when either fails, the other has no quorum and resets itself; add a quorum disk or "
-        "witness under quorum.holders, or a third node"
-    ]
+    assert ["'no_tie_breaker: accept'" in warning for warning in done["warnings"]] == [True]
     assert {**joined, "host": []} == {
         "ok": True,
         "cluster": "shop",

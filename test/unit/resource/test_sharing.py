@@ -374,16 +374,12 @@ FILES = "files: {type: nfs-share, access: all, path: /shop}"
         (f"{FILES}, {IP.format(', needs: [files]')}", []),
         (f"{FILES}, app: {{type: exec, start: /opt/x, needs: [files]}}, {IP.format(', needs: [app]')}", []),
         (
-            "u: {type: filesystem, device: /dev/dsk/c0t1d0s0, mountpoint: /u}",
-            ["disk /dev/dsk/c0t1d0s0 of web.u is on nodes without a fence device"],
-        ),
-        (
             "u: {type: nas, source: 'f:/x', mountpoint: /u}, v: {type: nas, source: 'f:/y', mountpoint: /u}",
             ["mountpoint '/u' of web.v is already used by web.u"],
         ),
     ],
 )
-def test_check_reports_harmful_ordering_and_unfenced_disks(resources: str, said: list[str]) -> None:
+def test_check_reports_harmful_ordering(resources: str, said: list[str]) -> None:
     found = validate(SITE.format(resources=resources), name="x", types=parameters(), fetch=lambda _: "").problems
     told = [str(one) for one in found if "web." in str(one)]
     assert len(told) == len(said) and all(text in one for text, one in zip(said, told)), told

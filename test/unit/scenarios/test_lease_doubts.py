@@ -46,12 +46,12 @@ async def expect_wait_for_operator(cluster):
     assert cluster.entry("n2").cause.code == "waits-for-fence"
 
 
-async def confirm(cluster):
+async def confirm(cluster, group="web"):
     cluster["n1"].power_off()
     await asyncio.sleep(10)
     result = await cluster["n2"].sundog("fence", "confirm", "n1", "--yes")
     assert result.status == 0, result
-    await cluster.until(lambda: cluster.is_online("web", "n2"))
+    await cluster.until(lambda: cluster.is_online(group, "n2"))
 
 
 def test_pool_of_a_paused_guest_waits_for_the_operator_and_its_other_group_does_not(tmp_path):
@@ -159,19 +159,21 @@ def test_ufs_of_a_solaris_host_waits_for_the_operator(tmp_path, monkeypatch):
 def test_stored_configuration_with_ping_targets_starts_no_second_copy_in_a_split(tmp_path, data):
     source = build_source(PING, data).replace("      ip: {type: floating-ip, address: 192.0.2.100/24}\n", "")
 
-    async def scene(cluster):
+    async def play(cluster):
+        await cluster.until(lambda: cluster.is_online("db", "n1"))
+        await asyncio.sleep(12)
         assert "ping-unfenced" in await list_problem_codes(cluster["n2"])
         cluster.partition(["n1"], ["n2"])
         await asyncio.sleep(LONG_S)
-        assert cluster["n1"].runs("web") and not cluster["n2"].runs("web")
-        await confirm(cluster)
+        assert cluster["n1"].runs("db") and not cluster["n2"].runs("db")
+        await confirm(cluster, "db")
 
-    async def play(cluster):
-        await cluster.until(lambda: cluster.is_online("web", "n1"))
-        await asyncio.sleep(12)
-        await scene(cluster)
-
-    run_cluster(tmp_path, source.replace("[data, ip]", "[data]").partition("  db:\n")[0], play, kind=SiteCluster)
+    run_cluster(
+        tmp_path,
+        source.replace("[data, ip]", "[data]").partition("  db:\n")[0].replace("  web:", "  db:"),
+        play,
+        kind=SiteCluster,
+    )
 
 
 @pytest.mark.parametrize("data", [POOL, UFS])

@@ -13,7 +13,7 @@ from sundog.clusterpro.importer.options import ImportOptions
 from sundog.clusterpro.importer.report import ImportReport, build_report, nearest_key
 from sundog.clusterpro.importer.scripts import account_for_other_files, follow_references
 from sundog.clusterpro.importer.sections.alerts import convert_alerts
-from sundog.clusterpro.importer.sections.fencing import convert_fencing
+from sundog.clusterpro.importer.sections.fencing import convert_fencing, require_fencing_for_ping_targets
 from sundog.clusterpro.importer.sections.groups import convert_groups
 from sundog.clusterpro.importer.sections.heartbeats import convert_heartbeats
 from sundog.clusterpro.importer.sections.monitors import MonitorConverter
@@ -128,6 +128,7 @@ def _build_draft(source: Source, text: str, options: ImportOptions) -> Draft:
     convert_fencing(draft, servers)
     groups = convert_groups(draft)
     convert_resources(draft, groups, plan)
+    require_fencing_for_ping_targets(draft)
     MonitorConverter(draft, groups, host_monitors).convert_all()
     convert_alerts(draft)
     _account_for_other_devices(draft)

@@ -49,7 +49,8 @@ class Fencing(Word):
 class UnfencedVms(Word):
     """The value of `unfenced_vms`: whether shared storage leaves a virtual machine that nobody has fenced."""
 
-    allowed = ("warn", "notice", "accept")
+    allowed = ("warn", "notice", "wait", "accept")
+    values_since = {"wait": 9}
 
 
 def common_keys(kind: str) -> dict[str, Key]:

@@ -134,8 +134,8 @@ quorum.threshold:
   default: "`1`"
 unfenced_vms:
   title: Unfenced virtual machines
-  meaning: "`accept` lets shared storage fail over from them unattended, although a pause can then corrupt it"
-  default: "`warn`: such a failover waits for an operator"
+  meaning: "`accept` lets shared storage fail over from them unattended, although a pause can then corrupt it; `wait` does not"
+  default: "`warn`: as `wait`, and the cluster is degraded"
   manual: virtual-machines.html#without-a-fence-device
 no_tie_breaker:
   title: Pair without a tie-breaker

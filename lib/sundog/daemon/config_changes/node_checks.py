@@ -101,7 +101,7 @@ async def check_all_nodes(daemon: NodeCheckContext, new: Cluster) -> dict[str, N
     for node in results.keys() - replies.keys():
         results[node]["warnings"] += missed_removal_warnings(daemon.rollout.cluster, new, node)
     if daemon.name in results and daemon.rollout.cluster.nodes.keys() - new.nodes.keys():
-        results[daemon.name]["warnings"] += map(str, find_missing_tie_breaker(new))
+        results[daemon.name]["warnings"] += [risk.text for risk in find_missing_tie_breaker(new)]
     return results
 
 

@@ -55,6 +55,7 @@ def test_tie_breaker_is_the_disk_then_the_ping_targets_then_a_person():
     assert config["quorum"] == {"holders": {"diskhb1": {"type": "disk", "device": "/dev/rdsk/c0t2d0s6"}}}
     assert config["monitors"] == {"ping-targets": {"type": "ping", "targets": targets}}
     assert ready(NO_DISK)["quorum"] == ready(prefers_ping=True)["quorum"] == {"arbiter": "ping", "targets": targets}
+    assert list(ready(NO_DISK)["fence"]) == list(config["nodes"])
     neither = re.sub(r"(?s)<pingnp .*</pingnp>", "", NO_DISK)
     assert todo(run(neither)) == ["no-tie-breaker"]
     assert list(ready(neither, quorum_disk="/dev/rdsk/c0t9d0s6")["quorum"]["holders"]) == ["quorum-disk"]

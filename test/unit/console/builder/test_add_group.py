@@ -39,7 +39,7 @@ def test_a_zone_brings_its_exported_configuration_its_pool_and_its_node():
         "monitors": {"space": {"type": "pool", "pool": "shopweb"}},
     }
     assert result["files"]["zones/web1.cfg"] == ZONE_CONFIG and result["files"][MAIN].startswith(BASE)
-    assert found(result, "warning") == [] and found(result, "risk") == [("review", None)]
+    assert found(result, "warning") == found(result, "risk") == []
 
 
 def test_no_network_is_preselected_because_the_first_may_be_private():

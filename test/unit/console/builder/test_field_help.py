@@ -102,7 +102,7 @@ PLACES = {
 def test_writing_a_stated_default_changes_nothing(fields):
     def model(text):
         cluster = validate(text, name="cluster.yaml", types=parameters(), fetch=str).cluster
-        values = {**vars(cluster), "unfenced_vms": cluster.unfenced_vms or "notice"}
+        values = vars(cluster)
         return {name: value for name, value in values.items() if name not in ("source", "digest", "setting_formats")}
 
     text = BASE

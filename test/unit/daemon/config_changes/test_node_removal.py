@@ -97,7 +97,7 @@ def test_a_client_that_repeats_its_request_while_a_node_is_leaving_removes_it(pl
 def test_under_an_earlier_leader_a_rollback_skips_the_step_of_a_removal(play, earlier_leader):  # noqa: F811
     async def scene(cluster, ann):
         status, text = await ann.run_command("apply", ann.file(without_node(cluster.text(), "n1")), "--yes")
-        assert status == 0 and "2 votes: if n2 or n3 fails" in text and ledger(cluster).config_version == 3
+        assert status == 0 and "no tie-breaker: if n2 or n3 fails" in text and ledger(cluster).config_version == 3
         assert "only a step of the removal of n1" in (await ann.run_json("rollback", 2, "--yes"))["error"]
         assert "earlier version" in (await ann.run_json("node", "replace", "n2", "--no-invite"))["error"]
         assert (await ann.run_json("rollback", "--yes"))["restored"] == 1

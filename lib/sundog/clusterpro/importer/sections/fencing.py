@@ -43,9 +43,33 @@ def convert_fencing(draft: Draft, servers: dict[str, Element]) -> None:
         element.mark_unsupported(msg("Sundog cannot tell from a forced stop script that the power is off"), _OWN_AGENT)
     if not draft.get(("fence",)) and not draft.is_single:
         text = msg(
-            "there is no fence device, so a host that is paused and resumes can write to a disk that has failed over"
+            "there is no fence device, so shared storage waits for an operator if its host is a virtual machine, or "
+            "runs Solaris with UFS"
         )
         draft.add_note(SAFETY, "no-fencing", draft.root, (), text, msg("add fence devices: docs/reference/fencing.md"))
+
+
+def require_fencing_for_ping_targets(draft: Draft) -> None:
+    """Make a failover of shared storage wait for proof. Call this after the resources have been converted."""
+    groups = draft.get(("groups",), {}).values()
+    types = {keys.get("type") for group in groups for keys in group.get("resources", {}).values()}
+    if draft.get(("quorum", "arbiter")) != "ping" or types.isdisjoint(("zpool", "filesystem")):
+        return
+    path = ("recovery", "fencing")
+    if draft.get(path) == "tried":
+        draft.set(path, "required")
+        draft.notes[:] = [note for note in draft.notes if note.code != "fencing-tried"]
+        text = msg("with ping targets, a group fails over only if the forced stop succeeds")
+        draft.add_note(SAFETY, "ping-fencing", draft.root, path, text, msg("or import with '--vote-disk DEVICE'"))
+    unfenced = [node for node in draft.nodes.values() if not draft.get(("fence", node))]
+    for node in unfenced:
+        draft.add_item(("fence", node), "manual", {"type": "manual"})
+    if unfenced:
+        text = msg(
+            "ping targets cannot tell a failure from a split, so a failover waits for 'sundog fence confirm NODE'"
+        )
+        action = msg("to fail over unattended, add fence devices, or import with '--vote-disk DEVICE'")
+        draft.add_note(SAFETY, "ping-fencing", draft.root, ("fence",), text, action)
 
 
 def _convert_bmc(draft: Draft, bmc: Element, node: str) -> None:

@@ -20,7 +20,7 @@ export function fenceOffers(cluster, draft) {
   const { nodes, fence, unfenced_vms: policy } = draft.report.values ?? {};
   const unfenced = Object.entries(cluster.status.virtual_machines ?? {})
     .filter(([node]) => nodes?.[node] && !fence?.[node]);
-  if (!unfenced.length || policy === "accept") return null;
+  if (!unfenced.length || ["wait", "accept"].includes(policy)) return null;
   return card(t("Virtual machines without a fence device"),
     h("a", { href: "manual/virtual-machines.html", target: "sundog-manual" }, t("Run on virtual machines")),
     h("p.muted", t("Without fencing, a pause can corrupt a shared pool.")),
