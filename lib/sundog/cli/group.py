@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Callable, Sequence
+from typing import TYPE_CHECKING, Any, Callable, Optional, Sequence
 
 import click
 
-from sundog.cli.parts import _waiting, completion, maintenance, silent_site_option
+from sundog.cli.parts import _waiting, completion, maintenance, risk_options, silent_site_option
 from sundog.cli.parts._group_requests import report_all, run_for_patterns, run_request, start_with_loss
 from sundog.cli.parts._outage_option import outage_option
 from sundog.cli.parts.command_context import EXITS, FAILED, Failed, Session, json_option, pass_session
@@ -116,6 +116,8 @@ def force_option(handler: Callable[..., Any]) -> Callable[..., Any]:
 )
 @click.option("--discard", is_flag=True, help="Drop the change with zonecfg instead of adopting it.")
 @click.option("-n", "--dry-run", is_flag=True, help="Only show the group and the readiness of its standbys.")
+@risk_options.unfenced_vms_option
+@risk_options.lost_half_option
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 @comment_option
 @json_option
@@ -131,6 +133,8 @@ def add(
     pools: Sequence[str] = (),
     source: str = "",
     discard: bool = False,
+    unfenced_vms: Optional[str] = None,
+    lost_half: Optional[str] = None,
 ) -> None:
     """Protect running zones, or give a group a further standby.
 
@@ -168,7 +172,16 @@ def add(
         session.facts["group"] = name
         _standby_addition.add_only_standbys(session, [name], standbys, dry_run, yes, comment)
         return
-    request = zone_protection.ZoneRequest(name, zones[0] if zones else "", standbys, zones[1:], pools, source, discard)
+    request = zone_protection.ZoneRequest(
+        name,
+        zones[0] if zones else "",
+        standbys,
+        zones[1:],
+        pools,
+        source,
+        discard,
+        choices={"unfenced_vms": unfenced_vms or "", "lost_half": lost_half or ""},
+    )
     zone_protection.protect_zone(session, request, dry_run, yes, comment)
 
 

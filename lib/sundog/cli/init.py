@@ -1,18 +1,18 @@
 """`sundog init`: creates a cluster on its first node, or sets up a single host or a witness."""
 
 import sys
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from typing import Optional, Sequence
 
 import click
 
 from sundog import platforms
-from sundog.cli.parts import dialogue, replicated_pair, virtual_machine_advice
+from sundog.cli.parts import dialogue, replicated_pair, risk_options, virtual_machine_advice
 from sundog.cli.parts._state_file_system import file_system_option, offer_file_system
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.site_options import parse_site, site_option
 from sundog.config.fields import BadValue, Name, Network, RawPartition
-from sundog.config.model import NEW_CLUSTER_TIMEOUT
+from sundog.config.model import NEW_CLUSTER_TIMEOUT, Timing
 from sundog.config.schema import Timeout
 from sundog.config.validation_errors import RISK
 from sundog.errors import SundogError
@@ -122,6 +122,13 @@ def parse_cluster_name(value: str) -> str:
     metavar="ADDRESS",
     help="With --replicate: an address of the second host. Repeat it for each heartbeat network.",
 )
+@click.option(
+    "--max-loss",
+    metavar="DURATION",
+    help="With --replicate: the most writes that a failover may lose, such as 60s. With 0s, it waits for an operator.",
+)
+@risk_options.no_tie_breaker_option
+@risk_options.unfenced_vms_option
 @site_option
 @click.option(
     "--standby-site",
@@ -151,12 +158,16 @@ def command(
     standby_site: str,
     timeout: Optional[str] = None,
     file_system: Optional[bool] = None,
+    max_loss: Optional[str] = None,
+    no_tie_breaker: bool = False,
+    unfenced_vms: Optional[str] = None,
 ) -> None:
     """Create a new cluster, or set up a single host or a witness.
 
     The command writes the cluster key and a commented /etc/sundog/cluster.yaml. It detects this host's addresses,
     networks and management controller, and possible quorum disks. At a terminal it asks for settings that no option
-    gives. It overwrites no file, and starts nothing.
+    gives. It overwrites no file, and starts nothing. A script accepts a risk only with --max-loss, --no-tie-breaker or
+    --unfenced-vms; otherwise the cluster waits for an operator where it would have to take that risk.
 
     For two hosts without a shared disk, it also writes the second node, a witness, and a group that replicates a
     dataset. The second host then gets the files with 'sundog join', as usual.
@@ -170,7 +181,8 @@ def command(
       sundog init
       sundog init --name shop --link 10.0.0.0/24 --link 192.168.7.0/24 --json
       sundog init --name shop --link 10.0.0.0/24 --replicate tank/shop \\
-        --standby n2 --standby-address 10.0.0.2 --witness 10.0.0.9
+        --standby n2 --standby-address 10.0.0.2 --witness 10.0.0.9 \\
+        --max-loss 60s
       sundog init --name shop --site east --link 10.0.0.0/24,172.16.1.0/24
       sundog init --name shop --vote-disk /dev/rdsk/c0t5d0s6 --timeout 2s
       sundog init --single
@@ -194,6 +206,8 @@ def command(
     require_cluster_mode()
     if witness is not None and vote_disk not in (None, "-"):
         raise click.UsageError(msg("a new cluster takes one tie-breaker: --vote-disk or --witness"))
+    if no_tie_breaker and (witness is not None or vote_disk not in (None, "-")):
+        raise click.UsageError(msg("--no-tie-breaker excludes --vote-disk and --witness"))
     if standby_site and not site:
         raise click.UsageError(msg("--standby-site needs --site"))
     require_global_zone()
@@ -216,14 +230,21 @@ def command(
         run
     )  # must run first: on illumos no command starts while a thread waits for a disk
     candidates = host_discovery.find_quorum_disk_candidates()
-    is_pair = replicate is not None or standby is not None or bool(standby_addresses or standby_site)
+    is_pair = replicate is not None or standby is not None or bool(standby_addresses or standby_site or max_loss)
     disk = (vote_disk or "-").strip("-")
-    if is_interactive and not is_pair and vote_disk is None:
+    if is_interactive and not is_pair and vote_disk is None and not no_tie_breaker:
         disk = ask_for_disk(candidates) if witness is None else ""
         is_pair = not disk and dialogue.confirm(replicated_pair.OFFER)
     settings = replicated_pair.PairSettings(node, selected, is_interactive, standby_site not in ("", site))
     pair = settings.choose_pair(replicate, standby, standby_addresses) if is_pair else None
-    witness_address = settings.choose_witness(witness, pair) if witness is not None or (pair and not disk) else ""
+    needs_witness = pair is not None and not disk and not no_tie_breaker
+    witness_address = settings.choose_witness(witness, pair) if witness is not None or needs_witness else ""
+    timeout = timeout or NEW_CLUSTER_TIMEOUT
+    if pair is not None:
+        pair = replace(pair, max_loss=settings.choose_max_loss(max_loss, Timing(Timeout(timeout).seconds)))
+    if is_interactive and machine is not None and pair is None and unfenced_vms is None:
+        dialogue.echo(msg("This host is a virtual machine, and has no fence device yet."))
+        unfenced_vms = risk_options.ask_for_choice("unfenced_vms")
     draft = InitialConfig(
         cluster,
         node,
@@ -237,7 +258,9 @@ def command(
         machine,
         site,
         standby_site or site,
-        timeout or NEW_CLUSTER_TIMEOUT,
+        timeout,
+        no_tie_breaker,
+        unfenced_vms or "",
     )
     reading, new_key = init_cluster(draft, PLACES)
     session.record_change()
@@ -257,7 +280,7 @@ def command(
                     addresses=", ".join(addresses),
                 ),
                 *(str(problem) for problem in reading.problems if problem.severity == RISK),
-                *virtual_machine_advice.format_advice(node, machine),
+                *virtual_machine_advice.format_advice(node, machine, draft.unfenced_vms),
                 describe_next_steps(draft),
             ),
         ),
@@ -355,9 +378,7 @@ def ask_for_disk(candidates: list[str]) -> str:
             candidates=", ".join(candidates),
         )
     )
-    answer = dialogue.prompt(
-        msg("Quorum disk that all nodes can reach, or '-' for none"), default="-", value_proc=parse_partition
-    )
+    answer = dialogue.prompt(msg("Quorum disk that all nodes can reach, or '-' for none"), value_proc=parse_partition)
     return "" if answer == "-" else str(answer)
 
 

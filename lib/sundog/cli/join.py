@@ -6,11 +6,12 @@ from typing import Optional, TextIO
 import click
 
 from sundog.cli.init import is_terminal, start_command
-from sundog.cli.parts import dialogue, virtual_machine_advice
+from sundog.cli.parts import dialogue, risk_options, virtual_machine_advice
 from sundog.cli.parts._new_nodes import advise_on_new_nodes
 from sundog.cli.parts._state_file_system import file_system_option, offer_file_system
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.site_options import site_option, votes_option
+from sundog.config.risks import NO_HOST_FACTS, find_unaccepted_risks
 from sundog.joining import host_discovery
 from sundog.joining.admission import JoiningHost
 from sundog.joining.invitation_code import BadCode, parse_code
@@ -43,6 +44,7 @@ PLACES = NodePaths()
     help="Read the code from FILE, or from standard input if FILE is '-'. Default: prompt for it.",
 )
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation before joining.")
+@risk_options.no_tie_breaker_option
 @site_option
 @votes_option
 @file_system_option
@@ -57,6 +59,7 @@ def command(
     site: str,
     votes: Optional[int],
     file_system: Optional[bool] = None,
+    no_tie_breaker: bool = False,
 ) -> None:
     """Add this host to the cluster that HOST belongs to.
 
@@ -100,13 +103,21 @@ def command(
             )
         )
 
+    def accept_no_tie_breaker() -> bool:
+        return no_tie_breaker or (is_interactive and not yes and risk_options.confirm_no_tie_breaker())
+
     connection = connect_to_inviter(host.strip(), port, code)
     try:
         subnet = host_discovery.find_subnet(run, connection.sock.getsockname()[0])
         if subnet:
             guest = replace(guest, subnet=subnet, inviter_address=connection.sock.getpeername()[0])
         cluster = join_cluster(
-            connection, guest, PLACES, confirm_join, lambda text: dialogue.echo(text, err=session.json)
+            connection,
+            guest,
+            PLACES,
+            confirm_join,
+            lambda text: dialogue.echo(text, err=session.json),
+            accept_no_tie_breaker,
         )
     finally:
         connection.close()
@@ -116,7 +127,10 @@ def command(
     missing = find_missing_prerequisites(cluster)
     node = cluster.nodes[guest.name]
     addresses = list(node.addresses)
-    advice = [] if guest.name in cluster.fence else virtual_machine_advice.format_advice(guest.name, machine)
+    risks = [risk.text for risk in find_unaccepted_risks(cluster, NO_HOST_FACTS)]
+    advice = [msg("risk: {text}", text=text) for text in risks]
+    if guest.name not in cluster.fence:
+        advice += virtual_machine_advice.format_advice(guest.name, machine, cluster.unfenced_vms)
     session.print_result(
         join(
             "\n",
@@ -141,6 +155,7 @@ def command(
             "addresses": addresses,
             **({"site": node.site, "votes": node.votes} if node.site else {}),
             "host": missing,
+            "risks": risks,
             **virtual_machine_advice.json_fields(machine),
         },
     )

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Any, Sequence
+from typing import Any, Optional, Sequence
 
 import click
 
 from sundog.cli.group import wait_options
-from sundog.cli.parts import _zone_list, completion, maintenance
+from sundog.cli.parts import _zone_list, completion, maintenance, risk_options
 from sundog.cli.parts._outage_option import outage_option
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
@@ -151,6 +151,8 @@ def _run_for_resource(session: Session, verb: str, name: str, options: dict[str,
 )
 @click.option("--discard", is_flag=True, help="Drop the change with zonecfg instead of adopting it.")
 @click.option("-n", "--dry-run", is_flag=True, help="Only show the change and the readiness of the standbys.")
+@risk_options.unfenced_vms_option
+@risk_options.lost_half_option
 @_yes_option
 @comment_option
 @json_option
@@ -165,12 +167,17 @@ def add(
     dry_run: bool,
     yes: bool,
     comment: str,
+    unfenced_vms: Optional[str],
+    lost_half: Optional[str],
 ) -> None:
     """Protect running zones, or adopt changes made with zonecfg.
 
     A zone joins the group that has its pool. If there is none, the command makes a group with the name of the pool.
     Zones that you name together share a group. No zone is stopped. The command shows the change and asks; a script must
     pass --yes. You need the right 'configure'.
+
+    For a mirrored pool, or on virtual machines without fence devices, the command also asks whether a failover may take
+    the risk. --yes does not answer that: without --lost-half or --unfenced-vms, the cluster waits, and is degraded.
 
     After you have changed a protected zone with zonecfg or zadm, name it again. All nodes then get the change.
 
@@ -193,7 +200,17 @@ def add(
     session.record_change(False)
     if zones or pools:
         first = zones[0] if zones else ""
-        request = zone_protection.ZoneRequest("", first, standbys, zones[1:], pools, source, discard, finds_group=True)
+        request = zone_protection.ZoneRequest(
+            "",
+            first,
+            standbys,
+            zones[1:],
+            pools,
+            source,
+            discard,
+            finds_group=True,
+            choices={"unfenced_vms": unfenced_vms or "", "lost_half": lost_half or ""},
+        )
         zone_protection.protect_zone(session, request, dry_run, yes, comment)
         return
     groups = list(dict.fromkeys(zone.group for zone in _zone_names.list_zones(session.control.status())))

@@ -21,6 +21,7 @@ class ReplicatedPair:
     dataset: str
     standby: str
     addresses: tuple[str, ...]  # the standby's, one in each heartbeat network
+    max_loss: str = ""  # "" if the user has not chosen
 
 
 @dataclass(frozen=True)
@@ -40,6 +41,8 @@ class InitialConfig:
     site: str = ""
     standby_site: str = ""
     timeout: str = NEW_CLUSTER_TIMEOUT
+    accepts_no_tie_breaker: bool = False
+    unfenced_vms: str = ""  # "" if the user has not chosen
 
     @property
     def replicated_group(self) -> str:
@@ -115,7 +118,17 @@ class InitialConfig:
             else ()
         )
         device = self.candidates[0] if self.candidates else "/dev/rdsk/c0t5d0s6"
-        return (*introduction, *blank, "#quorum:", "#  holders:", f"#    disk1: {{type: disk, device: {device}}}")
+        consent: Sequence[str] = ()
+        if self.accepts_no_tie_breaker:
+            consent = (_with_comment("no_tie_breaker: accept", "the failure of either node stops every group"),)
+        return (
+            *introduction,
+            *consent,
+            *blank,
+            "#quorum:",
+            "#  holders:",
+            f"#    disk1: {{type: disk, device: {device}}}",
+        )
 
     def _fence(self) -> Sequence[str]:
         """Return the fence section, commented out: without the password, the groups of a failed node would not fail
@@ -127,6 +140,7 @@ class InitialConfig:
             "",
             "# Fence devices power a failed node off, so that it can no longer write. Add one line for each node;",
             "# the password is the first line of a file with mode 0600, on every node.",
+            *([f"unfenced_vms: {self.unfenced_vms}"] if self.unfenced_vms else ()),
             "#fence:",
             f"#  {self.node}: [{{type: ipmi, address: {self.controller or '10.9.0.1'}, user: sundog, "
             "password_file: /etc/sundog/bmc}]",
@@ -138,7 +152,10 @@ class InitialConfig:
         return (
             "",
             f"# {self.node} is a guest of {machine.hypervisor}. Without fencing, a pause can corrupt a shared pool.",
-            _with_comment("unfenced_vms: warn", "health warns of that risk; 'accept' acknowledges it"),
+            _with_comment(
+                f"unfenced_vms: {self.unfenced_vms or 'warn'}",
+                "'wait' for an operator, or 'accept' that risk; 'warn' waits, and is degraded",
+            ),
             "# Add one line for each node. The manual's page 'Run on virtual machines' has the steps.",
             "#fence:",
             *(f"#  {offer}" for offer in offers),
@@ -148,6 +165,7 @@ class InitialConfig:
         introduction = ("", "# Groups: sets of resources that run on one node and fail over together.")
         address = f"      ip:   {{type: floating-ip, address: {_example_address(self.seats[0])}, needs: [data]}}"
         if self.pair is not None:
+            bound = f", max_loss: {self.pair.max_loss}" if self.pair.max_loss else ""
             return (
                 *introduction,
                 "# A zfs-replica is copied to the other node every second; max_loss bounds what a failover may lose.",
@@ -155,7 +173,7 @@ class InitialConfig:
                 f"  {_quote_name(self.replicated_group)}:",
                 f"    nodes: [{_quote_name(self.node)}, {_quote_name(self.pair.standby)}]",
                 "    resources:",
-                f'      data: {{type: zfs-replica, dataset: "{self.pair.dataset}"}}',
+                f'      data: {{type: zfs-replica, dataset: "{self.pair.dataset}"{bound}}}',
                 f"#{address}",
             )
         return (

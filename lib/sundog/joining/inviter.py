@@ -8,6 +8,10 @@ import time
 from typing import Callable
 
 from sundog import polling
+from sundog.config import yaml_editor
+from sundog.config.install import FILE
+from sundog.config.load import parse
+from sundog.config.risks import find_missing_tie_breaker
 from sundog.errors import SundogError
 from sundog.joining import secrets_and_pools_transfer
 from sundog.joining.admission import JoiningHost, check_clock, parse_joining_host
@@ -16,6 +20,7 @@ from sundog.joining.inviter_cluster_access import InvitingCluster
 from sundog.joining.json_connection import MAX_SHORT_MESSAGE_BYTES, JoinConnection, JoinConnectionLost
 from sundog.messages import msg
 from sundog.net.key_files import format_key_file, load_key
+from sundog.resource import parameters
 
 _HELLO_TIMEOUT_S = 60.0
 _STAGE_TIMEOUT_S = 300.0  # the joining host reads a configuration, which may be large
@@ -41,6 +46,7 @@ class Inviter:
         self._confirm_barrier = JoinBarrier(hosts, self._plan_config)
         self._stage_barrier = JoinBarrier(hosts, self._apply)
         self._result_text = ""
+        self._accepts_no_tie_breaker = False
 
     @property
     def has_all_joiners(self) -> bool:
@@ -84,6 +90,7 @@ class Inviter:
         with self._lock:
             old, new = self.home.with_joiners([*self._joining, joiner])
             self._joining.append(joiner)
+        lacks_tie_breaker = self.hosts == 1 and new is not old and any(find_missing_tie_breaker(new))
         try:
             connection.send(
                 ok=True,
@@ -92,9 +99,12 @@ class Inviter:
                 node=joiner.name,
                 addresses=list(new.nodes[joiner.name].addresses),
                 site=new.nodes[joiner.name].site,
+                lacks_tie_breaker=lacks_tie_breaker,
             )
-            if connection.receive(_CONFIRM_TIMEOUT_S, MAX_SHORT_MESSAGE_BYTES).get("joins") is not True:
+            answer = connection.receive(_CONFIRM_TIMEOUT_S, MAX_SHORT_MESSAGE_BYTES)
+            if answer.get("joins") is not True:
                 raise JoinConnectionLost(msg("{joiner} cancelled the join", joiner=joiner.name))
+            self._accepts_no_tie_breaker = lacks_tie_breaker and answer.get("no_tie_breaker") is True
             self._admit(connection, joiner, load_key_text(old.key_file))
         finally:
             with self._lock:
@@ -138,6 +148,9 @@ class Inviter:
     def _plan_config(self) -> None:
         """Compute the new configuration, once all joining hosts have confirmed."""
         self._old, self._new = self.home.with_joiners(self._joining)
+        if self._accepts_no_tie_breaker:
+            text = yaml_editor.with_value(self._new.source, ("no_tie_breaker",), "accept")
+            self._new = parse(text, name=FILE, types=parameters(), files=self._new.files)
 
     def _apply(self) -> None:
         """Apply the new configuration, once all joining hosts have staged the files."""

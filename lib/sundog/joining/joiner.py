@@ -33,6 +33,7 @@ class JoinOffer:
     nodes: tuple[str, ...]
     node: str
     addresses: tuple[str, ...]
+    lacks_tie_breaker: bool = False  # this host would be the second node, and cluster.yaml does not accept that
 
 
 def join_cluster(
@@ -41,11 +42,12 @@ def join_cluster(
     places: NodePaths,
     confirm: Callable[[JoinOffer], bool],
     report: Callable[[str], None],
+    accept_no_tie_breaker: Callable[[], bool],
 ) -> Cluster:
     """Join a cluster over an authenticated connection, and return the configuration that includes this host.
 
-    `confirm` asks the operator, and `report` reports the reason for a delay. Raises NotJoined, `JoinConnectionLost`,
-    SundogError.
+    `confirm` and `accept_no_tie_breaker` ask the operator, and `report` reports the reason for a delay. Raises
+    NotJoined, `JoinConnectionLost`, SundogError.
     """
     connection.send(host=replace(joiner, clock=time.time()).plain())
     reply = _require_ok(connection.receive(_REPLY_TIMEOUT_S))
@@ -54,6 +56,7 @@ def join_cluster(
         _read_names(reply, "nodes"),
         printable_field(reply, "node"),
         _read_names(reply, "addresses"),
+        reply.get("lacks_tie_breaker") is True,
     )
     if (joiner.site or joiner.votes is not None) and "site" not in reply:
         connection.send(joins=False)
@@ -65,7 +68,7 @@ def join_cluster(
         raise NotJoined(
             msg("this host has not joined cluster {cluster}, and nothing was written", cluster=offer.cluster)
         )
-    connection.send(joins=True)
+    connection.send(joins=True, no_tie_breaker=offer.lacks_tie_breaker and accept_no_tie_breaker())
     payload = connection.receive(_REPLY_TIMEOUT_S)
     if "waits" in payload:
         report(

@@ -13,13 +13,14 @@ from sundog.errors import SundogError
 from sundog.joining.host_discovery import find_primary_addresses
 from sundog.linux import unit_inventory
 from sundog.solaris import smf
-from sundog.solaris.storage import encryption_keys, mnttab, zfs, zpool
+from sundog.solaris.storage import encryption_keys, mnttab, pool_status, zfs, zpool
 from sundog.solaris.storage.path_sets import PathSet
 from sundog.solaris.zone import zones
 from sundog.support._address_probes import add_address_checks
 from sundog.system.run import Run
 from sundog.system.run import run as run_command
 
+_STATUS_TIMEOUT_S = 20.0
 MAX_FILE_SYSTEMS = 1000
 #: The services of the operating system itself, and those of Sundog. They belong to one host, and never to a group.
 _HOST_SERVICES = ("svc:/system/", "svc:/milestone/", "svc:/platform/")
@@ -65,6 +66,7 @@ def list_pools(run: Run) -> list[HostPool]:
     for found in imported:
         if found["state"] in zpool.WORKING_STATES:
             _add_file_systems(run, found, mounts)
+            _add_layout(run, found)
     importable = [
         HostPool(
             name=pool.name,
@@ -79,6 +81,13 @@ def list_pools(run: Run) -> list[HostPool]:
         for pool in zpool.list_importable(run)
     ]
     return imported + importable
+
+
+def _add_layout(run: Run, pool: HostPool) -> None:
+    with suppress(SundogError):
+        if not pool["is_root"]:
+            found = pool_status.read_pools(run, [pool["name"]], _STATUS_TIMEOUT_S)
+            pool["can_split"] = any(status.can_split for status in found.values())
 
 
 def _add_file_systems(run: Run, pool: HostPool, mounts: Sequence[mnttab.Mount]) -> None:

@@ -33,7 +33,7 @@ WITHIN_S = 120
 ANSWERS = """Name of the cluster: shop
   10.0.0.0/24 (net0, 10.0.0.1) [Y/n]: y
   192.168.7.0/24 (net1, 192.168.7.1) [Y/n]: y
-Quorum disk that all nodes can reach, or '-' for none [-]: /dev/rdsk/c0t5d0s6
+Quorum disk that all nodes can reach, or '-' for none: /dev/rdsk/c0t5d0s6
 Code: \n\
 Cluster shop consists of n1. Add this host as n2, at 10.0.0.2, 192.168.7.2? [y/N]: y
 No zone is stopped. Add group web? [y/N]: y"""

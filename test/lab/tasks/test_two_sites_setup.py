@@ -13,7 +13,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 
 EXAMPLE = Example("two-sites")
 DISKS = {"n1": "c0t1d0s0", "n2": "c0t2d0s0", "n3": "c0t3d0s0"}
-ANSWERS = f"""Quorum disk that all nodes can reach, or '-' for none [-]: -
+ANSWERS = f"""Quorum disk that all nodes can reach, or '-' for none: -
 {OFFER} [y/N]: n
 Code: \n\
 Cluster shop consists of n1. Add this host as n2, at 10.0.0.2, 192.168.7.2? [y/N]: y

@@ -1,5 +1,6 @@
 """`sundog group add` applies only what the operator has seen, and never sends anything that stops the zone."""
 
+import io
 import json
 
 import pytest
@@ -208,6 +209,36 @@ def test_nothing_is_added_unless_all_zones_are_found(cluster, sundog, options, s
     assert (sundog("group", "add", "web", "--yes", *options)[0], changes(cluster)) == (status, [])
 
 
-def test_a_refusal_is_not_buried_in_risks(cluster, add):
+@pytest.fixture
+def risks(cluster):
+    """The nodes are guests, and the pool has a mirror."""
+    inventory = cluster.answers["inventory"]
+    inventory["traits"] = dict.fromkeys(inventory["nodes"], ["guest"])
+    for found in inventory["nodes"].values():
+        for pool in found["pools"]:
+            pool["can_split"] = True
+
+
+def test_yes_accepts_no_risk_and_names_the_lines(cluster, risks, add):
+    code, _, err = add("--yes")
+    assert code == 0 and "'unfenced_vms: accept'" in err and "'lost_half: accept'" in err
+    assert "accept" not in changes(cluster)[0]["source"]
+
+
+def test_options_settle_the_risks(cluster, risks, add):
+    code, _, err = add("--yes", "--unfenced-vms", "accept", "--lost-half", "wait")
+    source = changes(cluster)[0]["source"]
+    assert code == 0 and "risk:" not in err and "\nunfenced_vms: accept" in source and "lost_half: wait" in source
+
+
+def test_each_risk_is_asked_until_it_has_an_answer(cluster, risks, add, monkeypatch):
+    monkeypatch.setattr(config_change, "is_interactive", lambda session: True)
+    monkeypatch.setattr("sys.stdin", io.StringIO("\ny\naccept\nlater\ny\n"))
+    assert add()[0] == 0
+    source = changes(cluster)[0]["source"]
+    assert "lost_half: accept" in source and "unfenced_vms" not in source
+
+
+def test_a_refusal_is_not_buried_in_risks(cluster, risks, add):
     assert "risk:" in add("--dry-run")[2]
     assert "risk:" not in add("--standby", "n1", "--standby", "n9")[2]

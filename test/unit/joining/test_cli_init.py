@@ -1,5 +1,6 @@
 """`sundog init` turns what it detects into a usable configuration, and overwrites nothing."""
 
+import io
 import json
 import stat
 import sys
@@ -308,7 +309,7 @@ def assert_replicated_pair(places):
 
 
 def test_options_set_up_a_replicated_pair_with_a_witness(tmp_path, places, capsys):
-    assert run_init(tmp_path, "--name", "shop", *pair_options({}), "--json") == 0
+    assert run_init(tmp_path, "--name", "shop", *pair_options({"--max-loss": "60s"}), "--json") == 0
     answer = json.loads(read_output(capsys)[0])
     assert (answer["witness"], answer["replica"]["group"], answer["replica"]["standby"]) == ("10.0.0.9", "web", "n2")
     assert_replicated_pair(places)
@@ -317,10 +318,11 @@ def test_options_set_up_a_replicated_pair_with_a_witness(tmp_path, places, capsy
 def test_questions_set_up_the_same_pair_and_repeat_after_a_wrong_answer(tmp_path, places, monkeypatch):
     monkeypatch.setattr(init, "is_terminal", lambda: True)
     answers = "shop y y - y rpool/web tank tank/web N1 n2 10.0.0.1 10.0.1.2 10.0.0.2 192.168.7.2 10.0.0.2 10.0.0.9"
+    answers += " 1s 60s"
     done = CliRunner().invoke(
         sundog, ["--control", str(tmp_path / "control"), "init"], input="".join(f"{one} \n" for one in answers.split())
     )
-    assert done.exit_code == 0 and done.output.count("Error: ") == 6, done.output
+    assert done.exit_code == 0 and done.output.count("Error: ") == 7, done.output
     assert_replicated_pair(places)
     assert "'sundog init --as-witness --name shop --key FILE --listen 10.0.0.9' there" in done.output
 
@@ -392,3 +394,35 @@ def test_init_creates_the_file_system_only_with_consent(tmp_path, monkeypatch, w
     result = CliRunner().invoke(sundog, ["--control", str(tmp_path / "control"), "init", *options], input=answer)
     assert result.exit_code == 0, result.output
     assert created == (["syspool/sundog"] if is_created else [])
+
+
+PAIR_WORDS = ["--link", "10.0.0.0/24", "--replicate", "tank/shop", "--standby", "n2", "--standby-address", "10.0.0.2"]
+
+
+def test_script_accepts_no_risk_without_an_option_and_is_told_the_line(tmp_path, places, capsys):
+    assert run_init(tmp_path, "--name", "shop", *PAIR_WORDS, "--witness", "10.0.0.9") == 0
+    assert "'max_loss: 60s'" in read_output(capsys)[0]
+    assert validate_file(places.file, parameters()).cluster.groups["shop"].replica.max_loss_s == 0
+
+
+def test_options_accept_the_risks(tmp_path, places):
+    words = ["--max-loss", "60s", "--no-tie-breaker", "--unfenced-vms", "accept"]
+    assert run_init(tmp_path, "--name", "shop", *PAIR_WORDS, *words) == 0
+    cluster = validate_file(places.file, parameters()).cluster
+    assert cluster.groups["shop"].replica.max_loss_s == 60
+    assert cluster.no_tie_breaker == cluster.unfenced_vms == "accept"
+
+
+@pytest.mark.parametrize("words", [["--max-loss", "2s"], ["--max-loss", "x"], ["--no-tie-breaker"]])
+def test_impossible_consent_is_refused_before_anything_is_written(tmp_path, places, words):
+    assert run_init(tmp_path, "--name", "shop", *PAIR_WORDS, "--witness", "10.0.0.9", *words) == 2
+    assert not Path(places.file).exists()
+
+
+def test_empty_answers_choose_neither_a_quorum_disk_nor_a_risk(tmp_path, places, monkeypatch):
+    monkeypatch.setattr(init, "is_terminal", lambda: True)
+    monkeypatch.setattr(host_discovery, "detect_virtual_machine", lambda run: VirtualMachine("KVM", ""))
+    monkeypatch.setattr("sys.stdin", io.StringIO("\n-\nn\n\nyes\nwait\n"))
+    assert run_init(tmp_path, "--name", "shop", "--link", "10.0.0.0/24", "--no-file-system") == 0
+    cluster = validate_file(places.file, parameters()).cluster
+    assert (cluster.unfenced_vms, cluster.no_tie_breaker) == ("wait", "warn")

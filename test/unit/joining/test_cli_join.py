@@ -49,7 +49,9 @@ class Hostid:
         self.hostid = lambda: hostid
 
 
+@pytest.mark.parametrize("consent", [[], ["--no-tie-breaker"]])
 def test_host_joins_with_the_code_that_invite_prints(
+    consent: list[str],
     hosts: tuple[NodePaths, NodePaths],
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
@@ -74,6 +76,7 @@ def test_host_joins_with_the_code_that_invite_prints(
             str(code),
             "--yes",
             "--json",
+            *consent,
         ]
         other = threading.Thread(target=lambda: ended.append(run(words)), name="n2")
         other.start()
@@ -86,7 +89,9 @@ def test_host_joins_with_the_code_that_invite_prints(
     assert run(["--control", str(tmp_path / "control"), "invite", "--json"]) == 0
     joined, done = [json.loads(line) for line in capsys.readouterr()[0].splitlines()]
     assert ended == [0] and done["ok"] and done["joined"] == {"n2": ["127.0.0.2"]}
-    assert ["'no_tie_breaker: accept'" in warning for warning in done["warnings"]] == [True]
+    for texts in (done["warnings"], joined.pop("risks")):
+        assert ["'no_tie_breaker: accept'" in text for text in texts] == ([] if consent else [True])
+    assert ("\nno_tie_breaker: accept" in Path(hosts[0].file).read_text()) == bool(consent)
     assert {**joined, "host": []} == {
         "ok": True,
         "cluster": "shop",

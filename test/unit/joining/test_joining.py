@@ -62,7 +62,7 @@ class Site(NamedTuple):
     ) -> Any:
         line = connect_to_inviter("127.0.0.1", self.port, typed or self.code)
         try:
-            return join_cluster(line, guest, self.guest, agrees, self.told.append)
+            return join_cluster(line, guest, self.guest, agrees, self.told.append, lambda: False)
         finally:
             line.close()
 
@@ -114,7 +114,7 @@ def coordinator(site: Site) -> Iterator[Coordinator]:
 def test_host_with_the_code_gets_key_and_configuration_and_becomes_a_node(site: Site) -> None:
     offers: list[JoinOffer] = []
     cluster = site.join(agrees=lambda offer: not offers.append(offer))  # type: ignore[func-returns-value]
-    assert offers == [JoinOffer("shop", ("n1",), "n2", ("10.0.0.2", "192.168.7.2"))]
+    assert offers == [JoinOffer("shop", ("n1",), "n2", ("10.0.0.2", "192.168.7.2"), lacks_tie_breaker=True)]
     assert cluster.nodes["n2"].addresses == ("10.0.0.2", "192.168.7.2")
     assert site.left == ["cluster.yaml", "key"]
     text = Path(site.guest.file).read_text()

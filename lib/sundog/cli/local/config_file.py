@@ -11,7 +11,8 @@ from sundog.config.install import DIRECTORY
 from sundog.config.load import ValidationResult, read_referenced_file, read_text_file, validate
 from sundog.config.membership_edits import CannotEdit
 from sundog.config.model import Cluster, DiskHolder, PassiveHolder
-from sundog.config.validation_errors import RISK, WARNING, ConfigError
+from sundog.config.risks import NO_HOST_FACTS, find_unaccepted_risks
+from sundog.config.validation_errors import WARNING, ConfigError
 from sundog.messages import msg
 from sundog.terminal.vocabulary import word
 
@@ -104,7 +105,7 @@ def examine_text(text: str, name: str) -> ValidationResult:
 
 
 def new_warnings(old: Cluster, new: Cluster) -> list[str]:
-    """Return the warnings that `new` has and `old` has not, for example because only two of three votes are left."""
+    """Return the warnings and risks that `new` has and `old` has not, such as the lack of a tie-breaker."""
     before, after = (
         [
             msg(
@@ -114,8 +115,9 @@ def new_warnings(old: Cluster, new: Cluster) -> list[str]:
                 remedy=warning.remedy,
             )
             for warning in examine_text(cluster.source, "").problems
-            if warning.severity in (WARNING, RISK)
+            if warning.severity == WARNING
         ]
+        + [msg("risk: {text}", text=risk.text) for risk in find_unaccepted_risks(cluster, NO_HOST_FACTS)]
         for cluster in (old, new)
     )
     return [warning for warning in after if warning not in before]

@@ -15,7 +15,7 @@ from sundog import polling, runtime
 from sundog.cli.local import config_file
 from sundog.cli.local._standby_addition import add_standbys, make_standby_row
 from sundog.cli.local._zone_edits import resolve_edits
-from sundog.cli.parts import config_change, dialogue
+from sundog.cli.parts import config_change, dialogue, risk_options
 from sundog.cli.parts.command_context import Failed, Session
 from sundog.config import yaml_editor
 from sundog.config.install import FILE
@@ -54,6 +54,7 @@ class ZoneRequest(NamedTuple):
     source: str = ""  # the node with the change by zonecfg; empty for the owner
     discard: bool = False
     finds_group: bool = False  # `group` is to be derived from the first zone
+    choices: Mapping[str, str] = {}  # the user's word on risks, by key of cluster.yaml
 
 
 class ZonePlan(NamedTuple):
@@ -99,6 +100,9 @@ def protect_zone(session: Session, request: ZoneRequest, dry_run: bool, yes: boo
     if edits:
         session.report(join("\n", edits))
         plan = _make_plan(session, request)
+    if plan.wizard["questions"] and not (yes or dry_run) and config_change.is_interactive(session):
+        request = _ask_about_risks(session, request, plan)
+        plan = _make_plan(session, request)
     _show_plan(session, request, plan)
     _check_nodes(session, request.group, plan)
     if dry_run:
@@ -117,6 +121,16 @@ def protect_zone(session: Session, request: ZoneRequest, dry_run: bool, yes: boo
     hint = msg("after each change of a zone with zonecfg or zadm, name it again, as in '{command}'", command=command)
     lines = [text, hint, *_verify_standbys(session, request.group)]
     session.print_result(join("\n", lines), {"ok": True, **session.facts})
+
+
+def _ask_about_risks(session: Session, request: ZoneRequest, plan: ZonePlan) -> ZoneRequest:
+    """Return the request with the user's answers."""
+    session.close()
+    choices = dict(request.choices)
+    for key, risk in plan.wizard["questions"].items():
+        dialogue.echo(msg("risk: {text}", text=risk), err=True)
+        choices[key] = risk_options.ask_for_choice(key, plan.wizard["choices"][key])
+    return request._replace(choices=choices)
 
 
 def _make_plan(session: Session, request: ZoneRequest) -> ZonePlan:
@@ -139,6 +153,7 @@ def _make_plan(session: Session, request: ZoneRequest) -> ZonePlan:
     protected = [name for name in names if zones.get(name, {}).get("group") == request.group]
     names = [name for name in names if name not in protected] or names
     answers = {"kind": "zone", "zone": names[0], "zone_more": ",".join(names[1:]), "name": request.group}
+    answers.update(request.choices)
     if request.standbys:
         answers["nodes"] = ",".join(request.standbys)
     wizard = plan_group(base, inventory, answers, only_adopts=True)

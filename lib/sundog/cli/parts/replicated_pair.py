@@ -9,7 +9,9 @@ import click
 
 from sundog.cli.parts import dialogue
 from sundog.config.fields import Address, BadValue, Field, Name
-from sundog.config.replica_fields import ReplicatedDataset
+from sundog.config.model import Timing
+from sundog.config.replica_fields import MaxLoss, ReplicatedDataset
+from sundog.config.replica_routes import DEFAULT_EVERY_S, suggest_max_loss
 from sundog.config.sections.heartbeat_links import is_in_subnets
 from sundog.joining.host_discovery import HostAddress
 from sundog.joining.initial_config import WITNESS_NAME, InitialConfig, ReplicatedPair
@@ -62,6 +64,24 @@ class PairSettings:
             return str(address)
 
         return self._choose("--witness", witness, msg("Address of the witness, a third host that breaks ties"), parse)
+
+    def choose_max_loss(self, given: Optional[str], timing: Timing) -> str:
+        """Return the replica's `max_loss`, or "" for a script that gives none."""
+        if given is None and not self._is_interactive:
+            return ""
+        question = msg(
+            "Most writes that a failover may lose (suggested: {suggested}; 0s makes it wait for you)",
+            suggested=suggest_max_loss(DEFAULT_EVERY_S, timing),
+        )
+
+        def parse(text: str) -> str:
+            value = MaxLoss(parse_field(MaxLoss, text))
+            least_s = timing.smallest_max_loss_s(DEFAULT_EVERY_S)
+            if 0 < value.seconds < least_s:
+                raise click.BadParameter(msg("with this timeout, give 0s or at least {seconds:g}s", seconds=least_s))
+            return str(value)
+
+        return self._choose("--max-loss", given, question, parse)
 
     def _choose(self, option: str, given: Optional[str], question: str, parse: Callable[[str], str]) -> str:
         if given is not None:

@@ -1,7 +1,4 @@
-"""What `sundog init` and `sundog join` add to their output on a virtual machine.
-
-They ask no further question, so that the same script can drive them on every host.
-"""
+"""What `sundog init` and `sundog join` add to their output on a virtual machine."""
 
 from dataclasses import asdict
 from typing import Any, Optional
@@ -11,11 +8,13 @@ from sundog.config.hypervisors import VirtualMachine
 from sundog.messages import msg
 
 
-def format_advice(node: str, machine: Optional[VirtualMachine]) -> list[str]:
-    if machine is None:
+def format_advice(node: str, machine: Optional[VirtualMachine], unfenced_vms: str) -> list[str]:
+    if machine is None or unfenced_vms in ("wait", "accept"):
         return []
     risk = msg(
-        "{node} is a virtual machine ({hypervisor}): without fencing, a pause can corrupt a shared pool",
+        "{node} is a virtual machine ({hypervisor}), whose pause could corrupt a shared pool. Without a fence device, "
+        "such a pool fails over only when an operator confirms it, unless you write 'unfenced_vms: accept' at the top "
+        "level of cluster.yaml",
         node=node,
         hypervisor=machine.hypervisor,
     )

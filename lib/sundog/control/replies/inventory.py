@@ -16,6 +16,7 @@ class HostPool(TypedDict):
     is_root: Annotated[bool, "Whether the node boots from it."]
     is_held: Annotated[bool, "Whether another host has imported it, and has not exported it."]
     file_systems: Annotated[dict[str, str], "The mount points of up to 1,000 file systems, if it is imported."]
+    can_split: NotRequired[Annotated[bool, "Whether it has a mirror, if it is imported."]]
     unmounted: NotRequired[Annotated[list[str], "The file systems that a group's start would have to mount."]]
     manual_mounts: NotRequired[Annotated[dict[str, str], "The present mounts that an import would not make."]]
     prompt_keys: NotRequired[Annotated[list[str], "The unlocked datasets whose keys were entered at a prompt."]]
@@ -69,3 +70,9 @@ class InventoryReply(Reply):
 
     nodes: Annotated[dict[str, HostInventory], "The inventory of each node that has replied."]
     missing: Annotated[dict[str, MissingInventory], "The other nodes."]
+    traits: NotRequired[
+        Annotated[
+            dict[str, list[str]],
+            "By node: `guest`, `solaris` or `unidentified`. Absent until all nodes have version 0.8.0.",
+        ]
+    ]

@@ -4,6 +4,7 @@ import asyncio
 
 from sundog.control.operation_table import UNKNOWN_OP
 from sundog.core.cause import legacy
+from sundog.core.ledger._features import Feature, supports
 from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import SundogError
@@ -25,7 +26,11 @@ async def take_inventory(call: ClientCall, here: bool) -> Answer:
     )
     replies = {**others, daemon.name: own}
     nodes = [daemon.name] if here else daemon.rollout.cluster.nodes
-    return combine_replies({node: replies.get(node, _NOT_JOINED) for node in nodes})
+    reply = combine_replies({node: replies.get(node, _NOT_JOINED) for node in nodes})
+    ledger = daemon.node.ledger
+    if supports(ledger.format, Feature.CONSENT):
+        return {**reply, "traits": {node: list(member.traits) for node, member in ledger.members.items()}}
+    return reply
 
 
 def combine_replies(replies: dict[str, Answer]) -> Answer:

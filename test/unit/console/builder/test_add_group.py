@@ -226,3 +226,12 @@ def test_there_is_a_sentence_for_every_code_of_both_wizards():
     codes |= {"required", "root-pool", "local-pools", "ambiguous", "not-working"}
     codes |= {"pool-unknown", "pool-unseen", "service-missing"}
     assert codes == set(SENTENCES)
+
+
+@pytest.mark.parametrize("answer", ["", "0s", "60s"])
+def test_replica_gets_max_loss_only_from_an_answer(answer):
+    result = plan({**SCRIPT, "storage": "replica", "dataset": "shopdb/app", "nodes": "n1,n2", "max_loss": answer})
+    assert result["choices"]["max_loss"] == ["0s", "60s"]
+    assert result["group"]["resources"]["data"].get("max_loss", "") == answer
+    assert (f"max_loss: {answer}" in result["files"][MAIN]) == bool(answer)
+    assert found(result, "risk") == ([] if answer else [("review", None)])

@@ -65,7 +65,8 @@ def test_the_answers_become_a_configuration():
         (answers_for(2, tie_breaker="none"), {"one-node": "stops", "node-power": "stops", "paused-node": "stops"}),
         (answers_for(2, tie_breaker="ping", ping_targets="10.0.0.254"), {"split": "data-at-risk"}),
         (answers_for(2, tie_breaker="witness", witness_address="10.0.0.9", fence="redfish"), {"one-node": "survives"}),
-        (answers_for(3, fence="none"), {"node-power": "survives", "two-nodes": "stops", "paused-node": "data-at-risk"}),
+        (answers_for(3, fence="none"), {"node-power": "survives", "two-nodes": "stops", "paused-node": "waits"}),
+        (answers_for(3, fence="none", unfenced_vms="accept"), {"paused-node": "data-at-risk"}),
         (answers_for(3, fence="scsi", fence_disks="/dev/rdsk/c0t1d0s2"), {"node-power": "survives"}),
         (answers_for(3, links="lan2"), {"one-link": "stops"}),
         (answers_for(2, links="lan2", **DISK), {"one-link": "survives"}),
@@ -173,7 +174,7 @@ def test_hypervisor_needs_only_its_hosts_and_the_guests(kind, key):
     result = plan_cluster(None, {**answers, **missing})
     assert errors(result) == []
     values = yaml.safe_load(result["files"][MAIN])
-    assert values["unfenced_vms"] == "warn" and values["fence"]["n2"][0]["hosts"] == ["h1", "h2"]
+    assert "unfenced_vms" not in values and values["fence"]["n2"][0]["hosts"] == ["h1", "h2"]
     assert {"failure": "node-power", "outcome": "waits"} in result["survival"]["failures"]
 
 
@@ -187,3 +188,10 @@ def test_another_timeout_can_be_chosen(typed):
 def test_a_bad_timeout_is_refused_at_its_field(typed):
     result = plan_cluster(None, answers_for(3, timeout=typed))
     assert [field for field, _ in errors(result)] == ["timeout"] and result["files"] is None
+
+
+@pytest.mark.parametrize("answer", ["", "accept"])
+def test_pair_without_a_tie_breaker_is_a_risk_until_it_is_accepted(answer):
+    result = plan_cluster(None, answers_for(2, tie_breaker="none", no_tie_breaker=answer))
+    assert yaml.safe_load(result["files"][MAIN]).get("no_tie_breaker", "") == answer
+    assert any("no_tie_breaker" in finding["remedy"] for finding in result["findings"]) == (not answer)

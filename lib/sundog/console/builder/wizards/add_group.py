@@ -11,7 +11,7 @@ from sundog.config.model import Group
 from sundog.config.validation_errors import ConfigError
 from sundog.config.yaml_editor import Change, Step
 from sundog.console.builder import drafts
-from sundog.console.builder.wizards import _zone_names
+from sundog.console.builder.wizards import _zone_names, risk_choices
 from sundog.console.builder.wizards._zone_additions import AddressChecks, ZoneAdditions
 from sundog.console.builder.wizards._zone_selection import ZoneSelection
 from sundog.console.builder.wizards.findings import REVIEW, SHAPE_ERRORS, split_list
@@ -53,6 +53,7 @@ def plan_group(
         offers = build_offers(cluster, old, inventory, platform)
         selection = ZoneSelection(given, offers, cluster.groups, only_adopts)
         checks = _read_address_checks(inventory, selection)
+        hosts = risk_choices.read_host_facts(inventory)
     except SHAPE_ERRORS as error:
         raise BadRequest(msg("inventory is not a reply of the operation 'inventory'")) from error
     if selection.group:
@@ -65,6 +66,7 @@ def plan_group(
         "zones": [zone.name for zone in selection.zones],
         "extends": selection.group,
         "files": None,
+        "questions": {},
         **plan,
         "values": {**plan["values"], **selection.values},
         "choices": {**plan["choices"], **selection.choices},
@@ -73,6 +75,8 @@ def plan_group(
     if selection.zones:
         result["addresses"] = [address for zone in selection.zones for address in list_written(zone.config)]
     if result["files"]:
+        name = selection.group or result["values"]["name"]
+        risk_choices.ask_about_risks(result, name, given, hosts, selection.findings)
         result["difference"] = drafts.diff_drafts(base, result["files"])
     return result
 

@@ -28,6 +28,14 @@ class Findings:
     def warn(self, field: str, code: str, **fields: str) -> None:
         self._add_code(field, WARNING, code, fields)
 
+    def add_risk(self, text: str, remedy: str) -> None:
+        """Add a risk to the review, unless the validation has found it too."""
+        if all(entry["text"] != text for entry in self.entries):
+            self._add_sentence(REVIEW, RISK, text, remedy)
+
+    def withdraw(self, text: str) -> None:
+        self.entries[:] = [entry for entry in self.entries if entry["text"] != text]
+
     def has_error(self, field: Optional[str] = None) -> bool:
         return any(entry["severity"] == ERROR and field in (None, entry["field"]) for entry in self.entries)
 

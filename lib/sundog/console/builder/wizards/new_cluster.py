@@ -124,6 +124,13 @@ class _ClusterBuilder:
         self.paths[(section,)] = field
         return self.values[field]
 
+    def _ask_for_consent(self, key: str, choices: tuple[str, ...]) -> None:
+        """Ask for a key at the top level that settles a risk. Without an answer, the key is left out."""
+        self.choices[key] = list(choices)
+        self.values[key] = self._given[key] if self._given.get(key) in choices else ""
+        if self.values[key]:
+            self._set((key,), self.values[key], key)
+
     def _rows(self, table: str, default: list[str]) -> list[str]:
         """Return the IDs of a table's rows. Those of an import are fixed, because other sections name them."""
         rows = default if self._is_import or table not in self._given else split_list(self._given[table])
@@ -250,20 +257,20 @@ class _ClusterBuilder:
         elif choice == "ping":
             self._require("ping_targets")
             quorum = self._record(("quorum",), {"targets": "ping_targets"}, arbiter="ping")
+        elif choice == "none" and count == 2:
+            self._ask_for_consent("no_tie_breaker", ("accept",))
         if choice != KEEP:
             self._set(("quorum",), quorum, REVIEW if quorum else "tie_breaker")
 
     def _ask_for_fencing(self) -> None:
         default = "none" if self._is_import else "ipmi"
         choice = self._choose("fence", "fence", ("ipmi", "redfish", *GUEST_KEYS, "scsi", "none"), default)
-        may_be_virtual = choice not in ("ipmi", "redfish")
-        if may_be_virtual and not self._is_import:
-            self._set(("unfenced_vms",), "warn", REVIEW)
         if choice in GUEST_KEYS:
             self._ask_for_hypervisor(choice)
             return
         if choice == "none":
             self._set(("fence",), None, "fence")
+            self._ask_for_consent("unfenced_vms", ("wait", "accept"))
         if choice in (KEEP, "none"):
             return
         shared = {"disks": "fence_disks"}

@@ -34,7 +34,9 @@ def describe_survival(cluster: Cluster, values: Mapping[str, Any]) -> dict[str, 
             outcomes["tie-breaker"] = SURVIVES if tolerance.may_fail else STOPS
         if "ping" in kinds:
             outcomes["split"] = DATA_AT_RISK
-        outcomes["paused-node"] = node_loss if len(levels) == len(cluster.nodes) else DATA_AT_RISK
+        outcomes["paused-node"] = node_loss
+        if len(levels) < len(cluster.nodes) and node_loss != STOPS:
+            outcomes["paused-node"] = DATA_AT_RISK if values.get("unfenced_vms") == "accept" else WAITS
     return {
         "failures": [{"failure": failure, "outcome": outcome} for failure, outcome in outcomes.items()],
         "votes": len(tolerance.voters),

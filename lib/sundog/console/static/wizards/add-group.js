@@ -9,6 +9,7 @@ import { link } from "../base/route.js";
 import { banner, button, errorBanner, loading, state } from "../base/widgets.js";
 import { failureCard, methodLogs } from "../views/group-failures.js";
 import { checkStep, isLinux, networkStep, placementStep, purposeStep, serviceStep } from "./group-steps.js";
+import { riskFields } from "./risk-fields.js";
 import { continueTo, passesUpTo, reviewFindings, whenPlanned, wizardFrame } from "./steps.js";
 import { WizardState, afterLogin, callWizard } from "./wizard-state.js";
 
@@ -121,6 +122,7 @@ function summary(wizard) {
 function reviewStep(wizard) {
   return [
     wizard.hasChanged && banner("warn", t("The nodes or the configuration have changed. Review the group again.")),
+    riskFields(wizard),
     wizard.plan.files && summary(wizard),
     reviewFindings(wizard, stepsOf(wizard)),
   ];

@@ -3,6 +3,7 @@ import { h } from "../base/dom.js";
 import { t } from "../base/language.js";
 import { button } from "../base/widgets.js";
 import { columns, findingsOf, listOf, radioField, textField } from "./fields.js";
+import { unfencedGuestsField } from "./risk-fields.js";
 
 const MAX_ROWS = 32;
 
@@ -80,6 +81,9 @@ export function tieBreakerStep(wizard) {
   ];
   return [
     radioField(wizard, "tie_breaker", t("Tie-breaker"), options),
+    radioField(wizard, "no_tie_breaker", t("If either node fails, every group stops"), [
+      { value: "accept", title: t("Accept that"), text: t("Otherwise the cluster is degraded") },
+    ]),
     textField(wizard, "quorum_device", t("Raw partition"), {
       placeholder: "/dev/rdsk/c0t5d0s6",
       hint: t("A small blank slice that every node reaches, on a disk that no pool uses as a whole."),
@@ -126,6 +130,7 @@ export function fencingStep(wizard) {
   };
   return [
     radioField(wizard, "fence", t("Fence device"), options),
+    unfencedGuestsField(wizard),
     listOf(wizard.value("nodes")).map(controller),
     hypervisorFields(wizard),
     columns(
