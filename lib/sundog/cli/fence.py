@@ -87,7 +87,7 @@ def off(session: Session, node: str, yes: bool, force: bool) -> None:
 def confirm(session: Session, node: str, yes: bool) -> None:
     """Confirm manually that NODE is powered off.
 
-    Use this when a failover waits for fencing, and no fence device can verify that the node is off.
+    Use this when a failover, a start or a new resource waits for NODE, and no fence device can verify that it is off.
 
     Disconnect the node's power first. A node that only hangs or is paused can resume writing to pools that another node
     has imported. Such a split brain destroys the pools.

@@ -59,14 +59,7 @@ GROUPS: dict[str, JournalCode] = {
     "STRAY-ADOPTED": JournalCode(
         422, NOTICE, "the node", "a group is starting on this node, and adopts a resource that was already active"
     ),
-    "STRAY-EXPIRED": JournalCode(
-        423,
-        WARNING,
-        "leader, the node",
-        "a resource that was active without a permit no longer blocks its group, because its node is "
-        "silent or cannot check it",
-        msg("make sure that the resource has stopped on that host, or that the host is powered off"),
-    ),
+    # Releases up to 0.7.0 use the number 423.
     "PROBE-UNTRUSTED": JournalCode(
         424,
         WARNING,

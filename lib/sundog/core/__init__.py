@@ -77,8 +77,7 @@ Rule 13, no failover loops:
 Rule 14, strays:
 * `constraints.stray_objection`: no group starts while another node reports one of its resources as active.
 * `permits.copy_refusal`: nor does the owner of a running group start such a resource.
-* `strays.is_kept`: a report outlasts a short silence of its node.
-* `strays.has_expired`: the report of a dead node expires.
+* `strays.has_boot_ended`: a report outlasts the silence of its node, and ends with that node's boot.
 
 Rule 15, stale mirrors:
 * `pool_device_records.record_devices`: the ledger has the owner's report of a pool's current devices.

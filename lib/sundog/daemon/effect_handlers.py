@@ -16,12 +16,13 @@ from sundog.daemon.quorum.worker_manager import QuorumDevices
 from sundog.daemon.reachability.network_watch import NetworkWatch
 from sundog.daemon.reset_announcement import ResetContext, announce_reset
 from sundog.daemon.rpc.leader_requests import LeaderClient
+from sundog.daemon.strays.start_check import StartCheck, StartCheckContext
 from sundog.errors import NotPermitted, SundogError
 from sundog.messages import msg
 from sundog.net.fragments import FrameTooLarge
 
 
-class EffectContext(ResetContext, Protocol):
+class EffectContext(ResetContext, StartCheckContext, Protocol):
     group_runner: GroupRunner
     fencer: Fencer
     is_shutting_down: bool
@@ -47,6 +48,7 @@ class EffectRunner:
 
     def __init__(self, daemon: EffectContext, permits: Permits, requests: LeaderClient) -> None:
         self._daemon = daemon
+        self._start_check = StartCheck(daemon, self._activate)
         self.is_disarmed = False  # the coordinator has stopped all groups, so later leases must not arm failfast
         self._oversized_frames: set[str] = set()
         self.handlers: dict[type, Callable[[Any], None]] = {
@@ -54,7 +56,7 @@ class EffectRunner:
             effects.SendEmptyFrame: self._greet,
             effects.Store: self._store,
             effects.WriteDisk: self._write_disk,
-            effects.Activate: self._activate,
+            effects.Activate: self._start_check.submit,
             effects.Restart: self._restart,
             effects.Deactivate: self._deactivate,
             effects.Fence: self._fence,
@@ -105,7 +107,9 @@ class EffectRunner:
             self._daemon.group_runner.restart(effect)
 
     def _deactivate(self, effect: effects.Deactivate) -> None:
-        if not self._daemon.is_shutting_down:
+        if self._start_check.cancel(effect.group):
+            self._daemon.submit(events.Deactivated(effect.group, effect.epoch, True))
+        elif not self._daemon.is_shutting_down:
             self._daemon.group_runner.deactivate(effect)
         elif effect.group not in self._daemon.group_runner.active():
             # never started, or already stopped

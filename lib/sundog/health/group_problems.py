@@ -5,7 +5,7 @@ from typing import Collection, Iterator, Optional
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.sentences import render_cause, render_check_result
-from sundog.core.cause.state_words import describe_group_state
+from sundog.core.cause.state_words import describe_check_remedy, describe_group_state
 from sundog.core.group.service_verdict import FAILED, INTERRUPTED, SERVING
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry
@@ -316,7 +316,9 @@ def _recorded_problems(name: str, entry: GroupEntry, service: ServiceState, evid
         yield Problem("group-cost-host", name, None, restriction, _host_losses.describe_remedy(name), name)
     for stray in entry.strays:
         remedy = msg("stop the resource on {node}; until then the group starts on no other node", node=stray.node)
-        if stray.adoptable and stray.resources and maintenance.find_suspension(evidence.ledger.maintenance, name):
+        if evidence.ledger.is_unchecked(stray.node):
+            remedy = describe_check_remedy(stray.node)
+        elif stray.adoptable and stray.resources and maintenance.find_suspension(evidence.ledger.maintenance, name):
             remedy = msg("if you have moved it on purpose, leave it running: the group can follow it when you resume")
         yield Problem(
             "stray-resource", name, stray.node, msg("group {group} is {stray}", group=name, stray=stray), remedy, name

@@ -18,7 +18,6 @@ WARNING_SOURCES = {
     "EVENT-FAILED": msg("cluster link"),
     "STARTED-AGAIN": "",
     "STRAY-ACTIVE": msg("standby"),
-    "STRAY-EXPIRED": msg("standby"),
 }
 #: The evidence for outages, which is only in the history: a group has failed, begins to stop, has started but
 #: fails a check, or serves again.

@@ -28,6 +28,7 @@ class Claim(Enum):
     NOTHING_LEFT = "After a stop, also of a failed or killed start, nothing of the resource is left, or Sundog says so"
     REPEATABLE = "A second start or stop does no harm"
     STRAYS = "A copy that was started by hand is reported, not started a second time, and not adopted without its data"
+    UNASKED_HOST = "A host that cannot be asked causes no second copy"
     STAYS_OFF = "A resource that an operator has stopped, on request or during a suspension, stays off through a move"
     READINESS = "A standby that lacks its user, file, link or device is not ready"
     IDENTITY = "Another object of the same name is not taken for it"
@@ -208,8 +209,8 @@ def stop_after_crash_resets_no_host(operator: Operator) -> None:
 # ---- Copies that were started by hand
 
 
-@case(Claim.STRAYS)
-def stray_is_reported_and_not_doubled(operator: Operator) -> None:
+def move_by_hand(operator: Operator) -> None:
+    """Take the group offline, start a copy on the standby, and wait until that is reported."""
     await_trusted_probe(operator)
     operator.take_offline()
     node = operator.standby
@@ -229,6 +230,12 @@ def stray_is_reported_and_not_doubled(operator: Operator) -> None:
     operator.start_by_hand(node)
     operator.until("the copy works", lambda: operator.is_usable(node))
     operator.until("the copy is reported", lambda: operator.is_reported_as_stray(node), STRAY_FOUND_S)
+
+
+@case(Claim.STRAYS)
+def stray_is_reported_and_not_doubled(operator: Operator) -> None:
+    move_by_hand(operator)
+    node = operator.standby
     operator.attempt(f"group online {operator.group} --node {operator.owner}")
     operator.attempt(f"group online {operator.group}")
     # Before these commands, the status may still describe only the pool, which is found first.
@@ -260,6 +267,38 @@ def stray_without_data_is_not_adopted(operator: Operator) -> Steps:
     adopted = stray & set(operator.find_traces("n2"))
     assert not adopted, f"the group has adopted {sorted(adopted)}, which has started without its data"
     operator.expect_one_copy("n2", "after the failover")
+
+
+# ---- A host that cannot be asked
+
+
+def disable_coordinator_of_n2(cluster: Cluster) -> None:
+    cluster.disable_coordinator("n2")
+
+
+def enable_coordinators(cluster: Cluster) -> None:
+    cluster.power_on()
+
+
+@case(Claim.UNASKED_HOST)
+def copy_on_silent_host_is_not_doubled(operator: Operator) -> Steps:
+    bring_to_n1(operator)
+    move_by_hand(operator)
+    yield disable_coordinator_of_n2
+
+    def has_given_up_on_n2() -> bool:
+        strays = operator.status().get("strays")
+        return strays == [] or any("sundog fence confirm n2" in stray["text"] for stray in strays or ())
+
+    operator.until("the leader has given up on n2", has_given_up_on_n2)
+    assert not try_online_on(operator, "n1"), "the group has started although n2 cannot be asked"
+    operator.expect_nothing("n1", "while n2 cannot be asked")
+    yield enable_coordinators
+    operator.expect_one_copy("n2", "after the return of n2")
+
+
+def try_online_on(operator: Operator, node: str) -> bool:
+    return operator.attempt(f"group online {operator.group} --node {node} {operator.timeout_option}").returncode == 0
 
 
 # ---- A stopped resource stays off

@@ -46,6 +46,7 @@ class Cluster(Site, Hosts):
         self.subjects = subjects
         self.watcher = watcher
         self._boots = lab.init_pids()
+        self._disabled: set[str] = set()  # the nodes that run without their coordinator
 
     def execute(self, where: str, argv: list[str], text: Optional[str] = None) -> "subprocess.CompletedProcess[str]":
         return self.lab.exec(where, argv, input=text, check=False, timeout=2 * PATIENCE_S)
@@ -77,7 +78,7 @@ class Cluster(Site, Hosts):
 
     @property
     def live_nodes(self) -> list[str]:
-        return sorted(self._boots)
+        return sorted(self._boots.keys() - self._disabled)
 
     def list_reset_nodes(self) -> list[str]:
         boots = self.lab.init_pids()
@@ -87,7 +88,13 @@ class Cluster(Site, Hosts):
         self._boots = {other: pid for other, pid in self._boots.items() if other != node}
         self.lab.kill(node)
 
+    def disable_coordinator(self, node: str) -> None:
+        self._disabled.add(node)
+        self.must(node, "svcadm disable -s sundog/coordinator")
+
     def power_on(self) -> None:
+        while self._disabled:
+            self.must(self._disabled.pop(), "svcadm enable sundog/coordinator")
         for node in set(NODES) - set(self._boots):
             self.lab.boot(node)
             self.lab.wait_booted(node, PATIENCE_S)

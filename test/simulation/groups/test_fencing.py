@@ -79,13 +79,17 @@ def test_manual_confirmation_is_not_refuted_later(world: World) -> None:
     )
 
 
-def test_manual_confirmation_is_refused_for_a_live_node_or_if_no_group_waits(world: World) -> None:
+def test_manual_confirmation_is_refused_for_a_live_node_and_lasts_until_the_next_join(world: World) -> None:
     settled(world)
     answer = world.await_reply(world.ask_fence("fence-confirm", "n1"))
     assert not answer.ok and "still sending heartbeats" in answer.text
     world.power_off("n1").run(until=lambda: world.online("web") == "n2")
     answer = world.await_reply(world.confirm("n1", "n2"))
-    assert not answer.ok and answer.text == "no group is waiting for n1 to be fenced"
+    assert answer.ok and world.run(1).machines["n2"].node.ledger.is_off("n1")
+    world.boot("n1").run(until=lambda: world.joined("n1")).run(1).power_off("n1").run(
+        until=lambda: not world.joined("n1")
+    )
+    assert not world.run(1).machines["n2"].node.ledger.is_off("n1")
 
 
 def test_manual_confirmation_does_not_apply_to_a_later_boot(world: World) -> None:

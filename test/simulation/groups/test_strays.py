@@ -52,10 +52,11 @@ def test_a_running_group_stays_and_is_not_moved() -> None:
     assert world.run(5).online("web") == "n1"
 
 
-def test_the_report_of_a_dead_node_expires() -> None:
-    world = blocked().power_off("n3")
-    world.run(until=lambda: world.online("web") == "n2", within_s=12)
-    assert world.codes["STRAY-EXPIRED"]
+def test_the_report_of_a_silent_node_lasts_until_it_is_confirmed_off() -> None:
+    world = blocked().power_off("n3").run(60)
+    assert world.entry("web").state == "offline" and "'sundog fence confirm n3'" in world.entry("web").reason
+    assert world.await_reply(world.ask_fence("fence-confirm", "n3", "n2")).ok
+    world.run(until=lambda: world.online("web") == "n2", within_s=3)
 
 
 def test_the_next_boot_of_the_node_ends_its_report() -> None:

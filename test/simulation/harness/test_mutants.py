@@ -214,8 +214,9 @@ MUTANTS = [
         lambda *_: None,
         (strays.test_start_method_gets_no_permit_for_a_resource_that_is_active_elsewhere,),
     ),
-    Mutant(14, "strays.is_kept", lambda *_: False, (strays.test_a_report_outlasts_its_coordinator_and_the_leader,)),
-    Mutant(14, "strays.has_expired", lambda *_: False, (strays.test_the_report_of_a_dead_node_expires,)),
+    Mutant(
+        14, "strays.has_boot_ended", lambda *_: True, (strays.test_a_report_outlasts_its_coordinator_and_the_leader,)
+    ),
     Mutant(15, "pool_device_records.record_devices", lambda entry, report, ledger: entry, (mirrors.site_lost,)),
     Mutant(15, "stale_pool_devices.is_current", lambda *_: True, (mirrors.site_lost,)),
     Mutant(

@@ -69,7 +69,7 @@ def test_verdict_with_its_remedy_in_one_template_is_translated_once():
 def test_stray_survives_a_restart_with_or_without_its_ids(tmp_path, damage):
     path = tmp_path / "strays"
     register = StrayRegister("1", str(path), lambda *entry: None)
-    register.record(0.0, ("2", "3"), Activity(TEXT, "4", writes=True), is_contested=True)
+    register.record(("2", "3"), Activity(TEXT, "4", writes=True), is_contested=True)
     register.save()
     assert json.loads(path.read_text()) == [["2", "3", [TEXT, "4", False, True], 0.0, True]]
     if damage is not None:

@@ -21,9 +21,7 @@ _COMMANDS = {
     "drain": ["node drain {owner} --for 5m --reason test", "node resume {owner}"],
 }
 _STOP_CAUSES = ["move", "move", *_COMMANDS, "crash", "failed check", "reboot", "disable", "rename"]
-#: What an operator has started has no lease, so its host must stay in touch (docs/safety.md).
-_RESTARTS = ["kill", "restart"]
-_MISHAPS = [*_RESTARTS, "kill", "cut", "kill and cut", "reset", "reboot"]
+_MISHAPS = ["kill", "restart", "kill", "cut", "kill and cut", "reset", "reboot"]
 
 
 class Mishap(NamedTuple):
@@ -94,14 +92,21 @@ class Episodes:
         terminal = hosts[self._script.choice("terminal", (0, 1, mishap.host, mishap.host))]
         sequel = self._script.choice("sequel", ("rename", "rename", "remove", "add"))
         name = operator.name_of(RELEASABLE)
+        is_hasty = self._draw_chance("is_hasty", 0.5)
+
+        async def add_again() -> bool:
+            if sequel == "remove":
+                await operator.run(terminal, f"group remove {name} --yes")
+            return await operator.configure(terminal, RELEASABLE, None if sequel == "rename" else name)
+
         async with self._suffering(mishap, hosts):
             await operator.run(terminal, f"group remove {name} --keep-running --yes")
-        if not await self.settle():
-            return  # nobody can tell a new group what runs on an absent node
-        self._outcomes["failed releases" if RELEASABLE in operator.read_groups() else "releases"] += 1
-        if sequel == "remove":
-            await operator.run(terminal, f"group remove {name} --yes")
-        await operator.configure(terminal, RELEASABLE, None if sequel == "rename" else name)
+            self._outcomes["failed releases" if RELEASABLE in operator.read_groups() else "releases"] += 1
+            if is_hasty and await wait_for(lambda: not operator.is_cluster_whole(), 2 * TIMEOUT_S):
+                self._outcomes["changes without a node"] += 1
+                await add_again()
+        await self.settle()
+        await add_again()
 
     async def move_by_hand(self) -> None:
         """During a suspension, stop a group or its last resource, and start on a standby what Sundog can detect."""
@@ -110,7 +115,7 @@ class Episodes:
         names = operator.resources[group][-1 if self._draw_chance("is_partial", 0.3) else 0 :]
         scope = self._script.choice("scope", ("{}", "group {} {}"))
         pause_s = self._script.duration((1, 15))
-        mishap = self._draw_mishap(_RESTARTS, 0.25)
+        mishap = self._draw_mishap(["kill", "restart", "cut", "kill and cut"], 0.4)
         await asyncio.sleep(10)  # the standbys learn which probes they can trust
         hosts = operator.list_hosts(group)
         name = operator.name_of(group)
@@ -287,7 +292,7 @@ class Episodes:
         if mishap.kind in ("cut", "kill and cut"):
             others = [name for name in (*cluster.config.nodes, *cluster.devices) if name != machine.name]
             cluster.partition([machine.name], others)
-            await asyncio.sleep(5 * TIMEOUT_S)  # longer than the report of a stray lasts
+            await asyncio.sleep(5 * TIMEOUT_S)  # the others must not take a long silence for a stop
             cluster.heal()
 
 

@@ -60,6 +60,8 @@ class AdoptableReply(Reply):
     """The resources that a configuration would adopt on this node."""
 
     resources: Annotated[list[str], "Each as GROUP.RESOURCE."]
+    active: NotRequired[Annotated[list[str], "The added resources that are active here, whether adoptable or not."]]
+    unchecked: NotRequired[Annotated[list[str], "The added resources whose check has given no result."]]
 
 
 class ZoneEditReply(Reply):

@@ -26,3 +26,8 @@ _WORDS = {
 def describe_group_state(state: str) -> str:
     """Return the state as a message. A state of a later version is shown as it is."""
     return _WORDS.get(state, state)
+
+
+def describe_check_remedy(node: str) -> str:
+    """Return the two ways to end a wait for a node that cannot be checked."""
+    return msg("bring {node} back; or, if it is powered off, run 'sundog fence confirm {node}'", node=node)

@@ -16,6 +16,7 @@ from typing import Iterable, Mapping, Optional
 
 from sundog.config.diff import ConfigDiff
 from sundog.config.model import Cluster, Group
+from sundog.core.cause.state_words import describe_check_remedy
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.member.membership import LastHeartbeat
@@ -155,6 +156,10 @@ def start_objection(group: Group, entry: GroupEntry, cluster: Cluster, ledger: L
     """
     lags = entry.changed and cluster.digest != ledger.config_digest
     differs = lags or ((entry.epoch or entry.exclusive_resources) and entry.exclusive_resources != group.holds)
+    if not differs and not entry.epoch and cluster.digest != ledger.config_digest:
+        # A group that was added to cluster.yaml by hand has not passed the checks of a change.
+        for node in filter(ledger.is_unchecked, group.nodes):
+            return msg("{node} cannot be checked; {remedy}", node=node, remedy=describe_check_remedy(node))
     return _CONFIGURATION_DIFFERS if differs else state_transitions.resource_conflict(group, ledger)
 
 

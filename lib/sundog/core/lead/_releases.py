@@ -6,12 +6,16 @@ are ordinary resources under the owner's lease. After it no node starts them, be
 
 A release is never withdrawn, and no other configuration is accepted while it is pending. A unit that stops without its
 resource therefore never belongs to a resource that the cluster could start elsewhere.
+
+A released resource has no lease. `Ledger.released` remembers its host, which must be checked before the resource is
+added again (daemon/config_changes/additions.py), even to a group with other nodes. That record ends when the resource
+is configured again, or when the host has booted again, is off, or is removed from the cluster.
 """
 
 from dataclasses import replace
-from typing import Optional
+from typing import Callable, Optional
 
-from sundog.config.model import Cluster
+from sundog.config.model import Cluster, Resource
 from sundog.core.cause.state_words import describe_group_state
 from sundog.core.group import exclusive_resources
 from sundog.core.ledger._release import GroupRelease, Release
@@ -54,6 +58,11 @@ def refuse_unless_running(release: Optional[Release], ledger: Ledger) -> Optiona
     return None
 
 
+def identify_released(resource: Resource) -> tuple[str, ...]:
+    """Return the keys by which a released resource is recognised when it is added again."""
+    return resource.holds or (f"{resource.type} {resource.name}",)
+
+
 def record_release(release: Optional[Release], config_version: int, ledger: Ledger) -> Ledger:
     """Replace the record with that of a new configuration, and take the groups offline that do not stay online."""
     if release is None:
@@ -61,10 +70,27 @@ def record_release(release: Optional[Release], config_version: int, ledger: Ledg
     parts = {}
     for name, part in release.groups.items():
         entry = ledger.groups[name]
-        parts[name] = replace(part, node=entry.owner or "", boot_id=entry.boot_id)
+        parts[name] = replace(part, node=entry.owner or "", boot_id=entry.boot_id, holds=())
+        if part.holds and entry.owner:
+            keys = tuple(sorted({*ledger.released.get(entry.owner, ()), *part.holds}))
+            ledger = replace(ledger, released={**ledger.released, entry.owner: keys})
         if part.stops_group:
             ledger = ledger.with_group(name, pending_restart_marks.begin_restart(entry, release.sender))
     return replace(ledger, release=replace(release, groups=parts, config_version=config_version))
+
+
+def prune_released(cluster: Cluster, ledger: Ledger, has_ended: Callable[[str], bool]) -> Ledger:
+    """Forget what is configured again, and what has run on a node whose boot `has_ended`."""
+    if not ledger.released:
+        return ledger
+    groups = cluster.groups.values() if cluster.digest == ledger.config_digest else ()
+    configured = {key for group in groups for resource in group.resources for key in identify_released(resource)}
+    released = {}
+    for node, keys in ledger.released.items():
+        remaining = tuple(key for key in keys if key not in configured)
+        if remaining and not has_ended(node):
+            released[node] = remaining
+    return ledger if released == ledger.released else replace(ledger, released=released)
 
 
 def update_release(cluster: Cluster, peers: Membership, ledger: Ledger) -> Ledger:

@@ -48,7 +48,7 @@ def _refuse(draft: PlanDraft, text: str, remedy: str) -> RequestOutcome:
 
 
 def _confirm(request: ConfirmFence, view: LeaderView, draft: PlanDraft) -> RequestOutcome:
-    """Accept an operator's confirmation that the node is off, unless the node is heard or no group waits for it."""
+    """Accept an operator's confirmation that the node is off, unless the node is heard or may hold a lease."""
     node = request.node
     member = draft.ledger.members[request.node]
     reason = check_confirmation(view, draft.ledger, node, member)
@@ -58,18 +58,33 @@ def _confirm(request: ConfirmFence, view: LeaderView, draft: PlanDraft) -> Reque
     for name, group in view.cluster.groups.items():
         if fencing.find_possible_owner(view, draft.ledger, group) == node:
             waiting.append(name)
-    if not waiting:
-        return _refuse(draft, msg("no group is waiting for {node} to be fenced", node=node), "sundog status")
     draft.confirmed[fence_status.boot_key(node, member.boot_id)] = msg("an operator confirmed it")
-    return RequestOutcome(
-        _keep_off(draft.ledger, node),
-        True,
-        msg("{node} is confirmed off; released groups: {groups}", node=node, groups=", ".join(waiting)),
-    )
+    text = msg("{node} is confirmed off", node=node)
+    if waiting:
+        text = msg("{node} is confirmed off; released groups: {groups}", node=node, groups=", ".join(waiting))
+    return RequestOutcome(_keep_off(draft.ledger, node), True, text)
+
+
+def update_power_offs(view: LeaderView, draft: PlanDraft) -> None:
+    """Record the nodes that their devices leave off, and forget the record of a node that has joined after all."""
+    for node, member in draft.ledger.members.items():
+        if member.joined:
+            record = draft.ledger.fence_records.get(node)
+            if record is not None and record.power_off is not None and not record.power_off.device:
+                records = {**draft.ledger.fence_records, node: replace(record, power_off=None)}
+                draft.ledger = replace(draft.ledger, fence_records=records)
+        elif draft.ledger.is_unchecked(node) and _is_left_off(view, node, member):
+            draft.ledger = _keep_off(draft.ledger, node)
+
+
+def _is_left_off(view: LeaderView, node: str, member: Member) -> bool:
+    status = view.proofs.status_of(node, member.boot_id)
+    may_start = any(level.after == "start" for level in view.cluster.fence.get(node, ()))
+    return status.is_fenced and not status.barred and not may_start and not is_heard(view, node)
 
 
 def _keep_off(ledger: Ledger, node: str) -> Ledger:
-    """Record that an operator has switched the node off, so that no earlier attempt to fence it powers it on."""
+    """Record that the node is off and stays off, so that no earlier attempt to fence it powers it on."""
     if not supports(ledger.format, Feature.POWER_ON_RETRIES):
         return ledger
     record = replace(ledger.fence_records.get(node, FenceRecord()), power_off=PowerOff(ledger.members[node].boot_id))

@@ -7,6 +7,7 @@ view, which later steps of the plan act on. QueryStandbys has no handler here, b
 from dataclasses import replace
 from typing import Any, Callable, Mapping, Optional, Union
 
+from sundog.core.cause.state_words import describe_check_remedy
 from sundog.core.group import exclusive_resources
 from sundog.core.lead import (
     _dry_run,
@@ -260,6 +261,15 @@ def _check_removed_nodes_clean(view: LeaderView, ledger: Ledger, nodes: tuple[st
             or view.proofs.is_fenced(node, beat.boot_id)
             or view.now >= view.peers.last_frame_at(node, beat.boot_id) + timing.timeout_s
         )
+        strays = [name for name, entry in ledger.groups.items() if any(stray.node == node for stray in entry.strays)]
+        if strays:
+            reason = msg("group {group} may be active there outside the cluster", group=strays[0])
+            return RequestOutcome(
+                ledger,
+                False,
+                msg("{node} cannot leave the cluster yet: {reason}", node=node, reason=reason),
+                describe_check_remedy(node) if silent else msg("see 'sundog status {group}'", group=strays[0]),
+            )
         unassigned = [] if beat is None or silent else join.unassigned_groups(node, beat, ledger)
         if unassigned or join.is_report_pending(view.now, node, ledger, view.peers, timing):
             reason = (

@@ -4,23 +4,19 @@ Every node reports its strays in its heartbeats. The leader copies the reports i
 outlast a change of leader and a restart of the reporting coordinator. Placement and permits read the
 ledger (core/placement/constraints.py, core/group/permits.py).
 
-A stray has no lease, so the silence of its node does not prove that it has stopped. A dead node must not block a group
-for ever either. The record therefore ends when the node withdraws it, when that boot is known to have ended, or after a
-silence of several timeouts. A detached node is silent although it is up, so its records last as long as its groups.
+A stray has no lease, so the silence of its node does not prove that it has stopped: the node may be cut off, or have
+its coordinator disabled. The record ends only when the node withdraws it, or when that boot is known to have ended.
 """
 
 from dataclasses import replace
 from typing import Optional
 
+from sundog.core.cause.state_words import describe_check_remedy
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import Ledger, Stray
-from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.frames import StrayReport
-from sundog.messages import msg
 
-#: Timeouts of silence after which a node's strays are forgotten. A coordinator restarts within that time.
-EXPIRES_AFTER = 3
 #: Limits on the size of the ledger. Placement only needs to tell one node from several.
 _NODES_PER_GROUP = 2
 _TEXTS = 32
@@ -41,13 +37,14 @@ def update_strays(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
     for name, entry in chosen.groups.items():
         for stray in entry.strays:
             by_group.setdefault(name, [])
-            if reports.get(stray.node) is None and is_kept(view, draft, chosen, name, stray):
+            if reports.get(stray.node) is None and not has_boot_ended(view, draft.ledger, chosen, stray.node):
                 by_group[name].append(stray)
     for count, (name, strays) in enumerate(sorted(by_group.items())):
         kept = sorted(strays, key=lambda stray: stray.node)[:_NODES_PER_GROUP]
         if len(strays) > len(kept):
             # They also stand for the nodes that are left out.
             kept = [replace(stray, resources=(), holds=()) for stray in kept]
+        kept = [_with_silence(stray) if draft.ledger.is_unchecked(stray.node) else stray for stray in kept]
         recorded = tuple(stray if count < _TEXTS else Stray(stray.node, stray.adoptable) for stray in kept)
         draft.put(name, replace(draft.entry(name), strays=recorded))
 
@@ -58,38 +55,23 @@ def current_reports(view: LeaderView, ledger: Ledger, node: str) -> Optional[tup
     boot_id = ledger.members[node].boot_id
     if peer is None or peer.beat is None or peer.beat.boot_id != boot_id:
         return None
-    if peer.beat.strays and (view.proofs.is_fenced(node, boot_id) or has_expired(view, ledger, node)):
-        return None
-    return peer.beat.strays
+    return None if peer.beat.strays and has_boot_ended(view, ledger, ledger, node) else peer.beat.strays
 
 
-def has_expired(view: LeaderView, ledger: Ledger, node: str) -> bool:
-    """Return whether the node has been silent for too long. A new leader counts from its election."""
-    boot_id = ledger.members[node].boot_id
-    if ledger.is_detached(node, boot_id):
-        return False
-    heard_at = max(view.peers.last_frame_at(node, boot_id), view.elected_at)
-    return view.now >= heard_at + EXPIRES_AFTER * ledger.wait_s(view.cluster.timing, node)
+def has_boot_ended(view: LeaderView, ledger: Ledger, chosen: Ledger, node: str) -> bool:
+    """Return whether the boot that is the node's in `chosen` has ended, or the node is no longer in the cluster.
 
-
-def is_kept(view: LeaderView, draft: PlanDraft, chosen: Ledger, group: str, stray: Stray) -> bool:
-    """Return whether a record stays although its node has no current report. Log the record's expiry."""
-    member = draft.ledger.members.get(stray.node)
-    before = chosen.members.get(stray.node)
-    if (
-        member is None
-        or before is None
-        or member.boot_id != before.boot_id
-        or view.proofs.is_fenced(stray.node, member.boot_id)
-    ):
-        return False
-    if not has_expired(view, draft.ledger, stray.node):
+    Fencing from the disks is not enough, because it ends no service and removes no address.
+    """
+    member = ledger.members.get(node)
+    before = chosen.members.get(node)
+    if member is None or before is None or member.boot_id != before.boot_id:
         return True
-    text = msg(
-        "{node} is silent, so its report no longer blocks group {group}, which was {stray}",
-        node=stray.node,
-        group=group,
-        stray=stray,
-    )
-    draft.effects.append(JournalMessage("STRAY-EXPIRED", "warning", text, group, stray.node))
-    return False
+    status = view.proofs.status_of(node, member.boot_id)
+    is_powered_off = status.is_fenced and not status.barred
+    return is_powered_off or ledger.is_off(node) or view.proofs.has_ended(view.now, node, member.boot_id)
+
+
+def _with_silence(stray: Stray) -> Stray:
+    """Replace the command that stops the stray, because its node could not report that stop."""
+    return replace(stray, text=describe_check_remedy(stray.node))

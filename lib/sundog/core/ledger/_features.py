@@ -123,6 +123,7 @@ class Feature:
     ENCRYPTION = 9  # frames, and the blocks on witnesses and in ZooKeeper, are encrypted
     SHARE_ACCESS = 9  # the configuration says `access: all` for each share and target without an access list
     CLUSTER_RIGHTS = 9  # the ledger records the rights of users, and each node applies them to its host
+    RELEASE_HOSTS = 9  # the ledger keeps the host on which a released resource runs
     CONSENT = 9  # a risk that cluster.yaml does not accept is a problem in health, and Sundog does not take it
 
 

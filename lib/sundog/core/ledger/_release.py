@@ -1,7 +1,9 @@
 """The ledger's record of the resources that the active configuration has removed without a stop."""
 
+from dataclasses import field
 from typing import Mapping
 
+from sundog.core.ledger import formats
 from sundog.records import dataclass
 
 
@@ -14,6 +16,8 @@ class GroupRelease:
     node: str = ""
     boot_id: str = ""
     is_pending: bool = True  # that boot may still have units for the resources
+    # Only in the request: what identifies the resources, for `Ledger.released`.
+    holds: tuple[str, ...] = field(default=(), metadata=formats.IN_NINTH)
 
 
 @dataclass(frozen=True)

@@ -18,7 +18,7 @@ ALL_OTHERS = "*"
 class PowerOff:
     """Sundog has told a device to end this boot, and has not powered the host on yet.
 
-    Without a `device`, an operator has confirmed that the host is off, and it stays off.
+    Without a `device`, the host is off and stays off: an operator has confirmed that, or the device has `stay-off`.
     """
 
     boot_id: str

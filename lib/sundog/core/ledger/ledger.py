@@ -19,7 +19,7 @@ from sundog.core.ledger._host_loss import HostLoss
 from sundog.core.ledger._patch_run import PatchRun
 from sundog.core.ledger._release import Release
 from sundog.core.ledger._resource_stops import StopRecord, find_stop_origins, without_resources
-from sundog.core.ledger.fence_records import FenceRecord
+from sundog.core.ledger.fence_records import FenceRecord, PowerOff
 from sundog.core.ledger.forced_quorum_generations import ForcedQuorum
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.pool_devices import PoolDevices, without_accepted
@@ -369,6 +369,8 @@ class Ledger:
     # A silent voter that counts towards no majority until it answers -> its store ID (core/vote/voter_changes.py).
     set_aside: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SEVENTH)
     rights: tuple[RightRecord, ...] = field(default=(), metadata=formats.IN_NINTH)  # see core/lead/user_rights.py
+    # Node -> what releases have left running in its present boot, as in `GroupRelease.holds` (core/lead/_releases.py).
+    released: Mapping[str, tuple[str, ...]] = field(default_factory=dict, metadata=formats.IN_NINTH)
 
     @property
     def voter_names(self) -> set[str]:
@@ -431,6 +433,18 @@ class Ledger:
         """Return the resources that have left the group without a stop, and whose units may still exist."""
         part = self.release.groups.get(group) if self.release else None
         return part.resources if part is not None and part.is_pending else ()
+
+    def is_off(self, node: str) -> bool:
+        """Return whether an absent member is known to be off: by an operator's word, or fenced with `stay-off`."""
+        member = self.members.get(node)
+        if member is None or member.joined:
+            return False
+        record = self.fence_records.get(node)
+        return node in self.written_off or (record is not None and record.power_off == PowerOff(member.boot_id))
+
+    def is_unchecked(self, node: str) -> bool:
+        """Return whether the node has left the cluster, and may be running anything. A new node has not left it."""
+        return node in self.members and not self.members[node].joined and not self.is_off(node)
 
     def is_detached(self, node: str, boot_id: str) -> bool:
         return node in self.detached and self.detached[node].boot_id == boot_id

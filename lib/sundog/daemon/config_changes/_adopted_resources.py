@@ -10,8 +10,10 @@ from sundog.control.operation_table import UNKNOWN_OP
 from sundog.core.cause import legacy
 from sundog.core.group import readiness
 from sundog.daemon.config.rollout import ConfigRollout
+from sundog.daemon.config_changes import additions
 from sundog.daemon.config_changes._kept_resources import list_missing, names_in_group
 from sundog.daemon.config_changes._release import Releases
+from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.config_changes.node_checks import CHECK_TIMEOUT_S, limit_check_time
 from sundog.daemon.config_changes.plan import ChangePlan
 from sundog.daemon.coordinator_interface import Coordinator
@@ -36,20 +38,30 @@ class AdoptionContext(Coordinator, Protocol):
 
 
 async def find_adopted(daemon: AdoptionContext, plan: ChangePlan) -> list[str]:
-    """Return the resources that the change adds, and that already run on some node."""
+    """Return the resources that the change adds, and that already run on some node.
+
+    Raises ConfigProblem if one of them might start a second time.
+    """
     added = _list_adoptable(plan.old, plan.new)
-    if not added and daemon.rollout.version is not None:
+    new_resources = plan.list_additions()
+    if not added and not new_resources and daemon.rollout.version is not None:
         return []
+    if (absent := additions.refuse_if_absent(new_resources, daemon.node.ledger)) is not None:
+        raise absent
     texts = {"source": plan.new.source, "files": dict(plan.new.files)}
     timeout_s = host_speed.scale(CHECK_TIMEOUT_S)
-    found, replies = await asyncio.gather(
-        list_running(daemon, plan.new),
+    own, replies = await asyncio.gather(
+        check_additions(daemon, plan.new),
         daemon.peers.ask_all({"op": "adoptable", **texts}, daemon.peers.up(), timeout_s),
     )
-    found += [path for reply in replies.values() for path in reply.get("resources", ())]
+    found = [path for reply in (own, *replies.values()) for path in reply.get("resources", ())]
     # An earlier release tells this only as a part of its full check.
     earlier = [node for node, reply in replies.items() if _is_from_earlier_release(reply)]
-    for reply in (await daemon.peers.ask_all({"op": "check", **texts}, earlier, timeout_s)).values():
+    checks = await daemon.peers.ask_all({"op": "check", **texts}, earlier, timeout_s)
+    problem = additions.refuse_unless_clear(new_resources, {**replies, **checks, daemon.name: own})
+    if problem is not None:
+        raise problem
+    for reply in checks.values():
         for group, findings in reply.get("check", {}).get("findings", {}).items():
             found += [
                 f"{group}.{finding['resource']}" for finding in findings if finding["code"] == readiness.ADOPTABLE
@@ -57,26 +69,48 @@ async def find_adopted(daemon: AdoptionContext, plan: ChangePlan) -> list[str]:
     return sorted(added.keys() & found)
 
 
-async def list_running(daemon: AdoptionContext, new: Cluster) -> list[str]:
-    """Return the resources that `new` would adopt on this node, and have their new groups start here."""
+async def check_additions(daemon: AdoptionContext, new: Cluster) -> Answer:
+    """Check this node for the resources that `new` adds, and return the reply to the operation `adoptable`.
+
+    What is active is reported in advance, so that its group starts here or waits.
+    """
     await daemon.releases.wait_until_idle()  # `new` may add what this node is still handing back
     if daemon.rollout.version is None:
         # This node's configuration may still have released resources, which therefore do not count as added.
         await daemon.stray_survey.check_here("")
     added = _list_adoptable(daemon.rollout.cluster, new.at_node(daemon.name))
-    paths = [path for path in added if daemon.name in new.groups[path.partition(".")[0]].nodes]
+    ledger = daemon.node.ledger
+    released = [
+        path for path, resource in added.items() if daemon.name in additions.list_release_hosts(resource, ledger)
+    ]
+    paths = [path for path in added if path in released or daemon.name in new.groups[path.partition(".")[0]].nodes]
     check = in_thread(daemon.loop, partial(daemon.releases.host.check_activity, [(added[path], {}) for path in paths]))
     try:
         results = await limit_check_time(daemon.name, check, limit_s=_ADOPTION_CHECK_S)
     except SundogError:
         results = {}
     running = [paths[position] for position, activity in results.items() if activity and activity.adoptable]
-    new_groups = new.groups.keys() - daemon.rollout.cluster.groups.keys()
+    watched = {position: path for position, path in enumerate(paths) if added[path].watch.standby or path in released}
+    active = [path for position, path in watched.items() if results.get(position)]
+    _report_in_advance(daemon, new, running, [path for path in active if path not in running])
+    return {
+        "ok": True,
+        # A resource that could not be checked may be running, so a rollback leaves it alone.
+        "resources": [path for position, path in enumerate(paths) if position not in results or path in running],
+        "active": active,
+        "unchecked": [path for position, path in watched.items() if position not in results],
+    }
+
+
+def _report_in_advance(daemon: AdoptionContext, new: Cluster, adoptable: list[str], unadoptable: list[str]) -> None:
+    """Report the copies of the groups that do not run, and that may start on this node."""
+    groups = [
+        name for name, group in new.groups.items() if daemon.name in group.nodes and not owner(daemon.node.ledger, name)
+    ]
     daemon.stray_scanner.expect_adoptions(
-        {name: names for name in new_groups if (names := names_in_group(running, name))}
+        {name: names for name in groups if (names := names_in_group([*adoptable, *unadoptable], name))},
+        [(name, resource) for name in groups for resource in names_in_group(unadoptable, name)],
     )
-    # A resource that could not be checked may be running, so a rollback leaves it alone.
-    return [path for position, path in enumerate(paths) if position not in results or path in running]
 
 
 def _list_adoptable(old: Cluster, new: Cluster) -> dict[str, Resource]:

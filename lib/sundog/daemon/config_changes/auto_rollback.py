@@ -83,7 +83,9 @@ async def _apply_previous(change: ConfigChange, version: int, origin: ChangeOrig
                     config_version=daemon.node.ledger.config_version,
                 )
             )
-        plan = make_plan(daemon.rollout, failed_plan.new, previous, version, own_groups, change.adopted)
+        plan = make_plan(
+            daemon.rollout, failed_plan.new, previous, version, own_groups, change.adopted, is_automatic=True
+        )
         if plan.resources.obstacles:
             reason = plan.resources.describe_obstacles()
             raise SundogError(msg("it would stop resources that ran before the change: {reason}", reason=reason))

@@ -25,7 +25,7 @@ from sundog.core.placement import pending_restart_marks
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.recovery._applications import list_optional_resources
 from sundog.daemon.config.rollout import ConfigRollout
-from sundog.daemon.config_changes import _renames, impact
+from sundog.daemon.config_changes import _renames, additions, impact
 from sundog.daemon.config_changes._kept_resources import KeptResources, correct_impact, names_in_group, select_kept
 from sundog.daemon.config_changes.node_removal import check_fenced
 from sundog.errors import ConfigProblem, SundogError
@@ -73,6 +73,8 @@ class ChangePlan:
     keep: Sequence[str] = ()
     #: Of the resources whose units stop, those that keep running and those that do not.
     resources: KeptResources = KeptResources()
+    #: This is an automatic rollback. It adds only what the cluster has stopped a moment ago, so no host is asked.
+    is_automatic: bool = False
 
     @property
     def refusal(self) -> Optional[SundogError]:
@@ -87,7 +89,9 @@ class ChangePlan:
             and _link_states(rollout, self.old, self.diff) == self.link_states
         ):
             return self
-        return _evaluate(rollout, self.old, self.new, self.base, self.diff, self.own_groups, self.keep)
+        return _evaluate(
+            rollout, self.old, self.new, self.base, self.diff, self.own_groups, self.keep, self.is_automatic
+        )
 
     def impacts(
         self,
@@ -111,8 +115,20 @@ class ChangePlan:
             if kept and name not in kept and kept.keys() & impact.running_dependents(self.old, self.ledger, [name])
         ]
         return {
-            name: GroupRelease(tuple(kept.get(name, ())), name in self.groups_to_stop) for name in (*kept, *beneath)
+            name: GroupRelease(tuple(kept.get(name, ())), name in self.groups_to_stop, holds=self._identify_kept(name))
+            for name in (*kept, *beneath)
         }
+
+    def _identify_kept(self, group: str) -> tuple[str, ...]:
+        if not supports(self.ledger.format, Feature.RELEASE_HOSTS):
+            return ()
+        names = names_in_group(self.resources.kept, group)
+        kept = [resource for resource in self.old.groups[group].resources if resource.name in names]
+        return tuple(key for resource in kept for key in _releases.identify_released(resource))
+
+    def list_additions(self) -> list[additions.Addition]:
+        """Return the added resources for which their hosts must be checked."""
+        return [] if self.is_automatic else additions.list_additions(self.old, self.new, self.ledger)
 
     def busy_nodes(self) -> dict[str, str]:
         """Return the nodes to be removed that still have a group or a vote, each with the reason."""
@@ -128,9 +144,10 @@ def make_plan(
     base: Optional[int],
     own_groups: Collection[str] = (),
     keep: Sequence[str] = (),
+    is_automatic: bool = False,
 ) -> ChangePlan:
     """Plan a change. Refusals are recorded in the plan and not raised, so that a preview can show them."""
-    return _evaluate(rollout, old, new, base, rollout.difference(old, new), frozenset(own_groups), keep)
+    return _evaluate(rollout, old, new, base, rollout.difference(old, new), frozenset(own_groups), keep, is_automatic)
 
 
 async def submit(
@@ -171,6 +188,7 @@ def _evaluate(
     diff: ConfigDiff,
     own_groups: frozenset[str],
     keep: Sequence[str],
+    is_automatic: bool,
 ) -> ChangePlan:
     ledger = rollout.ledger()
     renames = _renames.list_renames(old, new, diff)
@@ -210,8 +228,10 @@ def _evaluate(
         blocked=_find_blocker(ledger, diff, stopping_groups, {name: each for name, each in stopping.items() if each}),
         keep=keep,
         resources=outcome,
+        is_automatic=is_automatic,
     )
-    return replace(plan, invalid=plan.invalid or _validate_release(plan, unordered))
+    invalid = plan.invalid or _validate_release(plan, unordered)
+    return replace(plan, invalid=invalid or additions.refuse_if_absent(plan.list_additions(), ledger))
 
 
 def _validate_release(plan: ChangePlan, unordered: Sequence[_renames.Rename]) -> Optional[SundogError]:

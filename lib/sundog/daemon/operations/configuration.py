@@ -14,7 +14,7 @@ from sundog.core.messages.requests import QueryQuorum
 from sundog.core.placement._start_outlook import describe_override
 from sundog.daemon.components import Daemon
 from sundog.daemon.config_changes import impact, node_checks, past_versions_and_durations, version_list_sync
-from sundog.daemon.config_changes._adopted_resources import list_running
+from sundog.daemon.config_changes._adopted_resources import check_additions
 from sundog.daemon.config_changes._foreseen_outages import describe_outages
 from sundog.daemon.config_changes._zone_changes import list_deferrable_zones, prepare_files
 from sundog.daemon.config_changes.apply import ConfigChange
@@ -298,7 +298,7 @@ async def _execute_plan(
 
 async def _list_adoptable(call: ClientCall, source: str, files: dict[str, str]) -> Answer:
     new = await call.daemon.rollout.parse_config(source, files)
-    return {"ok": True, "resources": await list_running(call.daemon, new)}
+    return await check_additions(call.daemon, new)
 
 
 async def _receive_release_order(

@@ -1,7 +1,7 @@
 """The strays found on this host, and the reports about them that its heartbeats carry.
 
 The strays are stored in a file that a reboot removes, so that a restarted coordinator neither withdraws a report nor
-forgets that a pool was imported on two hosts. Times are seconds on the monotonic clock.
+forgets that a pool was imported on two hosts. A stray stays until a check finds that it has gone.
 """
 
 import contextlib
@@ -16,11 +16,7 @@ from sundog.daemon.groups.state_machine_types import stop_order, with_dependents
 from sundog.daemon.message_files import load_with_ids, save_ids
 from sundog.kinds import Activity
 from sundog.messages import msg
-from sundog.system import host_speed
 
-#: A stray that no check has confirmed for this long no longer blocks its group, unless it is writable storage: a pool
-#: whose disks hang cannot be checked, and writes again when they are back.
-UNCONFIRMED_S = 120.0
 #: Limits on the size of a heartbeat.
 _MAX_TEXTS = 16
 _LONGEST_TEXT = 220
@@ -35,7 +31,6 @@ class Sighting(NamedTuple):
     """
 
     activity: Activity
-    seen_at: float
     overlapped: bool
 
     @property
@@ -69,12 +64,12 @@ class StrayRegister:
         self.missing_needs: dict[Key, set[str]] = {}
         with contextlib.suppress(OSError, ValueError, TypeError):
             self.sightings = {
-                (group, name): Sighting(Activity(*activity), float(seen_at), overlapped)
-                for group, name, activity, seen_at, overlapped in load_with_ids(path)
+                (group, name): Sighting(Activity(*activity), overlapped)
+                for group, name, activity, *_, overlapped in load_with_ids(path)  # 0.7.0 has also stored a time
             }
         self._saved = dict(self.sightings)
 
-    def record(self, now: float, key: Key, activity: Optional[Activity], is_contested: bool = False) -> None:
+    def record(self, key: Key, activity: Optional[Activity], is_contested: bool = False) -> None:
         """Record the result of a check.
 
         `is_contested` is true if the resource may be active on another node too.
@@ -94,7 +89,7 @@ class StrayRegister:
                 )
             return
         overlapped = (activity.writes and is_contested) or (before is not None and before.overlapped)
-        sighting = self.sightings[key] = Sighting(activity, now, overlapped)
+        sighting = self.sightings[key] = Sighting(activity, overlapped)
         if before is None or before.overlapped != overlapped:
             self._log(
                 "STRAY-ACTIVE",
@@ -109,25 +104,6 @@ class StrayRegister:
                 ),
                 group,
             )
-
-    def expire(self, now: float) -> None:
-        for (group, name), sighting in list(self.sightings.items()):
-            if now >= sighting.seen_at + host_speed.scale(UNCONFIRMED_S) and not sighting.activity.writes:
-                del self.sightings[group, name]
-                self._log(
-                    "STRAY-EXPIRED",
-                    "warning",
-                    msg(
-                        "{node} has been unable to check {name} for {seconds:g} s, so it no longer blocks group "
-                        "{group}; last seen: {sighting}",
-                        node=self._node,
-                        name=name,
-                        seconds=host_speed.scale(UNCONFIRMED_S),
-                        group=group,
-                        sighting=sighting,
-                    ),
-                    group,
-                )
 
     def hand_over(self, key: Key) -> None:
         """Remove a stray, because its group starts here and adopts the resource."""

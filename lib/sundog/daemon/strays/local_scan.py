@@ -1,11 +1,11 @@
 """Checks this host for strays, and reports them to the core.
 
 All groups that do not run here are checked every 10 s. A group is checked sooner when its state has changed, while it
-has a stray, and while its probes are not yet trusted. A failover never waits for a check.
+has a stray, and while its probes are not yet trusted. A failover waits only for its new owner's check (start_check.py).
 
-Nor does the first start of a new group, which the leader may decide before this node even has the configuration. What
-the check of a proposed configuration finds to be adoptable is therefore reported in advance. The leader ignores such a
-report until it knows the group.
+The leader may decide on the start of a new or changed group before this node even has the configuration.
+What the check of a proposed configuration finds to be active is therefore reported in advance. The leader ignores such
+a report until it knows the group.
 """
 
 import asyncio
@@ -18,7 +18,7 @@ from sundog._interfaces.resource_type import FOR_DEPENDENTS, ResourceType, load_
 from sundog.config.model import Group, Resource
 from sundog.config.shared_pools import has_own_pool
 from sundog.core.group import pool_device_records
-from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING
 from sundog.core.messages.events import StraysFound
 from sundog.core.messages.frames import StrayReport
 from sundog.core.placement.constraints import is_owner_lost
@@ -75,19 +75,20 @@ class StrayScanner:
         self.refused: set[Key] = set()
         self._reported: Optional[StraysFound] = None
         self._found: tuple[StrayReport, ...] = ()  # the reports without those made in advance
-        self._expected_at: dict[Key, float] = {}  # when a resource of a proposed group was found to be adoptable
+        self._expected_at: dict[Key, float] = {}  # when a resource of a proposed group was found to be active
+        self._unadoptable: set[Key] = set()  # those of them that a start would not adopt
         self._is_started = False
         self._states: dict[str, tuple[str, int, int]] = {}  # group -> state, epoch, first tick with them
         self._began_at: dict[Key, float] = {}  # start time of the newest check
         self._checking: set[Key] = set()  # the newest check has not finished
         self._answered_at: dict[Key, float] = {}  # start time of the newest finished check
         self._checked_holds: dict[Key, tuple[str, ...]] = {}  # what the resource held at that check
+        self._owned_elsewhere: set[Key] = set()  # at the last check, the resource was not here, and had a live owner
         self.failed: set[Key] = set()  # the last check finished without a result
 
     async def run(self) -> None:
         self._is_started = True
         for tick in count():
-            self.register.expire(self._daemon.loop.time())
             self.report()
             due = [target for target in self.targets(self._due_groups(tick)) if self._is_due(target, tick)]
             self._begin_checks(due)
@@ -146,7 +147,8 @@ class StrayScanner:
         self._expected_at = {key: at for key, at in self._expected_at.items() if self._is_still_expected(key, at)}
         found = self.register.reports(groups)
         expected = sorted(self._expected_groups() - self.register.groups())
-        reports = (*found, *(StrayReport(group, True, "") for group in expected))
+        blocked = {group for group, _ in self._unadoptable.intersection(self._expected_at)}
+        reports = (*found, *(StrayReport(group, group not in blocked, "") for group in expected))
         event = StraysFound(reports)
         if event != self._reported:
             self._reported = event
@@ -164,12 +166,18 @@ class StrayScanner:
         seen = set(self._checked_holds.get(key, ()))
         return not seen or not resource.holds or not seen.isdisjoint(resource.holds)
 
-    def expect_adoptions(self, adoptable: Mapping[str, Collection[str]]) -> None:
+    def expect_adoptions(self, active: Mapping[str, Collection[str]], unadoptable: Collection[Key] = ()) -> None:
         """Report in advance which resources of these proposed groups are active here, in place of earlier reports."""
         now = self._daemon.loop.time()
-        self._expected_at = {key: at for key, at in self._expected_at.items() if key[0] not in adoptable}
-        self._expected_at.update({(group, name): now for group, names in adoptable.items() for name in names})
+        self._expected_at = {key: at for key, at in self._expected_at.items() if key[0] not in active}
+        self._expected_at.update({(group, name): now for group, names in active.items() for name in names})
+        self._owned_elsewhere.difference_update(self._expected_at)  # that was before they left the configuration
+        self._unadoptable = {key for key in self._unadoptable if key[0] not in active}.union(unadoptable)
         self.report()
+
+    def is_expected(self, key: Key) -> bool:
+        """Return whether the check of a proposed configuration has just found the resource here."""
+        return key in self._expected_at
 
     def _expected_groups(self) -> set[str]:
         return {group for group, _ in self._expected_at}
@@ -179,8 +187,11 @@ class StrayScanner:
         if self._daemon.loop.time() >= found_at + host_speed.scale(LAYOUT_TIMEOUT_S):
             return False
         group, name = key
-        if group not in self._daemon.rollout.cluster.groups:
+        configured = self._daemon.rollout.cluster.groups.get(group)
+        if configured is None:
             return True
+        if configured.find_resource(name) is None:
+            return self._daemon.node.ledger.groups.get(group, NEW_ENTRY).state == OFFLINE
         is_target = any(resource.name == name for _, resource in self.targets([group]))
         return is_target and self._answered_at.get(key, float("-inf")) < found_at
 
@@ -188,7 +199,7 @@ class StrayScanner:
         activity = Activity(
             msg("the probe of {name} reports that it runs", name=one.name), msg("end its processes by hand")
         )
-        self.register.record(self._daemon.loop.time(), (group, one.name), activity if runs else None)
+        self.register.record((group, one.name), activity if runs else None)
 
     def has_result(self, key: Key) -> bool:
         """Return whether the newest check has finished with a result."""
@@ -330,9 +341,10 @@ class StrayScanner:
         for position, activity in results.items():
             group, resource = batch[position]
             if self._accepts(batch[position], starts[position], began_at):
-                self.register.record(
-                    daemon.loop.time(), (group, resource.name), activity, contested.get(position, False)
-                )
+                self.register.record((group, resource.name), activity, contested.get(position, False))
+                self._owned_elsewhere.discard((group, resource.name))
+                if activity is None and self._has_other_owner(group):
+                    self._owned_elsewhere.add((group, resource.name))
                 if (
                     activity is not None
                     and activity.adoptable
@@ -381,6 +393,11 @@ class StrayScanner:
         self._checked_holds[key] = resource.holds
         return True
 
+    def _has_other_owner(self, group: str) -> bool:
+        ledger = self._daemon.node.ledger
+        entry = ledger.groups.get(group, NEW_ENTRY)
+        return entry.state != OFFLINE and entry.owner != self._daemon.name and not is_owner_lost(entry, ledger)
+
     async def _is_contested(self, group: str, storage: Resource) -> bool:
         """Return whether another host may have this storage open too. An operator may have taken it from its owner."""
         ledger = self._daemon.node.ledger
@@ -388,8 +405,9 @@ class StrayScanner:
         entry = ledger.groups.get(group, NEW_ENTRY)
         if any(stray.node != me and stray.includes(storage.name) for stray in entry.strays):
             return True
-        if entry.state == OFFLINE or entry.owner == me or is_owner_lost(entry, ledger):
-            return False
+        if not self._has_other_owner(group):
+            # No check has run since the previous owner had it, so it may have appeared here before that owner's end.
+            return entry.state == STARTING and (group, storage.name) in self._owned_elsewhere
         is_active = await self.probes.ask_activity(entry.owner or "", group, storage.name)
         if is_active is None:
             # An earlier answer holds, because the owner has got no permit for this resource since.

@@ -128,5 +128,6 @@ def describe_name(slot: Slot) -> Subject:
         exemptions={
             **common.NOT_FOUND_AT_BOOT,
             "stray_is_reported_and_not_doubled": NotApplicable("the record is on no host, and each start replaces it"),
+            "copy_on_silent_host_is_not_doubled": NotApplicable("the record is on no host, so none has to be asked"),
         },
     )

@@ -76,6 +76,7 @@ def describe_nfs_dataset(slot: Slot) -> Subject:
         exemptions={
             **share.exemptions,
             "stray_is_reported_and_not_doubled": comes_with_pool,
+            "copy_on_silent_host_is_not_doubled": comes_with_pool,
             "stop_in_suspension_lasts_through_move": NotApplicable("only sharenfs=off outlasts the pool's import"),
         },
     )

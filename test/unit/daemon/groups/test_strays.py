@@ -3,7 +3,7 @@
 import pytest
 
 from sundog.config.load import parse
-from sundog.daemon.strays.found_strays import UNCONFIRMED_S, StrayRegister
+from sundog.daemon.strays.found_strays import StrayRegister
 from sundog.daemon.strays.probe_trust import LOCAL, ProbeTrust, is_file_test_probe, mentions_floating_address, probe_key
 from sundog.errors import SundogError
 from sundog.kinds import Activity
@@ -179,35 +179,34 @@ def register(tmp_path):
 
 
 def test_a_group_is_adoptable_only_if_all_its_strays_are(register):
-    register.record(0, ("web", "data"), POOL)
+    register.record(("web", "data"), POOL)
     assert [one.adoptable for one in register.reports(cluster().groups)] == [True]
-    register.record(0, ("web", "app"), SERVER)
+    register.record(("web", "app"), SERVER)
     (report,) = register.reports(cluster().groups)
     assert not report.adoptable and "end it" in report.text
 
 
 def test_a_pool_that_was_open_on_two_hosts_is_never_adopted_even_after_a_restart(register, tmp_path):
-    register.record(0, ("web", "data"), POOL, is_contested=True)
+    register.record(("web", "data"), POOL, is_contested=True)
     register.save()
     again = StrayRegister("n2", str(tmp_path / "strays"), lambda *_: None)
-    again.record(1, ("web", "data"), POOL)
+    again.record(("web", "data"), POOL)
     (report,) = again.reports(cluster().groups)
     assert not report.adoptable and "uadmin 5 1" in report.text
-    again.record(2, ("web", "data"), None)
-    again.record(3, ("web", "data"), POOL)
+    again.record(("web", "data"), None)
+    again.record(("web", "data"), POOL)
     assert again.adoptable() == {("web", "data")}
 
 
-def test_a_stray_is_logged_once_and_expires_only_if_no_check_confirms_it(register):
-    register.record(0, ("web", "app"), SERVER)
-    register.record(100, ("web", "app"), SERVER)
-    register.expire(99 + UNCONFIRMED_S)
+def test_a_stray_is_logged_once_and_stays_until_a_check_finds_it_gone(register):
+    register.record(("web", "app"), SERVER)
+    register.record(("web", "app"), SERVER)
     assert register.groups() == {"web"}
-    register.expire(100 + UNCONFIRMED_S)
-    assert not register.groups() and register.codes == ["STRAY-ACTIVE", "STRAY-EXPIRED"]
+    register.record(("web", "app"), None)
+    assert not register.groups() and register.codes == ["STRAY-ACTIVE", "STRAY-GONE"]
 
 
-def test_storage_that_was_seen_writable_blocks_its_group_until_a_check_finds_it_gone(register):
-    register.record(0, ("web", "data"), POOL)
-    register.expire(100 * UNCONFIRMED_S)
-    assert register.groups() == {"web"}
+def test_strays_that_an_earlier_release_has_stored_are_read(tmp_path):
+    (tmp_path / "strays").write_text('[["web", "data", ["imported", "export it", true, true], 12.5, true]]')
+    register = StrayRegister("n2", str(tmp_path / "strays"), lambda *_: None)
+    assert register.sightings["web", "data"].overlapped

@@ -7,7 +7,6 @@ import pytest
 
 from sundog.config.model import Group, Resource
 from sundog.daemon.health_reports import pool_data_errors
-from sundog.daemon.strays.found_strays import UNCONFIRMED_S
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.strays.stop_confirmation import StopConfirmer
 from sundog.errors import NotPermitted
@@ -57,15 +56,14 @@ def test_unconfirmed_stop_succeeds_with_a_warning(tmp_path, probed, missed):
     asyncio.run(scene())
 
 
-def test_refused_restart_stays_refused_until_the_report_expires(tmp_path):
+def test_refused_restart_stays_refused_until_a_check_finds_nothing(tmp_path):
     async def scene():
         host = SilentHost(tmp_path)
         host.scanner.record_probe("web", APP, True)
         host.scanner.refused.add(("web", "app"))
-        seen_at = asyncio.get_running_loop().time()
         with pytest.raises(NotPermitted):
             await host.confirmer.before_start("web", "app")
-        host.scanner.register.expire(seen_at + UNCONFIRMED_S)
+        host.scanner.record_probe("web", APP, False)
         host.scanner.report()
         await host.confirmer.before_start("web", "app")
 
