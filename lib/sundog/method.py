@@ -34,6 +34,7 @@ if TYPE_CHECKING:
 
     from sundog._interfaces.resource_type import ResourceType
     from sundog.kinds import Permit
+    from sundog.resource._start_marker import StartMarker
 
 OK = 0
 RETRY = 1
@@ -155,6 +156,8 @@ class MethodCall:
             resource_type.prepare_start(self.make_host(), params)
             host = self.make_host()
             host.variables = reply.get("variables") or {}
+            if resource_type.MAY_OUTLAST_BOOT:
+                self._find_marker().create(params)
             resource_type.start(host, params, permit)
             self.identities = read_new_identities(resource_type, params, permit, reply.get("identify") is True)
 
@@ -178,6 +181,13 @@ class MethodCall:
             if resource_type.RUNS_COMMANDS and self.request_fields["fmri"]:
                 host.variables = self.ask_stop_variables()
             resource_type.stop(host, params)
+            if resource_type.MAY_OUTLAST_BOOT:
+                self._find_marker().remove()
+
+    def _find_marker(self) -> StartMarker:
+        from sundog.resource._start_marker import StartMarker
+
+        return StartMarker(self.request_fields["fmri"])
 
     def _is_released(self) -> bool:
         """Return whether the resource has left the cluster, and keeps running (daemon/config_changes/_release.py)."""

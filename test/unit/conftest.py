@@ -28,6 +28,7 @@ def notes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
         patch.setattr(hidden_properties, "DIRECTORY", str(folder / "private" / "properties"))
         patch.setattr(smb_server_state, "DIRECTORY", str(folder / "smb"))
         patch.setattr(_start_marker, "DIRECTORY", str(folder / f"starts{next(_test_numbers)}"))
+        patch.setattr(_start_marker, "RECORD_DIRECTORY", str(folder / f"records{next(_test_numbers)}"))
         patch.setattr(zpool, "UNCACHED_DIRECTORY", str(folder / f"uncached{next(_test_numbers)}"))
         patch.setattr(nfs_share, "RESTORED_DIR", str(folder / "nfs"))
         patch.setattr(address_conflicts, "CACHE_DIRECTORY", str(folder / "addresses"))

@@ -107,6 +107,13 @@ class _RunDirectory(os.PathLike):
         return os.path.join(runtime.current().host.paths.run, self._name)
 
 
+class _RecordDirectory(os.PathLike):
+    """The directory of the start records, on the machine whose code is running. It survives a boot."""
+
+    def __fspath__(self) -> str:
+        return os.path.join(runtime.current().host.paths.var, "starts")
+
+
 @contextmanager
 def _lock_file(path: str, wait: bool) -> Iterator[None]:
     """A real lock would outlast a virtual process that is killed."""
@@ -152,3 +159,5 @@ REPLACEMENTS = {
     "sundog.resource.service.time": _TIME,
     "sundog.resource.service.zones": SimpleNamespace(read_running_id=_read_zone_id),
 }
+if hasattr(exec_type, "stop_after_boot"):  # releases up to 0.7.0 keep no records
+    REPLACEMENTS["sundog.resource._start_marker.RECORD_DIRECTORY"] = _RecordDirectory()

@@ -8,6 +8,7 @@ from sundog.resource.parts._zone.zone_edits import ZoneEdit
 from sundog.solaris.host import Host
 from virtual import threads
 from virtual.accounts import VirtualAccounts
+from virtual.fake_commands import aim_commands_at
 from virtual.packages import VirtualPackages
 from virtual.resource_types import find_type
 from virtual.service_manager import VirtualServiceManager
@@ -97,6 +98,15 @@ class InMemoryHost(HostOperations, VirtualServiceManager):
 
     def stop_directly(self, group, name):
         self._find_type(group, name).stop_group_resource(group)
+
+    def adopt_marker(self, group, resource):
+        self._find_type(group, resource.name).call_host("adopt_marker", group)
+
+    def stop_after_boot(self, record, variables):
+        operations = LocalHostOperations()
+        operations.host = aim_commands_at(self.machine.resource(record.group, record.resource), Host())
+        operations.manager = self
+        operations.stop_after_boot(record, variables)
 
     def kill_unit(self, group, resource):
         self.kill_contract(resource.unit(group.name))

@@ -2,7 +2,8 @@
 
 A start causes the effect SETUP and then SERVER, and a stop ends them in reverse order. A script, for example, mounts a
 file system and then starts a daemon. A kill ends only the effects that are processes. The others last until their step
-of a stop, the halt of their zone, or the end of the boot. The product sees all this only through resource_types.py.
+of a stop, the halt of their zone, or the end of the boot. SETUP also leaves something on the host's own disk, such as a
+crontab, which only a stop removes. The product sees all this only through resource_types.py.
 """
 
 from dataclasses import dataclass, field
@@ -71,6 +72,7 @@ class VirtualResource:
     during_start: Callable[[], None] = lambda: None  # may block
     during_stop: Callable[[], None] = lambda: None
     effects: set[str] = field(default_factory=set)
+    is_on_disk: bool = False  # no stop has undone SETUP, even if the host has booted since
     is_outside_unit: bool = False  # an operator has started its processes, so a kill of its unit misses them
     has_started: bool = False  # from the end of a good start until a stop, a start or the end of its processes
     permit: object = None  # of the last start
@@ -116,6 +118,7 @@ class VirtualResource:
         self._killed.clear()
         self._meet_faults("start", 0, timeout_s)
         self._cause(SETUP)
+        self.is_on_disk = True
         self.during_start()
         threads.sleep(self.start_s)
         if self.start_error:
@@ -142,6 +145,7 @@ class VirtualResource:
         for steps_done, effect in enumerate(reversed(EFFECTS)):
             self._meet_faults("stop", steps_done, timeout_s)
             self.effects.discard(effect)
+        self.is_on_disk = False
         self._meet_faults("stop", len(EFFECTS), timeout_s)
         if is_down and self.stop_fails_if_down:
             raise CommandRefused("the stop command failed with status 1")

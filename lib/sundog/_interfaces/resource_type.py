@@ -122,6 +122,18 @@ class ResourceType(PluginType):
 
     # The proof of a stop (resource/_callers/observation.py)
 
+    #: Its start may leave something on the host's own disk. The methods then keep a start marker for it, and a host
+    #: that has crashed runs its stop after the next boot.
+    MAY_OUTLAST_BOOT: bool = False
+
+    def needs_start_marker(self, host: Host, params: Any) -> bool:
+        """Return whether only the resource's own stop can undo its start (resource/_start_marker.py)."""
+        return self.MAY_OUTLAST_BOOT
+
+    def stop_after_boot(self, host: Host, params: Any, unit_name: str) -> None:
+        """Undo a start of an earlier boot, while the group may run elsewhere. Raise an error unless that is certain."""
+        self.stop(host, params)
+
     def lacks_stop_proof(self, params: Any, unit_name: str, has_stop_failed: bool) -> bool:
         """Return whether parts that Sundog cannot see may be left. It must not block.
 

@@ -4,7 +4,7 @@ import contextlib
 import os
 import sys
 from functools import partial
-from typing import Sequence
+from typing import Optional, Sequence
 
 import click
 
@@ -138,10 +138,16 @@ def _confirm(session: Session, plan: str) -> None:
 
 @command.command("confirm-stop", epilog=EXITS)
 @click.argument("resource", shell_complete=completion.complete_resources)
+@click.option(
+    "--node",
+    metavar="NODE",
+    shell_complete=completion.complete_nodes,
+    help="Confirm the stop that this node owes after a crash.",
+)
 @click.option("-y", "--yes", is_flag=True, help="Do not ask for confirmation.")
 @json_option
 @pass_session
-def confirm_stop(session: Session, resource: str, yes: bool) -> None:
+def confirm_stop(session: Session, resource: str, node: Optional[str], yes: bool) -> None:
     """Confirm the unproven stop of RESOURCE.
 
     RESOURCE is a name, or GROUP.NAME. Its own stop has failed, and Sundog cannot see what its start has set up. First
@@ -152,14 +158,23 @@ def confirm_stop(session: Session, resource: str, yes: bool) -> None:
     While the resource is retried, each start may set up again what you have removed. The command then suspends it for
     an hour, and asks you to check again.
 
+    For the problem stop-owed, check the node that has crashed instead, and name it with --node.
+
     \b
     Examples:
       sundog resource confirm-stop shop.app
+      sundog resource confirm-stop shop.job --node n1
       sundog resource confirm-stop shop.app --yes --json
     """
-    group, name = recovery_suspension.resolve_active_name(session, "resource", resource)
+    group, _, name = resource.partition(".")
+    if not (name and (node or _stop_confirmation.find_owing_node(session, resource))):  # it may have been removed
+        group, name = recovery_suspension.resolve_active_name(session, "resource", resource)
+    node = node or _stop_confirmation.find_owing_node(session, f"{group}.{name}")
     with resource_table.explain_older_coordinator("sundog upgrade"):
-        text = _stop_confirmation.confirm_stop(session, group, name, yes)
+        if node:
+            text = _stop_confirmation.confirm_owed_stop(session, group, name, node, yes)
+        else:
+            text = _stop_confirmation.confirm_stop(session, group, name, yes)
     session.print_result(text, {"ok": True, **session.facts})
 
 

@@ -284,6 +284,16 @@ GROUPS: dict[str, JournalCode] = {
         "is reset if a standby is ready",
         msg("repair the host"),
     ),
+    "OWED-STOP-DONE": JournalCode(
+        942, NOTICE, "the node", "after a crash, the node has run the stop of a resource that it had started before"
+    ),
+    "OWED-STOP-FAILED": JournalCode(
+        943,
+        WARNING,
+        "the node",
+        "that stop has failed, so what the start has set up may still be on the node",
+        msg("remove it, and run 'sundog resource confirm-stop'"),
+    ),
     "STOP-FAILED": JournalCode(
         45,
         ERROR,

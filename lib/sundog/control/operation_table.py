@@ -292,9 +292,10 @@ OPERATIONS: dict[str, Operation] = {
             "here": RequestField("flag", False),
             "by": OPTIONAL_TEXT,
             "dry_run": RequestField("flag", False),
+            "node": OPTIONAL_TEXT,
         },
         "Confirms that nothing is left of a resource whose stop is unproven. It is refused while the resource is "
-        "retried; `freeze` pauses that",
+        "retried; `freeze` pauses that. With `node`, it confirms the stop that this node owes after a crash",
     ),
     "preview-restart": Operation(
         COMMAND,

@@ -45,6 +45,7 @@ from sundog.daemon.host_traits import HostIdentifier
 from sundog.daemon.methods.timeout_multipliers import TimeoutMultipliers
 from sundog.daemon.offload.child_process import ChildRunner
 from sundog.daemon.offload.monitor_history_and_tests import MonitorQueries
+from sundog.daemon.owed_stops import OwedStops
 from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
@@ -347,7 +348,9 @@ def _create_group_runner(run: OpenedRun, daemon: Daemon, cluster: Cluster) -> Gr
 
 
 def _attach_strays(run: OpenedRun, daemon: Daemon) -> None:
-    probes = StandbyProbes(daemon, run.host, daemon.peers, os.path.join(run.paths.var, "probe-trust"))
+    daemon.owed_stops = OwedStops(daemon, run.host)
+    trust_path = os.path.join(run.paths.var, "probe-trust")
+    probes = StandbyProbes(daemon, run.host, daemon.peers, trust_path, daemon.owed_stops.is_owed)
     daemon.stray_scanner = StrayScanner(
         daemon, run.host, probes, os.path.join(run.paths.run, PRIVATE, "strays"), daemon.readiness.start_preflight
     )

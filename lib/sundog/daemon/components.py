@@ -64,6 +64,7 @@ from sundog.daemon.methods.timeout_multipliers import TimeoutMultipliers
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.offload.child_process import ChildRunner
 from sundog.daemon.offload.monitor_history_and_tests import MonitorQueries
+from sundog.daemon.owed_stops import OwedStops
 from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
@@ -126,6 +127,7 @@ class Daemon(LocalNode):
     stop_confirmer: StopConfirmer
     early_copies: EarlyCopies
     access_migration: AccessMigration
+    owed_stops: OwedStops
     releases: Releases
     resource_stops: ResourceStops
     patching: PatchScheduler

@@ -12,6 +12,7 @@ from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.methods.host_service_restarts import HostServices
 from sundog.daemon.methods.suspensions import Suspensions
 from sundog.daemon.methods.timeout_multipliers import TimeoutMultipliers
+from sundog.daemon.owed_stops import OwedStops
 from sundog.daemon.quorum.pinger import Pinger
 from sundog.daemon.quorum.worker_manager import QuorumDevices
 from sundog.daemon.replication.component import ReplicationComponent
@@ -24,6 +25,7 @@ class PropagationContext(Coordinator, Protocol):
     host_services: HostServices
     heartbeat_links: HeartbeatLinks
     node_timestamps: NodeTimestamps
+    owed_stops: OwedStops
     pinger: Pinger
     quorum_devices: QuorumDevices
     releases: Releases
@@ -53,6 +55,7 @@ def propagate_config(daemon: PropagationContext, old: Cluster) -> None:
     daemon.pinger.configure(daemon.cluster)
     if daemon.cluster is not old:
         daemon.replication.bridge.follow_configuration()
+        daemon.owed_stops.follow_configuration(old)
     timing = daemon.cluster.timing
     if timing != old.timing:
         daemon.node_timestamps.timeout_s = timing.timeout_s

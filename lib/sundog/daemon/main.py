@@ -256,6 +256,7 @@ class DaemonRun:
         self.daemon.start(adopted)
         self.daemon.start_task(reconciler.run())
         self.daemon.start_task(self.daemon.stray_scanner.run())
+        self.daemon.start_task(self.daemon.owed_stops.run())
         self.daemon.start_task(self.daemon.host_shutdown.start_cluster_after_boot())
         self.daemon.start_task(self.shutdown.follow_host_shutdown())
         enable_monitor = functools.partial(self.host.manager.enable_daemon_once, "monitor")

@@ -159,6 +159,9 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "half-detached": ProblemType(WARNING, "pool", 15, "a pool runs without a half that may have newer writes"),
     "stale-mirror": ProblemType(WARNING, "pool", 15, "a device of a redundant pool has missed recent writes"),
     "stray-resource": ProblemType(WARNING, "group", 15, "a resource is active on a node without a permit"),
+    "stop-owed": ProblemType(
+        WARNING, "resource", 60, "after a crash, a node could not run the stop of a resource that it had started"
+    ),
     "group-cost-host": ProblemType(
         WARNING,
         "group",

@@ -1,41 +1,120 @@
-"""Marks the resources that have begun a start that no stop command has undone yet.
+"""Marks the resources that have begun a start that no stop has undone yet.
 
-Sundog cannot see what an operator's start command has set up, so only the success of the stop command, or an
-operator's confirmation, removes the marker. The markers are files in /var/run: they outlast a restart of the
-coordinator, and end with the host's boot. A resource that has one never counts as stopped
-(resource/_callers/observation.py).
+Sundog cannot see what an operator's start has set up, so only the success of the resource's own stop, or an operator's
+confirmation, removes the marker. A marker has two parts:
+
+* Empty files in /var/run outlast a restart of the coordinator, and end with the host's boot. A resource that has them
+  never counts as stopped (resource/_callers/observation.py).
+* A record in /var/sundog has the resource's parameters, and outlasts a crash. A record without its file in /var/run is
+  from an earlier boot, so the host still owes that stop (daemon/owed_stops.py). A start that sets up the same things
+  takes the record over.
+
+A resource in a zone gets no record, because what it has set up moves with the zone.
 """
 
 import contextlib
+import json
 import os
-from typing import Iterator
+import zlib
+from typing import Any, Iterator, Mapping, NamedTuple, Optional
 
+from sundog.atomic_files import sync_directory, write_atomically
 from sundog.directories import PRIVATE, RUN, make_directory
 from sundog.errors import SundogError
 from sundog.messages import msg, strerror
+from sundog.method_args import format_param
 from sundog.resource._unit_name import split_unit_name
 from sundog.system.lock import exclusive_lock, is_locked
+from sundog.system.log import log
 
 DIRECTORY = f"{RUN}/{PRIVATE}/starts"
+RECORD_DIRECTORY = "/var/sundog/starts"
+_RECORD_SUFFIX = ".json"
+#: These keys do not change what a start sets up.
+_OTHER_KEYS = ("stop", "probe", "drill", "timeout", "stop_timeout", "depth", "validate")
+
+
+class StartRecord(NamedTuple):
+    """What a stop after a crash needs. `params` are in the form of a method's arguments."""
+
+    group: str
+    resource: str
+    type: str
+    params: Mapping[str, str]
+
+    @classmethod
+    def describe(cls, group: str, resource: str, type_name: str, params: Any) -> "StartRecord":
+        values = params._asdict() if isinstance(params, tuple) else vars(params)  # type: ignore[attr-defined]
+        texts = {key: format_param(value) for key, value in values.items()}
+        return cls(group, resource, type_name, {key: text for key, text in texts.items() if text})
+
+    @property
+    def label(self) -> str:
+        return f"{self.group}.{self.resource}"
+
+    @property
+    def file_name(self) -> str:
+        """The name is equal for the starts that set up the same things."""
+        start = sorted(item for item in self.params.items() if item[0] not in _OTHER_KEYS)
+        return f"{self.label}.{zlib.crc32(json.dumps([self.type, start]).encode()):08x}{_RECORD_SUFFIX}"
+
+    def is_owed(self) -> bool:
+        return os.path.exists(_locate_record(self.file_name)) and not os.path.exists(_locate_flag(self.file_name))
+
+    def settle(self) -> None:
+        """Remove the record of an owed stop, unless a start has taken it over."""
+        if self.is_owed():
+            _remove_record(self.file_name)
+
+
+def list_owed_stops() -> list[StartRecord]:
+    """Return the records of the starts in earlier boots that no stop has undone."""
+    records = []
+    for name in sorted(_list_records(RECORD_DIRECTORY)):
+        with contextlib.suppress(OSError, ValueError, TypeError), open(_locate_record(name), encoding="utf-8") as file:
+            records.append(StartRecord(**json.load(file)))
+    return [record for record in records if record.is_owed()]
+
+
+def drop_own_records(label: str, kept: str = "") -> None:
+    """Remove the records that the resource GROUP.NAME has written or taken over in this boot."""
+    for name in _list_records(DIRECTORY):
+        if name.startswith(f"{label}.") and name != kept:
+            _remove_record(name)
+            _unlink(_locate_flag(name))
 
 
 class StartMarker:
     """The marker of the resource whose unit has this name."""
 
     def __init__(self, unit_name: str) -> None:
-        _, group, resource = split_unit_name(unit_name)
-        self._path = os.path.join(DIRECTORY, f"{group}.{resource}.started")
-        self._lock_path = os.path.join(DIRECTORY, f"{group}.{resource}.lock")
+        self._type, self._group, self._resource = split_unit_name(unit_name)
+        self._label = f"{self._group}.{self._resource}"
+        self._path = _locate_flag(f"{self._label}.started")
+        self._lock_path = _locate_flag(f"{self._label}.lock")
+        self._was_marked = False
+        self._owed: Optional[StartRecord] = None  # the record that `starting` has taken over
 
     def exists(self) -> bool:
         return os.path.exists(self._path)
 
     @contextlib.contextmanager
-    def starting(self) -> Iterator[None]:
+    def starting(self, params: Any) -> Iterator[None]:
         """Create the marker before a start. Raises SundogError."""
-        self._create()
+        record = self._describe(params)
+        self._was_marked = self.exists()
+        self._owed = record if record is not None and record.is_owed() else None
+        self.create(params)
         with exclusive_lock(self._lock_path, wait=True):
             yield
+
+    def withdraw(self) -> None:
+        """Undo `starting`, because that start has set nothing up."""
+        if self._was_marked:
+            return
+        if self._owed is not None:
+            _unlink(_locate_flag(self._owed.file_name))
+        self.remove()
 
     @contextlib.contextmanager
     def stopping(self) -> Iterator[None]:
@@ -45,21 +124,72 @@ class StartMarker:
         if not is_starting:
             self.remove()
 
-    def adopt(self) -> None:
-        """Create the marker for a running resource if a release before 0.6.0 has started it. Raises SundogError."""
-        if not os.path.exists(self._lock_path):
-            self._create()
+    def adopt(self, params: Any) -> None:
+        """Create or complete the marker of a resource that an earlier release has started. Raises SundogError."""
+        record = self._describe(params)
+        lacks_record = record is not None and self.exists() and not os.path.exists(_locate_record(record.file_name))
+        if lacks_record or not os.path.exists(self._lock_path):
+            self.create(params)
 
-    def remove(self) -> None:
-        with contextlib.suppress(FileNotFoundError):
-            os.unlink(self._path)
-
-    def _create(self) -> None:
+    def create(self, params: Any) -> None:
+        """Raises SundogError."""
+        record = self._describe(params)
+        paths = [self._path, self._lock_path, *([_locate_flag(record.file_name)] if record else [])]
         try:
             make_directory(DIRECTORY, 0o700)
-            for path in (self._path, self._lock_path):
+            for path in paths:
                 os.close(os.open(path, os.O_WRONLY | os.O_CREAT, 0o600))
         except OSError as error:
             raise SundogError(
                 msg("cannot write {path}: {error}", path=self._path, error=strerror(error)), f"df -h {RUN}"
             ) from None
+        if record is not None:
+            _write_record(record)
+            drop_own_records(self._label, kept=record.file_name)  # the stop of the new definition gives the proof
+
+    def remove(self) -> None:
+        drop_own_records(self._label)
+        _unlink(self._path)
+
+    def _describe(self, params: Any) -> Optional[StartRecord]:
+        if not self._resource or getattr(params, "zone", None):
+            return None
+        return StartRecord.describe(self._group, self._resource, self._type, params)
+
+
+def _write_record(record: StartRecord) -> None:
+    """A full disk, which is a problem in the cluster's health, does not keep a group down."""
+    try:
+        is_new = not os.path.isdir(RECORD_DIRECTORY)
+        make_directory(RECORD_DIRECTORY, 0o700)
+        if is_new:
+            sync_directory(os.path.dirname(RECORD_DIRECTORY))
+        write_atomically(_locate_record(record.file_name), json.dumps(record._asdict()).encode())
+    except OSError as error:
+        log(f"sundog: a crash would leave {record.label} without its stop: {error}")
+
+
+def _remove_record(name: str) -> None:
+    with contextlib.suppress(OSError):  # at worst, the stop runs once more after the next boot
+        os.unlink(_locate_record(name))
+        sync_directory(os.fspath(RECORD_DIRECTORY))
+
+
+def _list_records(directory: str) -> list[str]:
+    try:
+        return [name for name in os.listdir(directory) if name.endswith(_RECORD_SUFFIX)]
+    except OSError:
+        return []
+
+
+def _locate_flag(name: str) -> str:
+    return os.path.join(DIRECTORY, name)
+
+
+def _locate_record(name: str) -> str:
+    return os.path.join(RECORD_DIRECTORY, name)
+
+
+def _unlink(path: str) -> None:
+    with contextlib.suppress(FileNotFoundError):
+        os.unlink(path)

@@ -192,6 +192,10 @@ def outlives_processes(params: Params) -> bool:
     return is_oneshot(params) or not only_signals
 
 
+def needs_start_marker(host: Host, params: Params) -> bool:
+    return outlives_processes(params)
+
+
 def lacks_stop_proof(params: Params, unit_name: str, has_stop_failed: bool) -> bool:
     """A failed stop command means nothing if no start has run since the last proof."""
     return outlives_processes(params) and StartMarker(unit_name).exists()
@@ -304,7 +308,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         exec_environment.save_variables(fmri, host.variables)
     look_up_user(None if params.zone else params.user)  # a start that cannot run leaves no marker
     try:
-        with StartMarker(fmri).starting() if _may_leave_effects(host, params) else contextlib.nullcontext():
+        with StartMarker(fmri).starting(params) if _may_leave_effects(host, params) else contextlib.nullcontext():
             _start_instance(host, params, fmri, permit)
     except (SundogError, OSError) as error:
         # svc.startd ignores the processes of a failed start, and would run the command again beside them.
@@ -485,7 +489,7 @@ def stop(host: Host, params: Params) -> None:
 
 def _adopt_marker(params: Params) -> None:
     if _is_exec_unit(own_unit()) and outlives_processes(params):
-        StartMarker(own_unit()).adopt()
+        StartMarker(own_unit()).adopt(params)
 
 
 def _stop(host: Host, params: Params, fmri: str) -> None:
@@ -513,6 +517,13 @@ def stop_directly(host: Host, params: Params, fmri: str) -> None:
             _stop(host, params, fmri)
     finally:
         kill_all(host.run, fmri)
+
+
+def stop_after_boot(host: Host, params: Params, fmri: str) -> None:
+    """Run the stop command. Raises CommandStatus, ConfigProblem."""
+    assert params.stop is not None
+    _remove_reused_pidfile(host, params, fmri)
+    _run(host, "stop", params.stop, params, fmri)
 
 
 def has_ended(host: Host, params: Params) -> bool:

@@ -22,6 +22,7 @@ from sundog.config.ocf_fields import (
 )
 from sundog.kinds import MOVE, RESTART, Condition, Permit, Problem, State
 from sundog.messages import msg
+from sundog.resource._start_marker import StartMarker
 from sundog.resource.parts import host_dependencies
 from sundog.resource.parts.ocf.agent import FloodedResult, OcfAgent
 from sundog.resource.parts.ocf.exit_codes import PERMANENT_ERRORS, REFUSALS, OcfCode
@@ -81,13 +82,29 @@ def start(host: Host, params: Params, permit: Permit) -> None:
 def stop(host: Host, params: Params) -> None:
     from sundog.resource.parts.application.supervisor import current_unit
 
-    stop_directly(host, params, current_unit())
+    if unit := current_unit():
+        StartMarker(unit).adopt(params)
+    stop_directly(host, params, unit)
 
 
 def stop_directly(host: Host, params: Params, fmri: str) -> None:
     from sundog.resource.parts.ocf.start_stop import stop_resource
 
     stop_resource(host, OcfAgent(params), fmri)
+
+
+def stop_after_boot(host: Host, params: Params, fmri: str) -> None:
+    from sundog.resource.parts.ocf.start_stop import undo_earlier_start
+
+    undo_earlier_start(OcfAgent(params))
+
+
+def needs_start_marker(host: Host, params: Params) -> bool:
+    return True
+
+
+def lacks_stop_proof(params: Params, unit_name: str, has_stop_failed: bool) -> bool:
+    return has_stop_failed or StartMarker(unit_name).exists()
 
 
 def probe(host: Host, params: Params) -> State:

@@ -21,10 +21,11 @@ from sundog.platforms._ratings import FailsBecauseOf, NextStart, rate, rating_er
 from sundog.platforms.problems import CodedProblem
 from sundog.platforms.processes import StoppedProcesses, as_all_stopped, send_signal
 from sundog.resource._start_marker import StartMarker
-from sundog.resource._unit_name import own_unit
+from sundog.resource._unit_name import own_unit, split_unit_name
+from sundog.resource.parts import exec_environment
 from sundog.solaris import process_contracts, smf, suspension_hold_files
 from sundog.solaris._shared_services import STARTED_BY_OTHER_TYPES
-from sundog.solaris._stop_method import StopMethod
+from sundog.solaris._stop_method import StopMethod, is_program
 from sundog.solaris.host import Host
 from sundog.solaris.smf_dependencies import DependencyGraph
 from sundog.solaris.zone import service_control, zones
@@ -154,54 +155,81 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     """Enable the service until the next boot and wait until it is online. Raises ConfigProblem, ServiceFailed."""
     if params.unit:
         host_unit.start(host.run, params.service)
-    elif params.zone:
-        _start_in_zone(host, params, params.zone)
-    else:
-        _start_on_host(host, params)
-
-
-def _start_on_host(host: Host, params: Params) -> None:
-    """The state `maintenance` is the only sign of a failed stop, and a start has to clear it.
-
-    SMF runs no stop method for a service that then stays offline. A marker therefore keeps the proof due, until the
-    service is online or in maintenance again.
-    """
-    marker = StartMarker(own_unit())
-    try:
-        if not is_settled(instance := read_state(host, params), *RUNNING_STATES):
-            if _has_failed_stop(host, params, instance):
-                with marker.starting():
-                    _clear_maintenance(host, params)
-            smf.enable(host.run, [params.service])
-            wait_for_state(host, params, *RUNNING_STATES)
-    finally:
-        if marker.exists() and read_state(host, params).state in (*RUNNING_STATES, smf.MAINTENANCE):
-            marker.remove()
-
-
-def _start_in_zone(host: Host, params: Params, zone: str) -> None:
-    service_control.wait_for_boot(host, zone)
+        return
+    if params.zone:
+        _prepare_in_zone(host, params, params.zone)
     instance = read_state(host, params)
+    unit_name = own_unit()
+    # Other types call this function for their servers.
+    if split_unit_name(unit_name)[0] != "service" or not needs_start_marker(host, params):
+        _enable(host, params, instance)
+        return
+    marker = StartMarker(unit_name)
+    if params.zone:
+        exec_environment.save_zone_id(unit_name, _read_zone_id(host, params) or 0)
+    with marker.starting(params):
+        try:
+            _enable(host, params, instance)
+        except ConfigProblem:  # the service or a dependency is missing, so no start method has run
+            marker.withdraw()
+            raise
+
+
+def _prepare_in_zone(host: Host, params: Params, zone: str) -> None:
+    service_control.wait_for_boot(host, zone)
     warning = service_control.describe_early_start(host.run, zone, params.service)
     if warning:
         log(f"sundog: {warning}")
-    # It may have failed only because it started too early.
-    if (warning and instance.state == smf.MAINTENANCE) or _has_failed_stop(host, params, instance):
+        if read_state(host, params).state == smf.MAINTENANCE:  # it may have failed only because it started too early
+            _clear_maintenance(host, params)
+
+
+def _enable(host: Host, params: Params, instance: smf.InstanceState) -> None:
+    """A failed stop method leaves the service disabled and in maintenance, which does not prevent a start here."""
+    run = _smf_of(host, params)
+    if is_settled(instance, *RUNNING_STATES) and not params.zone:
+        return
+    if is_settled(instance, smf.MAINTENANCE) and not smf.is_enabled(run, params.service):
         _clear_maintenance(host, params)
-    smf.enable(_smf_of(host, params), [params.service])
+    smf.enable(run, [params.service])
     wait_for_state(host, params, *RUNNING_STATES)
+
+
+def needs_start_marker(host: Host, params: Params) -> bool:
+    """Any other service consists of its processes. So does one whose stop method is `:true` or `:kill`."""
+    if params.unit or not _is_transient(host, params):
+        return False
+    return is_program(smf.read_property(_smf_of(host, params), params.service, "stop/exec") or "")
 
 
 def stop(host: Host, params: Params) -> None:
     """Disable the service until the next boot and wait until it has stopped. Raises ServiceFailed."""
+    _stop(host, params, own_unit())
+
+
+def stop_directly(host: Host, params: Params, unit_name: str) -> None:
+    """A restarted service manager may forget a running start method, which would then continue after this stop."""
+    platforms.current().processes.kill_all(host.run, unit_name)
+    _stop(host, params, unit_name)
+
+
+def _stop(host: Host, params: Params, unit_name: str) -> None:
     if params.unit:
         host_unit.stop(host.run, params.service)
     elif params.zone:
-        _stop_in_zone(host, params)
+        _stop_in_zone(host, params, unit_name)
         _end_leftovers(host, params)
     else:
-        _disable(host, params)
+        _disable(host, params, StartMarker(unit_name))
         _end_leftovers(host, params)
+
+
+def stop_after_boot(host: Host, params: Params, unit_name: str) -> None:
+    """Run the stop method. SMF would run none, because the service is disabled."""
+    instance = read_state(host, params)
+    if not is_settled(instance, smf.DISABLED):
+        raise _describe_wrong_state(params, instance, smf.DISABLED)
+    _run_stop_method(host, params, TRANSITION_TIMEOUT_S)
 
 
 def _end_leftovers(host: Host, params: Params) -> None:
@@ -217,15 +245,19 @@ def _end_leftovers(host: Host, params: Params) -> None:
         tracker.terminate(host.run, params.service, now, now + _LEFTOVER_EXIT_S * host.stretch)
 
 
-def _stop_in_zone(host: Host, params: Params) -> None:
+def _stop_in_zone(host: Host, params: Params, unit_name: str) -> None:
     """Disable the service, unless it has ended with its zone. A zone that boots or halts does not respond.
 
     Raises CommandFailed if the zone stays silent for longer than a boot.
     """
     deadline: Optional[float] = None
-    while _read_zone_id(host, params) is not None:
+    marker = StartMarker(unit_name)
+    while (zone_id := _read_zone_id(host, params)) is not None:
+        if exec_environment.read_zone_id(unit_name) not in (None, zone_id):
+            marker.remove()  # the zone has halted since the start
+            exec_environment.save_zone_id(unit_name, zone_id)
         try:
-            _disable(host, params)
+            _disable(host, params, marker)
             return
         except CommandFailed:
             if deadline is None:
@@ -233,24 +265,33 @@ def _stop_in_zone(host: Host, params: Params) -> None:
             if time.monotonic() >= deadline:
                 raise
         time.sleep(POLL_INTERVALS_S[-1])
+    marker.remove()
 
 
-def _disable(host: Host, params: Params) -> None:
-    """A request to disable a service in maintenance runs no method, and erases the only sign of the failure.
+def _disable(host: Host, params: Params, marker: StartMarker) -> None:
+    """SMF runs the stop method only for a service that is online, so the state `disabled` alone proves nothing.
 
-    The same happens to a request that waits for a method which then fails. The request therefore comes last.
+    Nor does a request to disable it run that method after waiting for a start that fails, so the request comes last.
     """
     run = _smf_of(host, params)
     instance = smf.read_states(run, params.service).get(params.service)
-    if instance is None or is_settled(instance, smf.DISABLED):
+    if instance is None or (is_settled(instance, smf.DISABLED) and not marker.exists()):
         return
+    if not (is_settled(instance, smf.DISABLED, smf.OFFLINE) or marker.exists()) and needs_start_marker(host, params):
+        marker.create(params)  # an operator or an earlier release has started it
     with contextlib.suppress(SundogError):
         _continue_processes(host, params)
-    if not params.zone and _await_method(host, params, instance).state == smf.MAINTENANCE:
-        _stop_abandoned(host, params)
-    if not (params.zone and _has_failed_stop(host, params, instance)):
-        smf.disable(run, [params.service])
-    wait_for_state(host, params, smf.DISABLED)
+    is_stopping = instance.state in RUNNING_STATES and instance.moving and instance.next_state not in RUNNING_STATES
+    if not params.zone:
+        instance = _await_method(host, params, instance)
+    if instance.state in RUNNING_STATES or (is_stopping and instance.state == smf.DISABLED):
+        with marker.stopping():
+            smf.disable(run, [params.service])
+            wait_for_state(host, params, smf.DISABLED)
+        return
+    if not params.zone and (instance.state == smf.MAINTENANCE or marker.exists()):
+        _stop_without_smf(host, params, marker)
+    _clear_maintenance(host, params)
 
 
 def _await_method(host: Host, params: Params, instance: smf.InstanceState) -> smf.InstanceState:
@@ -262,28 +303,29 @@ def _await_method(host: Host, params: Params, instance: smf.InstanceState) -> sm
     raise _describe_wrong_state(params, instance, smf.DISABLED)
 
 
-def _stop_abandoned(host: Host, params: Params) -> None:
-    """Stop a service in maintenance, whose processes svc.startd has left running (method.c, method_thread).
+def _stop_without_smf(host: Host, params: Params, marker: StartMarker) -> None:
+    """Stop a service that is not online. svc.startd leaves the processes of one in maintenance running (method.c).
 
-    A service that is not transient consists of its processes, so its stop method may fail because they have gone.
+    Without a marker, the service consists of its processes, so its stop method may fail because they have gone.
     """
-    is_transient = _is_transient(host, params)
-    method = StopMethod(host, params.service)
-    try:
-        if method.is_program:
-            method.run((TRANSITION_TIMEOUT_S if is_transient else _OPTIONAL_METHOD_S) * host.stretch)
-    except SundogError as error:
-        if is_transient and (not isinstance(error, ConfigProblem) or _has_run_start(host, params)):
-            raise ServiceFailed(
-                msg(
-                    "service {service} is in maintenance, and did not stop: {error}",
-                    service=params.service,
-                    error=error.what,
-                ),
-                f"svcs -x {params.service}",
-            ) from error
-        log(f"sundog: {error.what}")
+    is_marked = marker.exists()
+    with marker.stopping():
+        try:
+            _run_stop_method(host, params, TRANSITION_TIMEOUT_S if is_marked else _OPTIONAL_METHOD_S)
+        except SundogError as error:
+            if is_marked and (not isinstance(error, ConfigProblem) or _has_run_start(host, params)):
+                raise ServiceFailed(
+                    msg("service {service} did not stop: {error}", service=params.service, error=error.what),
+                    f"svcs -x {params.service}",
+                ) from error
+            log(f"sundog: {error.what}")
     _kill_members(host, params)
+
+
+def _run_stop_method(host: Host, params: Params, longest_s: float) -> None:
+    method = StopMethod(host, params.service)
+    if method.is_program:
+        method.run(longest_s * host.stretch)
 
 
 def _has_run_start(host: Host, params: Params) -> bool:
@@ -296,15 +338,6 @@ def _is_transient(host: Host, params: Params) -> bool:
     return smf.read_property(_smf_of(host, params), params.service, "startd/duration") == "transient"
 
 
-def _has_failed_stop(host: Host, params: Params, instance: smf.InstanceState) -> bool:
-    """Return whether a transient service went into maintenance when it was disabled, so that its effect may remain."""
-    return (
-        is_settled(instance, smf.MAINTENANCE)
-        and _is_transient(host, params)
-        and not smf.is_enabled(_smf_of(host, params), params.service)
-    )
-
-
 def _clear_maintenance(host: Host, params: Params) -> None:
     smf.disable(_smf_of(host, params), [params.service])
     wait_for_state(host, params, smf.DISABLED)
@@ -315,7 +348,7 @@ def lacks_stop_proof(params: Params, unit_name: str, has_stop_failed: bool) -> b
 
 
 def accept_stop(host: Host, params: Params) -> None:
-    """A transient service stays in maintenance until its stop is proven."""
+    """A failed stop method has left the service in maintenance."""
     if not params.unit and _read_zone_id(host, params) is not None:
         _clear_maintenance(host, params)
 

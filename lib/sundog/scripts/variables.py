@@ -6,7 +6,7 @@ owner, and have codes of their own.
 
 import os
 from collections import Counter
-from typing import Callable, Iterable, Optional
+from typing import Callable, Mapping, Iterable, Optional
 
 from sundog.config.model import Cluster, FormerName, Group, Monitor, Resource
 from sundog.config.script_files import CLUSTERPRO
@@ -110,15 +110,24 @@ class ScriptVariables:
         return self._for_resource(group, resource, cause, _start_event(cause, was_lost))
 
     def for_stop(self, group: Group, resource: Resource, cause: str) -> Variables:
+        return self._for_resource(group, resource, cause, self._stop_event(group.name, cause))
+
+    def for_owed_stop(self, group: str, resource: str, params: Mapping[str, str]) -> Variables:
+        """Return the variables of a stop after a crash. The configuration may no longer have the resource."""
+        variables = self._own(group, resource, codes.NODE_REBOOTED)
+        if params.get("environment") == CLUSTERPRO:
+            variables.update(self._clusterpro(group, resource), **self._stop_event(group, codes.NODE_REBOOTED))
+        return variables
+
+    def _stop_event(self, group: str, cause: str) -> Variables:
         factor = _STOP_FACTORS.get(cause, "GROUPSTOP")
-        if cause == codes.RESTART_REQUESTED and not self._is_restart.get(group.name):
+        if cause == codes.RESTART_REQUESTED and not self._is_restart.get(group):
             factor = "GROUPRESTART"
-        event = {
+        return {
             "CLP_EVENT": "FAILOVER" if cause in _GROUP_FAILURES | _NODE_LOSSES else "START",
             "CLP_FACTOR": factor,
             "CLP_LASTACTION": "REBOOT" if cause == codes.FINAL_RESET else "NONE",
         }
-        return self._for_resource(group, resource, cause, event)
 
     def for_probe(self, resource: Resource) -> Variables:
         """Return the variables of a probe command, for a resource of the active configuration."""

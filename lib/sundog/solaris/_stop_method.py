@@ -1,4 +1,4 @@
-"""Runs the stop method of a service in maintenance, which svc.startd never does (smf_method(7))."""
+"""Runs the stop method of a service that is not online, which svc.startd never does (smf_method(7))."""
 
 import grp
 import pwd
@@ -24,6 +24,11 @@ _ESCAPED = re.compile(r"""[ \t\n"&'();<>\\^`|]""")
 _BUILT_IN_METHODS = (":true", ":kill")
 
 
+def is_program(command: str) -> bool:
+    """Return whether a method runs a program, which may undo more than processes."""
+    return bool(command) and not command.startswith(_BUILT_IN_METHODS)
+
+
 class StopMethod:
     """The stop method of one instance of the global zone. All methods raise SundogError."""
 
@@ -34,7 +39,7 @@ class StopMethod:
 
     @property
     def is_program(self) -> bool:
-        return bool(self._command) and not self._command.startswith(_BUILT_IN_METHODS)
+        return is_program(self._command)
 
     def run(self, longest_s: float) -> None:
         """Run the method with its own credentials, variables, directory and timeout, but for at most `longest_s`."""

@@ -137,6 +137,25 @@ def test_repaired_stop_ends_the_wait(play, kind):
     play(scene, describe(kind))
 
 
+@pytest.mark.parametrize("step", ["group clear", "repair"])
+def test_service_that_an_operator_takes_out_of_maintenance_has_not_stopped(play, step):
+    async def scene(cluster, n1, n2):
+        app = break_stop(n1)
+        await block(cluster, n1)
+        n1.smf.find_service(app).set_enabled(False)  # as `svcadm clear` or `svcadm disable` does
+        if step == "repair":
+            app.step_faults.clear()
+        await n2.sundog("group", "clear", "web")
+        if step == "repair":
+            await cluster.until(lambda: cluster.is_online("web", "n2"), 30)
+            assert not app.effects
+        else:
+            await asyncio.sleep(30)
+            assert SETUP in app.effects and not n2.active_groups() and await read_state(n2) == "unproven"
+
+    play(scene, describe("service"))
+
+
 def test_blocked_group_starts_again_on_its_owner_on_request(play):
     async def scene(cluster, n1, n2):
         app = break_stop(n1)

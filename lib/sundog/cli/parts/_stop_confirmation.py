@@ -62,6 +62,40 @@ def confirm_stop(session: Session, group: str, name: str, yes: bool) -> str:
     return text
 
 
+def find_owing_node(session: Session, label: str) -> str:
+    """Return the only node that owes the resource's stop, or "" if none does or its stop is unproven. Raises Failed."""
+    problems = [problem for problem in session.control.status()["problems"] if problem["subject"]["name"] == label]
+    nodes = [problem["node"] or "" for problem in problems if problem["code"] == "stop-owed"]
+    if not nodes or any(problem["code"] == "stop-unproven" for problem in problems):
+        return ""
+    if len(nodes) > 1:
+        raise Failed(
+            msg("{nodes} owe the stop of {resource}", nodes=", ".join(nodes), resource=label),
+            msg("name one of them with --node"),
+        )
+    return nodes[0]
+
+
+def confirm_owed_stop(session: Session, group: str, name: str, node: str, yes: bool) -> str:
+    """Confirm the stop that the node owes after a crash, and return a summary. Raises Failed, Refused."""
+    label = f"{group}.{name}"
+
+    def ask(dry_run: bool = False) -> StopConfirmationReply:
+        by = current_user_label()
+        return session.ask(
+            _REPLY_TIMEOUT_S, op="resource-confirm-stop", group=group, resource=name, node=node, by=by, dry_run=dry_run
+        )
+
+    session.facts.update(group=group, resource=name, node=node)
+    session.record_change(False)
+    if not ask(dry_run=True)["changed"]:
+        return msg("{node} owes no stop of {resource}", node=node, resource=label)
+    question = msg("Have you verified that nothing of {resource} is left on {node}?", resource=label, node=node)
+    require_confirmation(session, question, yes)
+    session.record_change(ask()["changed"])
+    return msg("the stop of {resource} on {node} is confirmed", resource=label, node=node)
+
+
 def _has_own_suspension(session: Session, label: str) -> bool:
     rows = session.control.status().get("maintenance") or ()
     return any((row.get("what"), row.get("reason")) == (label, _SUSPENSION_REASON) for row in rows)

@@ -125,6 +125,7 @@ class Feature:
     CLUSTER_RIGHTS = 9  # the ledger records the rights of users, and each node applies them to its host
     RELEASE_HOSTS = 9  # the ledger keeps the host on which a released resource runs
     CONSENT = 9  # a risk that cluster.yaml does not accept is a problem in health, and Sundog does not take it
+    OWED_STOPS = 9  # a stop that a host owes after a crash is a problem with a code of its own
 
 
 def supports(format_number: int, since: int) -> bool:

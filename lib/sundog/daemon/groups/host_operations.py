@@ -20,6 +20,7 @@ from sundog.errors import SundogError
 from sundog.kinds import Activity
 from sundog.messages import msg
 from sundog.platforms.accounts import Accounts
+from sundog.method_args import build_params
 from sundog.platforms.addresses import NextHop
 from sundog.replication._drill_markers import list_marked_datasets
 from sundog.resource._callers import activity_checks
@@ -32,8 +33,10 @@ from sundog.resource._callers.preflight import (
     run_check,
     tidy_standby,
 )
+from sundog.resource._start_marker import StartMarker, StartRecord
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs, zpool
+from sundog.system._secret_scope import secrets_of
 from sundog.system.run import CommandNotRun, CommandResult, Run, run
 from sundog.system.shared_queries import SharedQueries
 
@@ -87,6 +90,13 @@ class HostOperations(GroupHost):
 
     def stop_directly(self, group: Group, name: str) -> None:
         """Stop a resource without the service manager, to clean up after a failed start."""
+        raise NotImplementedError
+
+    def adopt_marker(self, group: Group, resource: Resource) -> None:
+        """Create or complete the start marker of a resource that an earlier release has started."""
+
+    def stop_after_boot(self, record: StartRecord, variables: Mapping[str, str]) -> None:
+        """Undo a start of an earlier boot."""
         raise NotImplementedError
 
     def check_activity(self, questions: Sequence[activity_checks.ActivityQuery]) -> dict[int, Optional[Activity]]:
@@ -201,6 +211,19 @@ class LocalHostOperations(LocalStopForces, HostOperations):
             host = copy.copy(self.host)
             host.variables = self._command_variables(group.name, name, "stop")
             _stop_resource(host, target, self.manager.name_of(target.unit(group.name)))
+
+    def adopt_marker(self, group: Group, resource: Resource) -> None:
+        with raising_sundog_errors(resource):
+            if load_type(resource.type).needs_start_marker(self.host, resource.params):
+                StartMarker(self.manager.name_of(resource.unit(group.name))).adopt(resource.params)
+
+    def stop_after_boot(self, record: StartRecord, variables: Mapping[str, str]) -> None:
+        resource_type = load_type(record.type)
+        resource = Resource(record.resource, record.type, (), build_params(resource_type.Params, record.params))
+        host = copy.copy(self.host)
+        host.variables = variables
+        with raising_sundog_errors(resource), secrets_of(record.type, resource.params):
+            resource_type.stop_after_boot(host, resource.params, self.manager.name_of(resource.unit(record.group)))
 
     def holders(self, group: Group, name: str, stopping: Collection[str] = ()) -> list[str]:
         host = Host(self._shared.run)
@@ -331,6 +354,8 @@ def _stop_resource(host: Host, resource: Resource, unit_name: str) -> None:
         # A restarted service manager may forget a running start method, which would then continue after this stop.
         platforms.current().processes.kill_all(host.run, unit_name)
     resource_type.stop_directly(host, resource.params, unit_name)
+    if resource_type.MAY_OUTLAST_BOOT:
+        StartMarker(unit_name).remove()
 
 
 def _find_unfenced_disks(

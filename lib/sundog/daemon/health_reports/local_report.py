@@ -25,6 +25,7 @@ from sundog.daemon.health_reports import disk_space
 from sundog.daemon.health_reports._lossy_links import find_lossy_link_problems
 from sundog.daemon.health_reports.pool_data_errors import DataErrorMonitor
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
+from sundog.daemon.owed_stops import OwedStops
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.quorum.pinger import Pinger
@@ -58,6 +59,7 @@ class LocalReportContext(HostFindingsContext, Protocol):
     health_tracker: HealthTracker
     host_health: HostHealth
     network_watch: NetworkWatch
+    owed_stops: OwedStops
     pinger: Pinger
     quorum_devices: QuorumDevices
     readiness: Readiness
@@ -105,6 +107,7 @@ class LocalReportBuilder:
             *find_network_problems(self._name, daemon.network_watch.list_impaired(), daemon.node.ledger.format),
             *daemon.data_error_monitor.problems(),
             *daemon.drills.problems(),
+            *daemon.owed_stops.list_problems(),
             *replica_problems.find_node_problems(self._name, replicas, daemon.node.ledger),
         ]
         report = report._replace(

@@ -11,6 +11,7 @@ from sundog.daemon.groups.durations import MethodDurations
 from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.methods.permits import Permits
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
+from sundog.daemon.owed_stops import OwedStops
 from sundog.daemon.request_labels import describe_request
 from sundog.daemon.strays._early_copies import EarlyCopies
 from sundog.daemon.strays.cluster_scan import StraySurvey
@@ -28,6 +29,7 @@ class MethodRequestContext(Coordinator, Protocol):
     early_copies: EarlyCopies
     group_runner: GroupRunner
     health_tracker: HealthTracker
+    owed_stops: OwedStops
     permits: Permits
     resource_stops: ResourceStops
     stray_scanner: StrayScanner
@@ -36,6 +38,8 @@ class MethodRequestContext(Coordinator, Protocol):
 
 async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) -> Answer:
     """Return the permit to start a resource, or a refusal if it is withheld or must wait. Raises SundogError."""
+    if not await daemon.owed_stops.finish_before_start(group, resource):
+        return _postpone(msg("{resource} waits for a stop that an earlier boot has left undone", resource=resource))
     is_repeated = daemon.early_copies.is_awaited(group, resource)
     withheld = "" if is_repeated else await _examine_start(daemon, group, resource)
     if withheld:
@@ -47,8 +51,7 @@ async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) 
         permit = await daemon.permits.permit(group, resource)
         if daemon.early_copies.begin(group, resource):
             if not await daemon.early_copies.finish(group, resource):
-                error = msg("{resource} waits for the stop of a copy that needs it", resource=resource)
-                return {"ok": False, "code": "not-permitted", "again": True, "error": error, "remedy": ""}
+                return _postpone(msg("{resource} waits for the stop of a copy that needs it", resource=resource))
             permit = await daemon.permits.permit(group, resource)  # the checks took time
     except NotPermitted as refusal:
         snapshot = daemon.group_runner.snapshots.latest.get(group)
@@ -91,6 +94,11 @@ async def _examine_start(daemon: MethodRequestContext, group: str, resource: str
     if not withheld and snapshot is not None and resource in snapshot.started:
         await daemon.group_runner.resource_commands.examine(*units, is_starting=True)
     return withheld
+
+
+def _postpone(error: str) -> Answer:
+    """Return the refusal after which the method asks again."""
+    return {"ok": False, "code": "not-permitted", "again": True, "error": error, "remedy": ""}
 
 
 def _withhold(group: str, error: str) -> Answer:

@@ -1,8 +1,12 @@
-"""The operation with which an operator confirms an unproven stop (core/lead/_unproven_stops.py)."""
+"""The operation with which an operator confirms an unproven stop (core/lead/_unproven_stops.py), or an owed one
+(daemon/owed_stops.py).
+"""
 
 from sundog import polling
+from sundog.config.fields import quoted
 from sundog.config.model import Group
 from sundog.control.client import Refused
+from sundog.control.operation_table import BadRequest
 from sundog.core.cause import codes
 from sundog.core.lead import _unproven_stops
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, STARTING
@@ -22,8 +26,12 @@ _SETTLE_S = 15.0
 _POLL_S = 0.05
 
 
-async def confirm_stop(call: ClientCall, group: str, resource: str, here: bool, by: str, dry_run: bool) -> Answer:
+async def confirm_stop(
+    call: ClientCall, group: str, resource: str, here: bool, by: str, dry_run: bool, node: str
+) -> Answer:
     daemon = call.daemon
+    if node:
+        return await _confirm_owed_stop(call, group, resource, node, by, dry_run)
     configured = require_resource(daemon, group, resource)
     target = next(item for item in configured.resources if item.name == resource)
     if not has_processes(target):
@@ -35,7 +43,8 @@ async def confirm_stop(call: ClientCall, group: str, resource: str, here: bool, 
     if entry.state == OFFLINE or entry.owner is None:
         return {"ok": True, "node": None, "changed": False, "is_retried": False}
     if entry.owner != daemon.name and not here:
-        return await _forward(daemon, entry.owner, {**call.params, "op": call.name, "here": True})
+        request = {key: value for key, value in call.params.items() if key != "node"}  # 0.7.0 would refuse it
+        return await _forward(daemon, entry.owner, {**request, "op": call.name, "here": True})
     presence = await _require_inactive(daemon, configured, target.unit(group))
     unproven = {*daemon.node.ledger.groups[group].unproven, *daemon.group_runner.snapshots.latest[group].unproven}
     is_due = presence is Presence.UNPROVEN or resource in unproven
@@ -52,6 +61,22 @@ async def confirm_stop(call: ClientCall, group: str, resource: str, here: bool, 
         )
         await daemon.group_runner.accept_stop(group, target)
     return {"ok": True, "node": daemon.name, "changed": is_due, "is_retried": is_retried}
+
+
+async def _confirm_owed_stop(call: ClientCall, group: str, resource: str, node: str, by: str, dry_run: bool) -> Answer:
+    """The configuration may no longer have the resource."""
+    daemon = call.daemon
+    if node not in (daemon.name, *daemon.cluster.nodes):
+        raise BadRequest(msg("there is no node {node}", node=quoted(node)), msg("see 'sundog node list'"))
+    if node != daemon.name:
+        return await _forward(daemon, node, {**call.params, "op": call.name})
+    is_due = daemon.owed_stops.is_owed(group, resource)
+    if is_due and not dry_run:
+        label = f"{group}.{resource}"
+        call.log_request(by, msg("confirm the stop of resource {resource} on {node}", resource=label, node=node), group)
+        daemon.owed_stops.confirm(label)
+        daemon.health_exchange.assess_soon()
+    return {"ok": True, "node": node, "changed": is_due, "is_retried": False}
 
 
 async def _require_inactive(daemon: Daemon, group: Group, unit: Unit) -> Presence:

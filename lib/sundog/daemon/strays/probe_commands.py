@@ -7,7 +7,7 @@ A probe is positive if it reports that the resource runs.
 import asyncio
 import contextlib
 from functools import partial
-from typing import Any, Iterable, Optional, Protocol
+from typing import Any, Callable, Iterable, Optional, Protocol
 
 from sundog.config.model import Group, Resource
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry
@@ -45,7 +45,17 @@ class StandbyProbeContext(Coordinator, Protocol):
 
 
 class StandbyProbes:
-    def __init__(self, daemon: StandbyProbeContext, host: HostOperations, peers: PeerClient, path: str) -> None:
+    """`is_stop_owed` takes a group and a resource (daemon/owed_stops.py)."""
+
+    def __init__(
+        self,
+        daemon: StandbyProbeContext,
+        host: HostOperations,
+        peers: PeerClient,
+        path: str,
+        is_stop_owed: Callable[[str, str], bool],
+    ) -> None:
+        self._is_stop_owed = is_stop_owed
         self._daemon = daemon
         self._host = host
         self._peers = peers
@@ -104,6 +114,8 @@ class StandbyProbes:
         daemon = self._daemon
         if is_positive and daemon.node.leader is None and not self.trust.is_trusted(key, False):
             return None  # without a leader the ledger may be too old to show where the group runs
+        if is_positive and self._is_stop_owed(group, one.name) and not self.trust.is_cleared(key):
+            return None  # the probe is right: the start before the last boot has left something
         has_failed = any(failure.node == daemon.name for failure in self._entry(group).failures)
         runs = self.trust.record_result(key, is_positive, self._is_alone(group), has_failed)
         if is_positive and not runs:

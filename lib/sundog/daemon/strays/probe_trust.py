@@ -102,6 +102,10 @@ class ProbeTrust:
         """Return whether the probe has stayed positive on this node after the resource ended."""
         return _LINGERS in self._facts.get(key, ())
 
+    def is_cleared(self, key: str) -> bool:
+        """Return whether a positive result cannot stem from the cluster's own copy."""
+        return key in self._believed or _CLEARED in self._facts.get(key, ())
+
     def believe(self, key: str) -> None:
         """Count a positive result without an earlier negative one, until the next start."""
         if not self.lingers(key):
@@ -133,7 +137,7 @@ class ProbeTrust:
 
         Return False if leftovers of the cluster's own copy may explain it.
         """
-        if key in self._believed or _CLEARED in self._facts.get(key, ()):
+        if self.is_cleared(key):
             return True
         self._add(key, {_LINGERS})
         return False

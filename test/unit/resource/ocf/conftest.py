@@ -2,12 +2,11 @@
 
 import pytest
 
-from sundog.resource.parts.ocf import agent, start_stop
+from sundog.resource.parts.ocf import agent
 
 
 @pytest.fixture(autouse=True)
 def own_directories(tmp_path, monkeypatch):
     monkeypatch.setattr(agent, "VOLATILE_DIRECTORY", str(tmp_path / "run"))
     monkeypatch.setattr(agent, "LOG_DIRECTORY", str(tmp_path))
-    monkeypatch.setattr(start_stop, "STARTED_DIRECTORY", str(tmp_path / "run/started"))
     monkeypatch.delenv("SMF_FMRI", raising=False)

@@ -14,6 +14,7 @@ const ALARMS = {
   "group-down": (p) => t("Group {name} runs on no node.", p),
   "group-awaits-site": (p) => t("Group {name} waits, because another site may be running it.", p),
   "stop-unproven": (p) => t("The stop of {name} on {node} is unproven.", p),
+  "stop-owed": (p) => t("{node} may still have parts of {name} from before a crash.", p),
   "group-stop-failed": (p) => t("Group {name} failed to stop.", p),
   "group-unhealthy": (p) => t("Group {name} is unhealthy.", p),
   "group-recovering": (p) => t("Group {name} has not recovered from a failure yet.", p),

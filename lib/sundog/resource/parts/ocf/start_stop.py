@@ -1,13 +1,11 @@
 """Starts and stops a resource through its OCF agent, and ends the processes that the agent leaves behind."""
 
-import contextlib
-import os
 import signal
 import time
 
-from sundog.directories import PRIVATE, RUN, make_directory
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import msg
+from sundog.resource._start_marker import StartMarker
 from sundog.resource.parts import unit_processes
 from sundog.resource.parts.ocf.agent import OcfAgent
 from sundog.resource.parts.ocf.exit_codes import PERMANENT_ERRORS, REFUSALS, ActionResult, OcfCode
@@ -15,8 +13,6 @@ from sundog.resource.parts.ocf.meta_data import DEFAULT_TIMEOUT_S, read_meta_dat
 from sundog.solaris.host import Host
 from sundog.system.log import log
 
-#: Has a file for each resource that its agent may have started, wholly or partly, since the boot.
-STARTED_DIRECTORY = f"{RUN}/{PRIVATE}/ocf"
 #: From SIGTERM to SIGKILL, for the processes that remain after the stop action.
 TERMINATE_S = 5.0
 
@@ -34,20 +30,17 @@ def start_resource(host: Host, agent: OcfAgent, unit: str) -> None:
         _prepare_in_zone(host, agent)
     meta_data = read_meta_data(agent)
     timeout_s = agent.params.timeout.seconds if agent.params.timeout else meta_data.timeout_s("start")
-    was_started = os.path.exists(_marker(agent))
-    make_directory(STARTED_DIRECTORY, 0o700)
-    with open(_marker(agent), "w", encoding="ascii"):
-        pass
-    try:
-        result = agent.call("start", timeout_s * host.stretch)
-    except ConfigProblem:  # a secret cannot be read
-        if not was_started:
-            _remove_marker(agent)
-        raise
+    marker = StartMarker(unit)
+    with marker.starting(agent.params):
+        try:
+            result = agent.call("start", timeout_s * host.stretch)
+        except ConfigProblem:  # a secret cannot be read
+            marker.withdraw()
+            raise
     if result.is_success:
         return
-    if result.code in REFUSALS and not was_started:
-        _remove_marker(agent)
+    if result.code in REFUSALS:
+        marker.withdraw()
     try:
         stop_resource(host, agent, unit)
     except SundogError as error:
@@ -74,29 +67,34 @@ def stop_resource(host: Host, agent: OcfAgent, unit: str) -> None:
 
     If the action fails while such processes exist, they are killed and the agent gets a second try.
     """
+    marker = StartMarker(unit)
     if agent.zone and not _is_zone_running(host, agent.zone):
-        _remove_marker(agent)
+        marker.remove()
         return
     timeout_s = _stop_timeout_s(agent) * host.stretch
     # A stopped process would not act on the agent's request.
     _signal_processes(host, unit, signal.SIGCONT)
-    try:
-        _run_stop_action(agent, timeout_s)
-    except SundogError as error:
-        if not _signal_processes(host, unit, signal.SIGKILL):
-            raise
-        log(f"sundog: {error.what}; killing its processes, and trying again")
-        unit_processes.kill_all(host.run, unit)
-        _run_stop_action(agent, timeout_s)
-    if unit:
-        now = time.monotonic()
-        unit_processes.terminate(host.run, unit, now, now + TERMINATE_S * host.stretch)
-    _remove_marker(agent)
+    with marker.stopping():
+        try:
+            _run_stop_action(agent, timeout_s, marker.exists())
+        except SundogError as error:
+            if not _signal_processes(host, unit, signal.SIGKILL):
+                raise
+            log(f"sundog: {error.what}; killing its processes, and trying again")
+            unit_processes.kill_all(host.run, unit)
+            _run_stop_action(agent, timeout_s, marker.exists())
+        if unit:
+            now = time.monotonic()
+            unit_processes.terminate(host.run, unit, now, now + TERMINATE_S * host.stretch)
 
 
-def _run_stop_action(agent: OcfAgent, timeout_s: float) -> None:
+def undo_earlier_start(agent: OcfAgent) -> None:
+    """Run the stop action for a start of an earlier boot. Raises SundogError."""
+    _run_stop_action(agent, _stop_timeout_s(agent), was_started=True)
+
+
+def _run_stop_action(agent: OcfAgent, timeout_s: float, was_started: bool) -> None:
     """A failed stop may reset the host. If nothing was started, a wrong parameter or a missing pool must not."""
-    was_started = os.path.exists(_marker(agent))
     try:
         result = agent.call("stop", timeout_s)
     except ConfigProblem:  # a secret cannot be read
@@ -138,12 +136,3 @@ def _is_zone_running(host: Host, name: str) -> bool:
 
     zone = zones.list_zones(host.run).get(name)
     return zone is not None and zone.state == "running"
-
-
-def _marker(agent: OcfAgent) -> str:
-    return f"{STARTED_DIRECTORY}/{agent.zone}@{agent.instance}@{os.path.basename(agent.path)}"
-
-
-def _remove_marker(agent: OcfAgent) -> None:
-    with contextlib.suppress(FileNotFoundError):
-        os.remove(_marker(agent))
