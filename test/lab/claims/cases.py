@@ -25,7 +25,7 @@ STRAY_FOUND_S = 60
 
 
 class Claim(Enum):
-    NOTHING_LEFT = "After a stop, also of a failed or killed start, nothing of the resource is left, or Sundog says so"
+    NOTHING_LEFT = "After a stop, also of a failed start, or a crash and a boot, nothing is left, or Sundog says so"
     REPEATABLE = "A second start or stop does no harm"
     STRAYS = "A copy that was started by hand is reported, not started a second time, and not adopted without its data"
     UNASKED_HOST = "A host that cannot be asked causes no second copy"
@@ -64,6 +64,10 @@ def case(claim: Claim, needs: str = "") -> Callable[[Any], Any]:
 
 def cut_power_of_n1(cluster: Cluster) -> None:
     cluster.cut_power("n1")
+
+
+def power_on(cluster: Cluster) -> None:
+    cluster.power_on()
 
 
 def reboot_n2(cluster: Cluster) -> None:
@@ -153,6 +157,35 @@ def failed_stop_is_reported(operator: Operator) -> None:
     if operator.try_move(operator.standby):
         operator.expect_nothing(operator.owner, "after a move that has reported success")
     assert operator.cluster.was_hit(operator.owner, operator.subject), "no stop has met the fault"
+
+
+@case(Claim.NOTHING_LEFT)
+def crash_leaves_nothing_after_boot(operator: Operator) -> Steps:
+    subject = operator.subject
+    bring_to_n1(operator)
+    operator.await_ready("n2")
+
+    def has_file() -> bool:
+        return bool(subject.file_on_host) and operator.run("n1", f"test -e {subject.file_on_host}").returncode == 0
+
+    def is_stop_owed() -> bool:
+        problems = operator.cluster.read_status("n2").get("problems", ())
+        return any((problem["code"], problem["group"]) == ("stop-owed", operator.group) for problem in problems)
+
+    assert has_file() == bool(subject.file_on_host), "the start has not created its file"
+    yield cut_power_of_n1
+    operator.until("the group has failed over", lambda: operator.is_online("n2"))
+    operator.await_healthy()
+    traces = operator.find_traces("n2")
+    yield power_on
+    operator.until("the crashed host has removed the file", lambda: not has_file())
+    if subject.may_be_unproven:  # its stop command fails if no server runs
+        operator.until("the failed stop is reported", is_stop_owed)
+        operator.sundog(f"resource confirm-stop {operator.resource} --node n1 --yes")
+    operator.await_ready("n1")
+    operator.until("no stop is owed", lambda: not is_stop_owed())
+    operator.expect_one_copy("n2", "after the boot of the crashed host")
+    assert operator.find_traces("n2") == traces, "the boot of the crashed host has disturbed the new owner"
 
 
 # ---- A second start or stop does no harm

@@ -142,6 +142,8 @@ class Subject:
     outlasts_stop: bool = False
     #: Whether only an operator can tell that the resource has stopped after a crash.
     may_be_unproven: bool = False
+    #: A file on the host's own disk that the start creates, and that only the stop removes.
+    file_on_host: str = ""
     #: Executable files for each host, by path.
     files: Mapping[str, str] = field(default_factory=dict)
     #: Prepares each host, before the cluster starts.

@@ -18,8 +18,8 @@ from lab.claims.subjects.catalogue import SUBJECTS
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(3600)]
 #: The most subjects in one cluster. More would only wait for the processors.
 BATCH_SIZE = 10
-#: The slow tier has time for two batches. These subjects need further packages, and are only in the full tier.
-FULL_TIER_ONLY = ("apache", "hostname", "mysql", "nas", "nginx")
+#: The slow tier has time for two batches. Most of the subjects that it leaves out need further packages.
+FULL_TIER_ONLY = ("apache", "hostname", "mysql", "nas", "nginx", "service-script")
 
 
 def list_parameters() -> list:

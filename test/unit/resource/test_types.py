@@ -443,7 +443,10 @@ def svcs(state: str, after: str = "-") -> "tuple[int, str, str]":
 def test_service_is_enabled_temporarily_and_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(service, "POLL_INTERVALS_S", (0.0,))
     here, script = host(
-        svcs=[svcs("disabled"), svcs("offline*", "online"), svcs("online")], svcadm=NOTHING, ctstat=NOTHING
+        svcs=[svcs("disabled"), svcs("offline*", "online"), svcs("online")],
+        svcadm=NOTHING,
+        svcprop=NOTHING,
+        ctstat=NOTHING,
     )
     service.start(here, SERVICE, PERMIT)
     assert script.asked[1] == f"svcadm enable -t {HTTP}"

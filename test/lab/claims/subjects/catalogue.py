@@ -29,5 +29,6 @@ _DESCRIPTIONS = {
     "oracle": servers.describe_oracle,
     "apache": servers.describe_apache,
     "nginx": servers.describe_nginx,
+    "service-script": programs.describe_script_service,
 }
 SUBJECTS = [describe(Slot(name, number)) for number, (name, describe) in enumerate(_DESCRIPTIONS.items())]

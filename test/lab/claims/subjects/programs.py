@@ -28,11 +28,13 @@ case $1 in
 start)
     is_running && exit 0
     cd /
+    touch {job}
     echo "data=$(cat /{name}/data)" > {run}/{name}.loaded
     socat -U TCP-LISTEN:{port},fork,reuseaddr OPEN:{run}/{name}.loaded </dev/null >/dev/null 2>&1 &
     echo $! > $pid_file
     until is_running; do sleep 0.1; done ;;
 stop)
+    rm -f {job}
     is_running || exit {status_if_stopped}
     kill $(cat $pid_file)
     while is_running; do sleep 0.1; done ;;
@@ -42,8 +44,8 @@ esac
 ADDRESS_SCRIPT = """#!/bin/sh
 exists() {{ ipadm show-addr net0/script{number} >/dev/null 2>&1; }}
 case $1 in
-start) exists || ipadm create-addr -t -T static -a {address}/24 net0/script{number} ;;
-stop) ! exists || ipadm delete-addr net0/script{number} ;;
+start) touch {job}; exists || ipadm create-addr -t -T static -a {address}/24 net0/script{number} ;;
+stop) rm -f {job}; ! exists || ipadm delete-addr net0/script{number} ;;
 probe) grep -qw {address} /proc/net/fib_trie ;;
 esac
 """
@@ -70,15 +72,22 @@ def _locate_control(slot: Slot) -> str:
     return f"{slot.directory}/control"
 
 
+def _locate_job(slot: Slot) -> str:
+    """The file stands for a crontab. A boot does not empty its directory."""
+    return f"/var/tmp/{slot.name}.job"
+
+
 def _describe_server(slot: Slot, keys: dict[str, Any], status_if_stopped: int = 0) -> Subject:
     control = _locate_control(slot)
     start = f"{common.as_user(slot)} {control} start"
-    script = SERVER.format(run=RUN, name=slot.name, port=slot.port, status_if_stopped=status_if_stopped)
+    job = _locate_job(slot)
+    script = SERVER.format(run=RUN, name=slot.name, port=slot.port, job=job, status_if_stopped=status_if_stopped)
     other_server = f"socat -U TCP-LISTEN:{slot.port + 500},fork,reuseaddr OPEN:/dev/null"
     return Subject(
         slot,
         keys,
         files={control: script},
+        file_on_host=job,
         install=common.add_user(slot),
         find_traces=lambda host: host.find_processes(slot.uid, "^socat .*LISTEN"),
         use=Use(f"socat -u TCP:$1:{slot.port} - | grep -x data={DATA}", is_on_client=True),
@@ -111,6 +120,7 @@ def _describe_service(slot: Slot, duration: str, stop_method: str) -> Subject:
     return replace(
         server,
         files={**server.files, manifest: text},
+        file_on_host="",  # the service is taken to consist of its processes
         install=f"{server.install} && svccfg import {manifest}",
         start_by_hand=f"svcadm enable -st {fmri}",
         stop_by_hand=f"svcadm disable -st {fmri} && {server.stop_by_hand}",
@@ -152,7 +162,8 @@ def describe_oneshot_commands(slot: Slot) -> Subject:
         slot,
         {**_list_commands(slot), "oneshot": True},
         has_pool=False,
-        files={control: ADDRESS_SCRIPT.format(address=slot.address, number=slot.number)},
+        files={control: ADDRESS_SCRIPT.format(address=slot.address, number=slot.number, job=_locate_job(slot))},
+        file_on_host=_locate_job(slot),
         find_traces=lambda host: host.find_address(slot.address),
         use=Use(f"ping -c 1 -w 2 {slot.address}"),
         start_by_hand=f"{control} start",
@@ -182,6 +193,24 @@ def describe_script_commands(slot: Slot) -> Subject:
         find_traces=lambda host: oneshot.find_traces(host) + host.find_processes(slot.uid, "^sleep"),
         start_by_hand=start,
         stop_by_hand=stop,
+    )
+
+
+def describe_script_service(slot: Slot) -> Subject:
+    """The start method of this transient service leaves no process, and only its stop method removes the address."""
+    oneshot = describe_oneshot_commands(slot)
+    fmri = f"svc:/site/{slot.name}:default"
+    control = _locate_control(slot)
+    manifest = f"{slot.directory}/manifest.xml"
+    text = MANIFEST.format(name=slot.name, user="root", control=control, stop=f"{control} stop", duration="transient")
+    return replace(
+        oneshot,
+        keys={"type": "service", "fmri": fmri},
+        files={**oneshot.files, manifest: text},
+        install=f"svccfg import {manifest}",
+        start_by_hand=f"svcadm enable -st {fmri}",
+        stop_by_hand=f"svcadm disable -st {fmri}",
+        killed_start=Fault(control, "start", '"$real" "$@"; hit; kill -9 $$'),
     )
 
 
