@@ -120,20 +120,20 @@ MUTANTS = (
     ),
     Mutant(
         "resource/exec",
-        "StartMarker(own_unit()).adopt()",
+        "StartMarker(own_unit()).adopt(params)",
         "pass",
         "resource/test_start_marker.py::test_resource_that_an_earlier_release_has_started_gets_its_marker_once",
     ),
     Mutant(
         "resource/service",
-        "if is_transient and (not isinstance(error, ConfigProblem) or _has_run_start(host, params)):",
+        "if is_marked and (not isinstance(error, ConfigProblem) or _has_run_start(host, params)):",
         "if False:",
         "resource/test_abandoned_service.py::test_transient_service_whose_stop_method_fails_stays_in_maintenance",
     ),
     Mutant(
         "resource/service",
-        "_await_method(host, params, instance).state",
-        "instance.state",
+        "instance = _await_method(host, params, instance)",
+        "pass",
         "resource/test_abandoned_service.py::test_stop_waits_for_a_start_and_runs_the_stop_method_if_that_start_fails",
     ),
 )

@@ -147,6 +147,17 @@ class StartMarker:
             _write_record(record)
             drop_own_records(self._label, kept=record.file_name)  # the stop of the new definition gives the proof
 
+    def follow_zone_boot(self, zone_id: int) -> None:
+        """Remove the marker if the resource's zone has halted since the last call. Each boot has another ID."""
+        path = _locate_flag(f"{self._label}.zone-id")
+        with contextlib.suppress(OSError), open(path, encoding="ascii") as file:
+            if file.read() != str(zone_id):
+                self.remove()
+                _unlink(path)
+        with contextlib.suppress(OSError):  # the marker then stays until a stop or a confirmation
+            make_directory(DIRECTORY, 0o700)
+            write_atomically(path, str(zone_id).encode(), sync=False)
+
     def remove(self) -> None:
         drop_own_records(self._label)
         _unlink(self._path)

@@ -563,11 +563,10 @@ def _request_stop(host: Host, params: Params, fmri: str, deadline: float) -> Non
             wait_for_exit([pid], deadline)
         return
     has_exited = False
-    is_legacy_oneshot = False
     _remove_reused_pidfile(host, params, fmri)
     if _is_exec_unit(fmri) and not is_oneshot(params):
         with contextlib.suppress(SundogError):
-            if is_legacy_oneshot := bool(exec_environment.read_placeholder_pid(fmri)):
+            if exec_environment.read_placeholder_pid(fmri):
                 from sundog.resource.parts import exec_legacy
 
                 exec_legacy.end_placeholder(host.run, fmri)
@@ -583,8 +582,6 @@ def _request_stop(host: Host, params: Params, fmri: str, deadline: float) -> Non
     except CommandRefused:
         # Many stop commands report a failure if the server has already exited. That does not prevent a restart on
         # this host. But the marker stays, and keeps the group from starting on another.
-        if is_legacy_oneshot:
-            StartMarker(fmri).remove()  # as in 0.1.0, any exit status of its stop command counts as a success
         if not has_exited and not (
             is_oneshot(params) and params.probe is not None and probe(host, params).condition is Condition.OFFLINE
         ):

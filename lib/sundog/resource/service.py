@@ -22,7 +22,6 @@ from sundog.platforms.problems import CodedProblem
 from sundog.platforms.processes import StoppedProcesses, as_all_stopped, send_signal
 from sundog.resource._start_marker import StartMarker
 from sundog.resource._unit_name import own_unit, split_unit_name
-from sundog.resource.parts import exec_environment
 from sundog.solaris import process_contracts, smf, suspension_hold_files
 from sundog.solaris._shared_services import STARTED_BY_OTHER_TYPES
 from sundog.solaris._stop_method import StopMethod, is_program
@@ -166,7 +165,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         return
     marker = StartMarker(unit_name)
     if params.zone:
-        exec_environment.save_zone_id(unit_name, _read_zone_id(host, params) or 0)
+        marker.follow_zone_boot(_read_zone_id(host, params) or 0)
     with marker.starting(params):
         try:
             _enable(host, params, instance)
@@ -253,9 +252,7 @@ def _stop_in_zone(host: Host, params: Params, unit_name: str) -> None:
     deadline: Optional[float] = None
     marker = StartMarker(unit_name)
     while (zone_id := _read_zone_id(host, params)) is not None:
-        if exec_environment.read_zone_id(unit_name) not in (None, zone_id):
-            marker.remove()  # the zone has halted since the start
-            exec_environment.save_zone_id(unit_name, zone_id)
+        marker.follow_zone_boot(zone_id)
         try:
             _disable(host, params, marker)
             return

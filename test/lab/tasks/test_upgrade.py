@@ -300,7 +300,9 @@ def test_start_that_leaves_no_process_needs_no_edit_and_a_dead_server_still_fail
         "the dead server is noticed", lambda: "/usr/bin/sh left no process" in old.sh("n3", "sundog log -n 100"), 60
     )
     assert Site(old.lab, NODES, "daemon").owner("n3") is None
-    old.sh("n3", "sundog group offline quick")  # as in 0.1.0, its stop command may fail
+    old.sh("n3", "sundog group offline quick --force", check=False)
+    old.until("the failed stop is unproven", lambda: "unproven" in old.sh("n3", "sundog resource list quick"), 60)
+    old.sh("n3", "sundog resource confirm-stop quick.rule --yes")
     assert has_placeholder(old, "n3", "slow")
     assert old.sh("n3", "cat /var/tmp/slow") == "add\n"
 

@@ -3,13 +3,16 @@
 import contextlib
 import os
 import pwd
+import shutil
 import threading
 
 import pytest
 
 from sundog.errors import SundogError
+from sundog.resource import _start_marker
 from sundog.resource import exec as exec_
-from sundog.resource._start_marker import StartMarker
+from sundog.resource._start_marker import StartMarker, list_owed_stops
+from sundog.resource.parts import exec_environment
 from sundog.system import _accounts
 from unit.resource.test_exec_scripts import APP, host_with, top, until  # noqa: F401
 from unit.resource.test_types import PERMIT
@@ -63,6 +66,23 @@ def test_resource_that_an_earlier_release_has_started_gets_its_marker_once():
     assert is_marked_after(params, "stop")
     assert not is_marked_after(params._replace(stop="/bin/true"), "end")
     assert not is_marked_after(params, "stop"), "SMF repeats a method that was killed"
+
+
+def test_failed_stop_of_a_one_shot_from_the_first_release_proves_nothing():
+    exec_environment.save_placeholder_pid(APP, 1 << 30)
+    assert is_marked_after(exec_.Params("/bin/true", stop="/bin/false"), "stop")
+
+
+def test_start_that_sets_nothing_up_leaves_an_owed_stop_owed():
+    params = exec_.Params("/bin/true", stop="/bin/false")
+    marker = StartMarker(APP)
+    marker.create(params)
+    assert not list_owed_stops()
+    shutil.rmtree(_start_marker.DIRECTORY)  # as a boot does
+    with marker.starting(params._replace(stop="/bin/true")):
+        assert not list_owed_stops()
+    marker.withdraw()
+    assert [record.params["stop"] for record in list_owed_stops()] == ["/bin/true"] and not marker.exists()
 
 
 def test_stop_beside_a_running_start_proves_nothing(tmp_path):

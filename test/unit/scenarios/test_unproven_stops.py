@@ -183,8 +183,8 @@ def test_service_that_stays_offline_at_its_restart_still_needs_the_proof(play, m
         if end == "repair":
             n1.smf.find_service(app).lacks_dependency = False
             app.step_faults.clear()
-            await cluster.until(lambda: cluster.is_online("web", "n1"), 60)
-            assert (await n2.sundog("group", "move", "web")).status == 0
+            await cluster.until(lambda: cluster.is_online("web", "n2"), 60)
+            assert not app.effects, "the stop method runs although the service is not online"
         else:
             await n2.sundog("resource", "suspend", "web.app", "--for", "1h", "--reason", "check")
             await asyncio.sleep(10)

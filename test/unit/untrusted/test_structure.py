@@ -25,6 +25,8 @@ resource/filesystem.py:is_mounted_at_boot
 resource/nfs_share.py:_list_restored
 resource/parts/_followers.py:_read_record                     Sundog's own run-time file
 resource/parts/exec_environment.py:complete_variables
+resource/_start_marker.py:follow_zone_boot
+resource/_start_marker.py:list_owed_stops
 resource/parts/exec_environment.py:read_placeholder_pid
 resource/parts/exec_environment.py:read_zone_id
 resource/parts/iscsi/access.py:secret_problems             the operator's secret
