@@ -14,7 +14,6 @@ from typing import Iterator, Optional, Protocol
 
 from sundog import polling
 from sundog.config.model import Cluster, Resource
-from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY
 from sundog.core.ledger.maintenance import find_suspension, suspended_parts
 from sundog.daemon.coordinator_interface import Coordinator
@@ -26,6 +25,7 @@ from sundog.daemon.groups.host_operations import HostOperations
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
+from sundog.health.owed_stop_problems import describe_owed_stop
 from sundog.health.problem import Problem
 from sundog.messages import msg
 from sundog.resource._start_marker import StartRecord, drop_own_records, list_owed_stops
@@ -196,28 +196,15 @@ class OwedStops:
     def list_problems(self) -> Iterator[Problem]:
         daemon = self._daemon
         is_overdue = daemon.loop.time() >= self._began_at + _OVERDUE_S
-        # Nodes of earlier releases do not know the code.
-        code = "stop-owed" if supports(daemon.node.ledger.format, Feature.OWED_STOPS) else "check-warning"
         by_label = {stop.record.label: stop for stop in self._stops if stop.record.is_owed()}
-        for label, stop in by_label.items():
+        for stop in by_label.values():
             record = stop.record
             is_returning = self._has_copy(record) and _is_same_start(record, *next(self._list_successors(record)))
             if is_returning or not (stop.error or is_overdue):
                 continue
-            message = msg(
-                "what {resource} has set up on {node} before its last boot may still be there: {reason}",
-                resource=label,
-                node=daemon.name,
-                reason=stop.error or self._explain_delay(stop),
-            )
-            remedy = msg(
-                "remove from {node} what its start has left, then run "
-                "'sundog resource confirm-stop {resource} --node {node}'",
-                node=daemon.name,
-                resource=label,
-            )
-            has_group = code == "stop-owed" and record.group in daemon.cluster.groups
-            yield Problem(code, label, daemon.name, message, remedy, record.group if has_group else None)
+            reason = stop.error or self._explain_delay(stop)
+            has_group = record.group in daemon.cluster.groups
+            yield describe_owed_stop(record.group, record.resource, daemon.name, reason, daemon.node.ledger, has_group)
 
     def _explain_delay(self, stop: _OwedStop) -> str:
         if stop.task is not None:

@@ -6,7 +6,7 @@ owner, and have codes of their own.
 
 import os
 from collections import Counter
-from typing import Callable, Mapping, Iterable, Optional
+from typing import Callable, Iterable, Mapping, Optional
 
 from sundog.config.model import Cluster, FormerName, Group, Monitor, Resource
 from sundog.config.script_files import CLUSTERPRO

@@ -19,8 +19,8 @@ from sundog.daemon.groups.readiness_queries import Identities
 from sundog.errors import SundogError
 from sundog.kinds import Activity
 from sundog.messages import msg
-from sundog.platforms.accounts import Accounts
 from sundog.method_args import build_params
+from sundog.platforms.accounts import Accounts
 from sundog.platforms.addresses import NextHop
 from sundog.replication._drill_markers import list_marked_datasets
 from sundog.resource._callers import activity_checks

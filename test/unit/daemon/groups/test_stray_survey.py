@@ -41,7 +41,12 @@ async def note(folder, pool_answers, probe_answer):
     )
     host = SimpleNamespace(check_activity=lambda _: pool_answers, run_probe=lambda _: probe_answer)
     peers = SimpleNamespace(ask_all=ask_all, up=list, others=list)
-    scanner = StrayScanner(daemon, host, StandbyProbes(daemon, host, peers, f"{folder}/trust", lambda group, resource: False), f"{folder}/strays")
+    scanner = StrayScanner(
+        daemon,
+        host,
+        StandbyProbes(daemon, host, peers, f"{folder}/trust", lambda group, resource: False),
+        f"{folder}/strays",
+    )
     return await StraySurvey(daemon, scanner, peers).check_all()
 
 
