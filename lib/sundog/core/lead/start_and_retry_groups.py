@@ -153,4 +153,4 @@ def _begin_disruptive_retry(
     entry = failure_records.drop_for_retry(draft.entry(group.name), [chosen.node])
     draft.put(group.name, replace(entry, target=None).with_causes(Cause(codes.RETRIED)))
     for name, decision in scheduler.assign_group(view.cluster, nodes, draft.ledger, group, chosen).items():
-        draft.put(name, _force_import_if_alone(view, draft, decision.entry))
+        draft.put(name, _force_import_if_alone(view, draft, name, decision.entry))
