@@ -147,6 +147,19 @@ def test_absent_node_holds_back_only_the_groups_that_name_it(tmp_path):
 
 
 @scenario
+def test_stray_of_a_silent_node_is_not_added_again_under_another_name(tmp_path):
+    ann = Operator(tmp_path)
+    ann.applies(FILES)
+    assert ann.types("group offline files")["ok"]
+    ann.resource("data").is_active = True
+    ann.site.until("it is reported", lambda: ann.site["n3"].run.node.ledger.groups["files"].strays)
+    silence(ann.site)
+    assert ann.types("group remove files --yes")["ok"]
+    reply = apply(ann, FILES.replace("files:", "docs:").replace("[n2, n1]", "[n1, n3]"))
+    assert CONFIRM in reply["error"] + reply["remedy"]
+
+
+@scenario
 def test_resource_is_not_added_while_a_node_fails_to_check_it(tmp_path):
     ann = Operator(tmp_path)
     ann.site["n2"].smf.check_activity = lambda queries: {}

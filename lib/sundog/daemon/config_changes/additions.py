@@ -73,8 +73,10 @@ def refuse_if_absent(additions: list[Addition], ledger: Ledger) -> Optional[Conf
     """Return the refusal of the change if one of the hosts has left the cluster, and is not known to be off."""
     if not supports(ledger.format, Feature.POWER_ON_RETRIES):
         return None  # the ledger could not keep an operator's confirmation
+    # A stray may have left its group since the report, and come back under another name.
+    with_strays = sorted({stray.node for entry in ledger.groups.values() for stray in entry.strays})
     for addition in additions:
-        for node in filter(ledger.is_unchecked, addition.hosts):
+        for node in filter(ledger.is_unchecked, (*addition.hosts, *with_strays)):
             return _refuse_unchecked(addition, node, describe_check_remedy(node))
     return None
 
