@@ -13,6 +13,8 @@ from virtual.comparison.scenario import (
     BOTH,
     REPLICATED,
     STOP_FAILS_IF_DOWN,
+    STOP_NEEDS_NETWORK,
+    UNWATCHED,
     Group,
     PathQuality,
     Scenario,
@@ -28,7 +30,7 @@ SWITCHES = Trouble("reboot_switches", 25.0, 20.0, NODES, BOTH)
 TYPO = Trouble("break_application", 0.0, 20.0, ("n1",), group="web")
 SCENARIO = Scenario(0, NODES, "n1", "", (), GROUPS, (POWER_CUT, SWITCHES))
 FLAWLESS = Outcome()
-SET_ASIDE, FAILED_STOP = (trade.name for trade in TRADES[:2])
+FAILED_STOP, LASTING_ISOLATION = (trade.name for trade in list_trades("0.6.0"))
 
 
 def down(seconds, group="web", at_s=0.0, resets=()):
@@ -95,87 +97,105 @@ def test_one_second_copy_is_no_chance():
     assert judge(FLAWLESS, [Outcome(second_copies=("web.data",)), *[FLAWLESS] * TIMINGS]).has_failed
 
 
-def test_trade_covers_its_resets_and_the_downtime_after_them():
-    verdict = judge(down(21, at_s=25), down(139, at_s=25, resets=reset(33, *NODES[:3])), trades=TRADES)
-    assert not verdict.has_failed and verdict.trades == {SET_ASIDE}
-
-
-@pytest.mark.parametrize(
-    ("scenario", "candidate"),
-    [
-        (SCENARIO._replace(device="disk"), Outcome(reset(33, "n1"))),
-        (SCENARIO._replace(troubles=(SWITCHES,)), Outcome(reset(33, "n1"))),
-        (SCENARIO, Outcome(reset(8, "n2") + reset(33, "n1"))),
-        (SCENARIO, down(139, resets=reset(33, "n1"))),
-        (SCENARIO, Outcome(reset(33, "n1"), second_copies=("web.data",))),
-    ],
-    ids=["odd votes", "no voter is down", "another reset", "earlier downtime", "second copy"],
-)
-def test_trade_covers_nothing_else(scenario, candidate):
-    assert judge(FLAWLESS, candidate, scenario, TRADES).has_failed
-
-
-UNPLUGGED = Trouble("unplug", 0.0, 20.0, ("n1",), BOTH)
-SPLIT = Trouble("split", 0.0, 20.0, ("n1",), BOTH, NODES[1:])
-
-
-@pytest.mark.parametrize(
-    ("troubles", "victim", "is_traded"),
-    [
-        ((UNPLUGGED,), "n1", True),
-        ((UNPLUGGED._replace(kind="filter_output"),), "n1", True),
-        ((UNPLUGGED._replace(nodes=NODES[:2]),), "n1", True),
-        ((SPLIT, Trouble("hang_device", 0.0, 20.0, NODES)), "n1", True),
-        ((UNPLUGGED,), "n2", False),
-        ((UNPLUGGED._replace(links=BOTH[:1]),), "n1", False),
-        ((UNPLUGGED._replace(nodes=NODES[:3]),), "n1", False),
-        ((SWITCHES._replace(at_s=0.0),), "n1", False),
-        ((SPLIT,), "n1", False),
-    ],
-)
-def test_reset_is_traded_only_for_an_isolated_node(troubles, victim, is_traded):
-    paths = tuple(PathQuality(node, 0.002) for node in NODES)
-    scenario = SCENARIO._replace(device="disk", paths=paths, troubles=troubles)
-    assert judge(FLAWLESS, Outcome(reset(9, victim)), scenario, list_trades("0.6.0")).has_failed != is_traded
-
-
-@pytest.mark.parametrize(("later_s", "is_traded"), [(25.0, True), (2.0, False)])
-def test_half_of_the_votes_isolate_a_node_only_after_one_is_set_aside(later_s, is_traded):
-    nodes = ("n1", "n2", "n3", "n4", "n5")
-    troubles = (Trouble("unplug", 0.0, 60.0, nodes[:2], BOTH), Trouble("unplug", later_s, 60.0, ("n3",), BOTH))
+def with_disk(*troubles, nodes=NODES, groups=GROUPS[:1]):
     paths = tuple(PathQuality(node, 0.002) for node in nodes)
-    scenario = SCENARIO._replace(nodes=nodes, device="disk", paths=paths, troubles=troubles)
-    outcome = Outcome(reset(later_s + 9, "n3"))
+    return SCENARIO._replace(nodes=nodes, device="disk", paths=paths, groups=groups, troubles=troubles)
+
+
+UNPLUGGED = Trouble("unplug", 0.0, 60.0, ("n1",), BOTH)
+SPLIT = Trouble("split", 0.0, 60.0, ("n1",), BOTH, NODES[1:])
+
+
+def test_trade_covers_its_resets_and_the_downtime_after_them():
+    verdict = judge(down(21, at_s=25), down(139, at_s=25, resets=reset(40, "n1")), with_disk(UNPLUGGED), TRADES)
+    assert not verdict.has_failed and verdict.trades == {LASTING_ISOLATION}
+
+
+@pytest.mark.parametrize(
+    "candidate",
+    [
+        Outcome(reset(8, "n2") + reset(40, "n1")),
+        down(139, resets=reset(40, "n1")),
+        Outcome(reset(40, "n1"), second_copies=("web.data",)),
+    ],
+    ids=["another reset", "earlier downtime", "second copy"],
+)
+def test_trade_covers_nothing_else(candidate):
+    assert judge(FLAWLESS, candidate, with_disk(UNPLUGGED), TRADES).has_failed
+
+
+@pytest.mark.parametrize(
+    ("troubles", "victim", "at_s", "is_traded"),
+    [
+        ((UNPLUGGED,), "n1", 40, True),
+        ((UNPLUGGED._replace(kind="filter_output"),), "n1", 40, True),
+        ((UNPLUGGED._replace(nodes=NODES[:2]),), "n1", 40, True),
+        ((SPLIT, Trouble("hang_device", 0.0, 20.0, NODES)), "n1", 9, True),
+        ((UNPLUGGED,), "n1", 9, False),
+        ((UNPLUGGED._replace(lasts_s=20.0), UNPLUGGED._replace(at_s=25.0)), "n1", 40, False),
+        ((UNPLUGGED,), "n2", 40, False),
+        ((UNPLUGGED._replace(links=BOTH[:1]),), "n1", 40, False),
+        ((UNPLUGGED._replace(nodes=NODES[:3]),), "n1", 40, False),
+        ((SWITCHES._replace(at_s=0.0, lasts_s=60.0),), "n1", 40, False),
+        ((SPLIT,), "n1", 40, False),
+    ],
+)
+def test_reset_is_traded_only_for_a_node_that_has_used_its_grace(troubles, victim, at_s, is_traded):
+    outcome = Outcome(reset(at_s, victim))
+    assert judge(FLAWLESS, outcome, with_disk(*troubles), list_trades("0.6.0")).has_failed != is_traded
+    assert judge(FLAWLESS, outcome, with_disk(*troubles), list_trades("0.7.0")).has_failed
+
+
+@pytest.mark.parametrize(("max_loss_s", "is_traded"), [(15.4, True), (60.0, False)])
+def test_early_reset_is_traded_only_for_a_small_max_loss(max_loss_s, is_traded):
+    scenario = with_disk(UNPLUGGED, groups=(GROUPS[1]._replace(max_loss_s=max_loss_s),))
+    assert judge(FLAWLESS, Outcome(reset(9, "n1")), scenario, list_trades("0.6.0")).has_failed != is_traded
+
+
+@pytest.mark.parametrize(("later_s", "is_traded"), [(15.0, True), (2.0, False)])
+def test_half_of_the_votes_isolate_a_node_only_after_one_is_set_aside(later_s, is_traded):
+    troubles = (Trouble("unplug", 0.0, 60.0, NODES[:2], BOTH), Trouble("unplug", later_s, 60.0, ("n3",), BOTH))
+    scenario = with_disk(*troubles, nodes=(*NODES, "n5"))
+    outcome = Outcome(reset(later_s + 40, "n3"))
     assert judge(FLAWLESS, outcome, scenario, list_trades("0.6.0")).has_failed != is_traded
 
 
-CRASH = Trouble("crash_application", 0.0, group="web")
+HANGING = Group("web", ADDRESSED, NODES, STOP_NEEDS_NETWORK)
 
 
 @pytest.mark.parametrize(
-    ("troubles", "candidate", "is_traded"),
+    ("group", "trouble", "down_s", "is_traded"),
     [
-        ((SPLIT, CRASH), down(18), True),
-        ((SPLIT, CRASH), down(20), False),
-        ((CRASH,), down(18), False),
-        ((SWITCHES._replace(at_s=0.0), POWER_CUT._replace(nodes=("n1",))), down(52), True),
-        ((SWITCHES._replace(at_s=0.0), POWER_CUT._replace(nodes=("n1",))), down(60), False),
-        ((SWITCHES._replace(at_s=0.0), POWER_CUT), down(52), False),
-        ((POWER_CUT._replace(nodes=("n1",)),), down(52), False),
+        (HANGING, UNPLUGGED, 50, True),
+        (Group("web", UNWATCHED, NODES), UNPLUGGED, 50, True),
+        (Group("web", REPLICATED, NODES, max_loss_s=30.0), UNPLUGGED._replace(kind="drop_traffic"), 36, True),
+        (Group("web", REPLICATED, NODES, max_loss_s=30.0), UNPLUGGED, 36, False),
+        (Group("web", REPLICATED, NODES, max_loss_s=60.0), UNPLUGGED._replace(kind="drop_traffic"), 36, False),
+        (HANGING, UNPLUGGED, 60, False),
+        (Group("web", ADDRESSED, NODES), UNPLUGGED, 50, False),
+        (HANGING, UNPLUGGED._replace(lasts_s=12.0), 50, False),
+        (HANGING, UNPLUGGED._replace(nodes=("n2",)), 50, False),
+        (HANGING, UNPLUGGED._replace(links=BOTH[:1]), 50, False),
     ],
 )
-def test_waits_are_traded_only_for_their_cause_and_length(troubles, candidate, is_traded):
-    paths = tuple(PathQuality(node, 0.002) for node in NODES)
-    scenario = SCENARIO._replace(device="disk", paths=paths, troubles=troubles)
-    assert judge(down(10), candidate, scenario, list_trades("0.5.0")).has_failed != is_traded
+def test_later_failover_is_traded_only_if_the_group_cannot_leave_an_isolated_node(group, trouble, down_s, is_traded):
+    scenario = with_disk(trouble, groups=(group,))
+    assert judge(down(20), down(down_s), scenario, list_trades("0.7.0")).has_failed != is_traded
 
 
-def test_unproven_stop_may_wait_but_resets_no_host():
-    def judge_typo(candidate):
-        return judge(down(4), candidate, SCENARIO._replace(troubles=(TYPO,)), list_trades("0.6.0"))
+def test_unproven_stop_may_wait_but_resets_no_healthy_host():
+    def judge_typo(candidate, version):
+        return judge(down(4), candidate, SCENARIO._replace(troubles=(TYPO,)), list_trades(version))
 
-    assert not judge_typo(down(12)).has_failed and judge_typo(down(12)).trades == {FAILED_STOP}
-    assert judge_typo(down(12, resets=reset(5, "n1"))).has_failed
+    assert not judge_typo(down(12), "0.6.0").has_failed and judge_typo(down(12), "0.6.0").trades == {FAILED_STOP}
+    assert all(judge_typo(down(4, resets=reset(5, "n1")), version).has_failed for version in ("0.6.0", "0.7.0"))
+
+
+def test_unproven_stop_may_reset_a_host_that_is_cut_off_but_not_wait_there():
+    scenario = SCENARIO._replace(troubles=(UNPLUGGED._replace(links=BOTH[:1]), TYPO._replace(lasts_s=60.0)))
+    assert judge(down(16), down(60), scenario, list_trades("0.6.0")).has_failed
+    assert not judge(down(60), down(16, resets=reset(6, "n1")), scenario, list_trades("0.7.0")).has_failed
+    assert judge(down(60), down(16, resets=reset(6, "n2")), scenario, list_trades("0.7.0")).has_failed
 
 
 @pytest.mark.parametrize("trade", TRADES, ids=lambda trade: trade.name)
@@ -191,6 +211,19 @@ def test_seeds_draw_short_scenarios_in_all_surroundings():
     assert {len(scenario.troubles) for scenario in scenarios} == {1, 2, 3}
     assert all(hasattr(troubles, trouble.kind) for scenario in scenarios for trouble in scenario.troubles)
     assert all(scenario.describe() for scenario in scenarios)
+
+
+def test_seeds_draw_short_faults_and_failing_stops_on_unplugged_hosts():
+    scenarios = [draw_scenario(seed) for seed in range(300)]
+    cuts = [trouble for scenario in scenarios for trouble in scenario.troubles if trouble.kind == "unplug"]
+    assert {5.0, 12.0, 30.0} <= {cut.lasts_s for cut in cuts}
+    failing_stops = [
+        scenario
+        for scenario in scenarios
+        if [trouble.kind for trouble in scenario.troubles[:2]] == ["unplug", "break_application"]
+        and scenario.groups[0].stop_habit == STOP_FAILS_IF_DOWN
+    ]
+    assert len(failing_stops) >= 5
 
 
 def test_library_is_a_checkout_or_its_directory_lib(tmp_path):

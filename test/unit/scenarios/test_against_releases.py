@@ -11,14 +11,35 @@ from virtual.comparison.command import describe_verdict
 from virtual.comparison.differences import DOWNTIME, RESETS, Measure
 from virtual.comparison.drawing import draw_scenario
 from virtual.comparison.libraries import find_library
-from virtual.comparison.scenario import BOTH, DISK, REPLICATED, UNWATCHED, WITNESS, Group, Scenario, Trouble
+from virtual.comparison.scenario import (
+    ADDRESSED,
+    BOTH,
+    DISK,
+    PUBLIC,
+    REPLICATED,
+    STOP_FAILS_IF_DOWN,
+    WITNESS,
+    Group,
+    PathQuality,
+    Scenario,
+    Trouble,
+)
 from virtual.comparison.trades import list_trades
 from virtual.comparison.verdict import judge_scenario
 
 pytestmark = pytest.mark.slow
 SEEDS = range(20)
 NODES = ("n1", "n2", "n3")
-WEB = Group("web", UNWATCHED, NODES)
+WEB = Group("web", ADDRESSED, NODES)
+PATHS = tuple(PathQuality(node, 0.002) for node in NODES)
+SHORT_FAULT = Scenario(0, NODES, "n2", DISK, PATHS, (WEB,), (Trouble("unplug", 0.0, 12.0, ("n1",), BOTH),))
+FAILING_STOP = SHORT_FAULT._replace(
+    groups=(WEB._replace(stop_habit=STOP_FAILS_IF_DOWN),),
+    troubles=(
+        Trouble("unplug", 0.0, 60.0, ("n1",), (PUBLIC,)),
+        Trouble("break_application", 0.0, 60.0, ("n1",), group="web"),
+    ),
+)
 
 
 @pytest.fixture(scope="module")
@@ -43,11 +64,17 @@ def test_tree_is_no_worse_than_the_last_release(open_library, seed):
     assert not verdict.has_failed, "\n".join(describe_verdict(verdict, release.name, "this tree"))
 
 
-def test_judge_finds_that_0_6_0_keeps_a_group_on_a_deaf_node(open_library):
-    deafness = Trouble("filter_input", 0.0, 30.0, ("n1",), BOTH)
-    scenario = Scenario(0, NODES, "n2", DISK, (), (WEB,), (deafness,))
-    verdict = judge_scenario(scenario, open_library(COMMITS[6]).play, open_library(COMMITS[7]).play, ())
-    assert [difference.measure for difference in verdict.regressions] == [Measure(DOWNTIME, "web")]
+@pytest.mark.parametrize(
+    ("scenario", "measure"),
+    [(SHORT_FAULT, Measure(RESETS)), (FAILING_STOP, Measure(DOWNTIME, "web"))],
+    ids=["reset after a short fault", "failing stop on an unplugged host"],
+)
+def test_judge_finds_what_0_7_0_does_worse_than_0_6_0_and_this_tree_does_not(open_library, scenario, measure):
+    release = open_library(COMMITS[7])
+    verdict = judge_scenario(scenario, release.play, open_library(COMMITS[8]).play, list_trades("0.6.0"))
+    assert measure in [difference.measure for difference in verdict.regressions]
+    verdict = judge_scenario(scenario, release.play, open_library().play, list_trades("0.6.0"))
+    assert not verdict.has_failed, "\n".join(describe_verdict(verdict, release.name, "this tree"))
 
 
 def test_clients_see_the_reset_and_the_lost_writes_of_an_owner_that_is_split_off(open_library):

@@ -15,6 +15,7 @@ from virtual.comparison.scenario import (
     STOP_NEEDS_NETWORK,
     STOP_WORKS,
     UNWATCHED,
+    WATCHING_KINDS,
     WITNESS,
     ZONES,
     Group,
@@ -33,6 +34,11 @@ _SLOW_DELAYS_S = {0.02: 1, 0.06: 2, 0.12: 4, 0.24: 2}
 _ERROR_RATES = {0.01: 1, 0.03: 1, 0.1: 2}
 _GROUP_KINDS = {ADDRESSED: 4, UNWATCHED: 4, ZONES: 2}
 _REPLICA_SHARE = 0.15
+#: The first leaves no room for the grace of an isolated owner.
+_MAX_LOSSES_S = {15.4: 1, 30.0: 1, 60.0: 2}
+#: The share of scenarios that begin with a failing stop on an unplugged host, of those in which one is possible.
+_FAILING_STOP_SHARE = 0.1
+_CRASH_DELAYS_S = {0.0: 1, 2.0: 1}
 _STOP_HABITS = {STOP_WORKS: 2, STOP_NEEDS_NETWORK: 1, STOP_FAILS_IF_DOWN: 1}
 _STOP_TIMES_S = {0.5: 3, 3.0: 1}
 _TROUBLE_COUNTS = {1: 5, 2: 4, 3: 1}
@@ -55,8 +61,9 @@ _TROUBLE_KINDS = {
     "force_quorum": 2,
 }
 _LINKS = {BOTH: 8, (PUBLIC,): 1, (PRIVATE,): 1}
-#: From less than a lease to more than a failover that first waits three timeouts for a stop.
-_DURATIONS_S = {4.0: 1, 20.0: 4, 35.0: 3, 60.0: 2}
+#: From less than a lease, through the grace of an isolated node, to more than a failover after that grace.
+_DURATIONS_S = {4.0: 1, 5.0: 1, 8.0: 1, 12.0: 3, 16.0: 1, 20.0: 3, 30.0: 2, 35.0: 2, 60.0: 5}
+_LASTING_DURATIONS_S = {35.0: 1, 60.0: 2}
 _ABSENCES_S = {45.0: 2, 70.0: 1}
 _GAPS_S = {0.0: 1, 3.0: 1, 7.0: 2, 15.0: 1, 25.0: 4}
 #: A scenario has at most one trouble of each of these sets, because the repair of one would undo the other.
@@ -75,7 +82,9 @@ def draw_scenario(seed: int) -> Scenario:
     device = _choose(random, _DEVICES)
     paths = _draw_paths(random, nodes, leader) if device else ()
     scenario = Scenario(seed, nodes, leader, device, paths, _draw_groups(random, nodes, leader), ())
-    for _ in range(_choose(random, _TROUBLE_COUNTS)):
+    if scenario.groups[0].kind in WATCHING_KINDS and random.random() < _FAILING_STOP_SHARE:
+        scenario = _begin_with_failing_stop(random, scenario)
+    for _ in range(_choose(random, _TROUBLE_COUNTS) - len(scenario.troubles)):
         trouble = _draw_trouble(random, scenario)
         scenario = scenario._replace(troubles=(*scenario.troubles, trouble))
         if trouble.kind == "force_quorum":
@@ -85,6 +94,16 @@ def draw_scenario(seed: int) -> Scenario:
 
 def _choose(random: Random, weights: Mapping[_Choice, float]) -> _Choice:
     return random.choices(list(weights), list(weights.values()))[0]
+
+
+def _begin_with_failing_stop(random: Random, scenario: Scenario) -> Scenario:
+    """The first group's owner is unplugged. Its server cannot run without the network, so its stop command fails."""
+    group = scenario.groups[0]._replace(stop_habit=STOP_FAILS_IF_DOWN)
+    owner = group.nodes[:1]
+    unplugged = Trouble("unplug", 0.0, _choose(random, _LASTING_DURATIONS_S), owner, random.choice([BOTH, (PUBLIC,)]))
+    at_s = _choose(random, _CRASH_DELAYS_S)
+    broken = Trouble("break_application", at_s, unplugged.until_s - at_s, owner, group=group.name)
+    return scenario._replace(groups=(group, *scenario.groups[1:]), troubles=(unplugged, broken))
 
 
 def _draw_paths(random: Random, nodes: Sequence[str], leader: str) -> tuple[PathQuality, ...]:
@@ -109,6 +128,7 @@ def _draw_groups(random: Random, nodes: Sequence[str], leader: str) -> tuple[Gro
     if random.random() < _REPLICA_SHARE:
         # The model of replication knows only this group, whose data is on n1 at first.
         groups[-1] = groups[-1]._replace(name="db", kind=REPLICATED, nodes=("n1", random.choice(nodes[1:])))
+        groups[-1] = groups[-1]._replace(max_loss_s=_choose(random, _MAX_LOSSES_S))
     return tuple(groups)
 
 

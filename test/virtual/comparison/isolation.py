@@ -1,6 +1,6 @@
-"""Derives from a scenario's troubles whether a node is isolated at some time, without asking Sundog."""
+"""Derives from a scenario's troubles whether a node is cut off at some time, without asking Sundog."""
 
-from virtual.comparison.scenario import ADDRESSED, BOTH, DISK, PUBLIC, REPLICATED, TIMEOUT_S, Scenario, Trouble
+from virtual.comparison.scenario import BOTH, DISK, PUBLIC, TIMEOUT_S, WATCHING_KINDS, Scenario, Trouble
 
 _ROUTER = "router"
 #: The limit of the manual for one exchange, which is a write, a flush and three more reads than there are nodes.
@@ -9,30 +9,54 @@ _FURTHER_REQUESTS = 5
 
 
 def is_isolated(scenario: Scenario, node: str, at_s: float) -> bool:
-    """Return whether others have a quorum on their links, and the node has no network or no good disk."""
-    troubles = [trouble for trouble in scenario.troubles if trouble.at_s <= at_s < trouble.until_s]
+    """Return whether others have a quorum on their links, and the node is worse off in the watched networks."""
+    troubles = _list_troubles(scenario, at_s)
+    in_quorum = _find_other_side(scenario, troubles, node)
+    watching = {name for group in scenario.groups if group.kind in WATCHING_KINDS for name in group.nodes}
+    answered = {name for name in watching if _can_converse(troubles, name, _ROUTER, PUBLIC)}
+    return not (node in answered or in_quorum <= watching - answered)
+
+
+def is_outside_with_poor_disk(scenario: Scenario, node: str, at_s: float) -> bool:
+    """Return whether others have a quorum on their links, and the disk is no good link between them and the node."""
+    troubles = _list_troubles(scenario, at_s)
+    in_quorum = _find_other_side(scenario, troubles, node)
+    return bool(in_quorum) and not all(_has_good_disk(scenario, troubles, name) for name in (node, *in_quorum))
+
+
+def list_network_losses(scenario: Scenario, node: str) -> list[Trouble]:
+    """Return the troubles that cut the node off from its router, and spare another node."""
+    return [
+        trouble
+        for trouble in scenario.troubles
+        if not _can_converse([trouble], node, _ROUTER, PUBLIC) and set(trouble.nodes) != set(scenario.nodes)
+    ]
+
+
+def _list_troubles(scenario: Scenario, at_s: float) -> list[Trouble]:
+    return [trouble for trouble in scenario.troubles if trouble.at_s <= at_s < trouble.until_s]
+
+
+def _find_other_side(scenario: Scenario, troubles: list[Trouble], node: str) -> set[str]:
+    """Return the nodes that have a quorum on their links, if this node reaches them only through the disk."""
     sides = {name: _find_side(scenario, troubles, name) for name in scenario.nodes}
     votes = scenario.votes - _is_vote_set_aside(scenario, troubles, node)
     in_quorum = {name for name, side in sides.items() if len(side) > 1 and 2 * (len(side) + 1) > votes}
-    if scenario.device != DISK or not in_quorum or node in in_quorum:
-        return False
-    watching = {name for group in scenario.groups if group.kind in (ADDRESSED, REPLICATED) for name in group.nodes}
-    answered = {name for name in watching if _can_converse(troubles, name, _ROUTER, PUBLIC)}
-    is_no_worse_off = node in answered or in_quorum <= watching - answered
-    return not (is_no_worse_off and all(has_good_disk(scenario, troubles, name) for name in (node, *in_quorum)))
+    return in_quorum if scenario.device == DISK and node not in in_quorum else set()
 
 
 def _is_vote_set_aside(scenario: Scenario, troubles: list[Trouble], node: str) -> bool:
-    """Return whether another of an even number of voters was isolated before this node's troubles, and still is."""
+    """Return whether another of an even number of voters was outside before this node's troubles, and still is."""
     began_s = min((trouble.at_s for trouble in troubles if node in trouble.nodes), default=0.0)
     earlier = {name for trouble in troubles if trouble.at_s <= began_s - TIMEOUT_S for name in trouble.nodes}
+    earlier_troubles = _list_troubles(scenario, began_s - TIMEOUT_S)
     return scenario.votes % 2 == 0 and any(
-        len(_find_side(scenario, troubles, name)) == 1 and is_isolated(scenario, name, began_s - TIMEOUT_S)
+        len(_find_side(scenario, troubles, name)) == 1 and _find_other_side(scenario, earlier_troubles, name)
         for name in earlier
     )
 
 
-def has_good_disk(scenario: Scenario, troubles: list[Trouble], node: str) -> bool:
+def _has_good_disk(scenario: Scenario, troubles: list[Trouble], node: str) -> bool:
     path = next(path for path in scenario.paths if path.node == node)
     is_failing = any(trouble.kind in ("fail_device", "hang_device") and node in trouble.nodes for trouble in troubles)
     is_slow = path.delay_s * (len(scenario.nodes) + _FURTHER_REQUESTS) > _EXCHANGE_S

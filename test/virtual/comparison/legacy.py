@@ -7,27 +7,23 @@ import sys
 from importlib import import_module
 from types import SimpleNamespace
 
-OLDEST_FORMAT = 6
 _FORMAT_OF_0_6_0 = 7
-#: The members of a resource type that the harness uses, and their names up to 0.6.0.
+#: The members of a resource type that the harness uses, and their names in 0.6.0.
 _OLD_MEMBERS = {"MAY_STORE_PROGRAMS": "CARRIES", "find_activity": "activity"}
 
 
 def adapt_harness() -> None:
     """Call this before any other part of the harness is imported."""
     newest = import_module("sundog.core.ledger.formats").NEWEST
-    if newest < OLDEST_FORMAT:
-        raise SystemExit(f"the harness cannot drive a library of format {newest}; the oldest is 0.5.0")
-    if newest <= _FORMAT_OF_0_6_0:
+    if newest < _FORMAT_OF_0_6_0:
+        raise SystemExit(f"the harness cannot drive a library of format {newest}; the oldest is 0.6.0")
+    if newest == _FORMAT_OF_0_6_0:
         _declare_types()
         sys.modules["sundog.resource._callers"] = import_module("sundog.resource.parts")
         sys.modules["sundog.resource._callers.activity_checks"] = import_module("sundog.resource.parts.activity_checks")
         vars(import_module("sundog.resource.service"))["own_unit"] = None
-    if newest == _FORMAT_OF_0_6_0:
         marker = sys.modules["sundog.resource._start_marker"] = import_module("sundog.resource.parts._start_marker")
         vars(import_module("sundog.resource"))["_start_marker"] = marker
-    if newest == OLDEST_FORMAT:
-        _adapt_to_0_5_0()
 
 
 class _ModelBase:
@@ -59,21 +55,3 @@ def _declare_types() -> None:
     sys.modules["sundog._interfaces.resource_type"] = SimpleNamespace(
         ResourceType=_ModelBase, load_type=_ReleasedType, load_type_or_defaults=_ReleasedType
     )
-
-
-def _adapt_to_0_5_0() -> None:
-    sys.modules["sundog.resource.parts._zone.zone_edits"] = SimpleNamespace(ZoneEdit=None)
-    replacements = import_module("virtual.host_calls")._REPLACEMENTS
-    for name in [name for name in replacements if "._start_marker." in name or name.endswith(".describe_caller")]:
-        del replacements[name]
-    failfast = import_module("sundog.failfast.server").FailfastState
-    failfast.has_expired = failfast._has_expired
-    host = import_module("virtual.host_operations").InMemoryHost
-    host._list_links_down = host.list_links_down
-    host._is_powering_off = host.is_powering_off
-    host.is_proven_stopped = _is_proven_stopped
-
-
-def _is_proven_stopped(host, group, resource):
-    is_down = not host.machine.resource(group.name, resource.name).is_active
-    return host._find_type(group, resource.name).call_host("is_proven_stopped", group, default=is_down)

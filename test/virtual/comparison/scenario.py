@@ -16,6 +16,7 @@ ADDRESSED = "a pool, an address and an application"
 UNWATCHED = "an application without a watched network"
 ZONES = "a pool of two zones without a watched network"
 REPLICATED = "a replica, an address and an application"
+WATCHING_KINDS = (ADDRESSED, REPLICATED)
 
 #: The habits of an application's stop command.
 STOP_WORKS = ""

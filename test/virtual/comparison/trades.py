@@ -8,19 +8,29 @@ or a second copy.
 from typing import Callable, NamedTuple, Sequence
 
 from virtual.comparison.differences import DOWNTIME, Difference
-from virtual.comparison.isolation import has_good_disk, is_isolated
+from virtual.comparison.isolation import is_isolated, is_outside_with_poor_disk, list_network_losses
 from virtual.comparison.outcome import POLL_S, Outage, Outcome, Reset
-from virtual.comparison.scenario import BOTH, DISK, STOP_FAILS_IF_DOWN, TIMEOUT_S, Scenario, Trouble
+from virtual.comparison.scenario import (
+    REPLICATED,
+    STOP_FAILS_IF_DOWN,
+    STOP_NEEDS_NETWORK,
+    TIMEOUT_S,
+    WATCHING_KINDS,
+    Scenario,
+    Trouble,
+)
 
-_ABSENCES = ("cut_power", "shut_down", "fail_device", "hang_device")
-_NETWORK_TROUBLES = ("unplug", "drop_traffic", "filter_input", "filter_output", "split", "reboot_switches")
-#: How long a command, and SMF's restart of a resource, wait for a member's check of strays.
+#: For how long an isolated node keeps its lease.
+_GRACE_S = 3 * TIMEOUT_S
+#: The part of `max_loss` that the last lease and the margin before it need.
+_LEASE_SHARE_S = 1.5 * TIMEOUT_S
+#: How long a command waits for a member's check of strays.
 _COMMAND_CHECK_S = 8.0
-_RESTART_CHECK_S = 4.0
-#: By how much a long lease exceeds the usual one while a standby is up.
-_LONG_LEASE_EXTRA_S = 40.0
 #: A group is retried within this time of its repair.
 _RETRY_S = 45.0
+#: A host counts as cut off this long after it has lost its link, or the answers of its router.
+_LINK_PATIENCE_S = 4.0
+_SILENCE_PATIENCE_S = 15.0
 
 
 class Trade(NamedTuple):
@@ -32,112 +42,136 @@ class Trade(NamedTuple):
     measure_its_wait_s: Callable[[Scenario, Outage, Outcome], float] = lambda scenario, outage, candidate: 0.0
 
 
-def _silences_voter(trouble: Trouble) -> bool:
-    return trouble.kind in _ABSENCES or trouble.kind in _NETWORK_TROUBLES and trouble.links == BOTH
+def _list_seconds(from_s: float, until_s: float) -> list[float]:
+    return [from_s + second for second in range(int(until_s - from_s) + 1)]
 
 
-def _lacks_long_lease(scenario: Scenario, reset: Reset) -> bool:
-    """One of an even number of voters has been silent for a timeout, and a later trouble then ends a short lease."""
-    if scenario.votes % 2 or scenario.votes < 4:
-        return False
-    silencing = [trouble for trouble in scenario.troubles if _silences_voter(trouble)]
+def _find_grace_s(scenario: Scenario, node: str) -> float:
+    """Return the node's grace, which the `max_loss` of a replica that it may own can shorten."""
+    bounds_s = [group.max_loss_s for group in scenario.groups if group.kind == REPLICATED and node in group.nodes]
+    return min([_GRACE_S, *(bound_s - _LEASE_SHARE_S for bound_s in bounds_s)])
+
+
+def _serves_replica(scenario: Scenario, candidate: Outcome, outage: Outage) -> bool:
+    """Return whether a replicated group was on the same node when this outage began."""
     return any(
-        first.at_s + TIMEOUT_S <= later.at_s and later.at_s <= reset.at_s <= later.at_s + 1.5 * TIMEOUT_S
-        for first in silencing
-        for later in silencing
-        if first.kind != "reboot_switches" and (first.until_s > later.at_s or first.kind in _NETWORK_TROUBLES)
+        scenario.find_group(other.group).kind == REPLICATED
+        and other.node == outage.node
+        and other.at_s < outage.until_s
+        and outage.at_s < other.until_s
+        for other in candidate.outages
     )
 
 
-def _measure_unproven_s(scenario: Scenario, outage: Outage, candidate: Outcome) -> float:
-    """The group's application cannot start on its owner, and its stop command fails because nothing runs."""
-    if scenario.find_group(outage.group).stop_habit != STOP_FAILS_IF_DOWN:
+def _measure_grace_s(scenario: Scenario, outage: Outage, candidate: Outcome) -> float:
+    """The group cannot leave its owner in order, and that node stays isolated for longer than a lease."""
+    group = scenario.find_group(outage.group)
+    grace_s = _find_grace_s(scenario, outage.node) if _serves_replica(scenario, candidate, outage) else _GRACE_S
+    is_silent = all(loss.kind != "unplug" for loss in list_network_losses(scenario, outage.node))
+    has_time_to_stop = grace_s > (_SILENCE_PATIENCE_S if is_silent else _LINK_PATIENCE_S) + TIMEOUT_S / 2
+    if group.kind in WATCHING_KINDS and group.stop_habit != STOP_NEEDS_NETWORK and has_time_to_stop:
         return 0.0
-    return sum(
-        max(min(outage.until_s, trouble.until_s + _RETRY_S) - max(outage.at_s, trouble.at_s), 0.0)
-        for trouble in scenario.troubles
-        if trouble.kind == "break_application" and trouble.group == outage.group
-    )
+    isolated_s = sum(is_isolated(scenario, outage.node, at_s) for at_s in _list_seconds(outage.at_s, outage.until_s))
+    return min(max(isolated_s - TIMEOUT_S, 0.0), grace_s)
+
+
+def _has_used_grace(scenario: Scenario, node: str, at_s: float) -> bool:
+    """Return whether the node gets no lease at this time, although other nodes have a quorum on their links."""
+    if is_outside_with_poor_disk(scenario, node, at_s):
+        return True
+    grace_s = _find_grace_s(scenario, node)
+    return all(is_isolated(scenario, node, earlier_s) for earlier_s in _list_seconds(at_s - grace_s, at_s))
 
 
 def _ends_isolation(scenario: Scenario, reset: Reset) -> bool:
-    """The node was isolated while its last lease ran out."""
-    return is_isolated(scenario, reset.node, reset.at_s - TIMEOUT_S / 2)
+    """The node had used its grace while its last lease ran out."""
+    return _has_used_grace(scenario, reset.node, reset.at_s - TIMEOUT_S / 2)
 
 
 def _measure_command_wait_s(scenario: Scenario, outage: Outage, candidate: Outcome) -> float:
-    """The operator starts a group while an isolated node is still a member, and does not answer."""
+    """The operator starts a group while a node that has used its grace is still a member, and does not answer."""
     is_start = any(
         trouble.kind == "take_offline" and trouble.group == outage.group and abs(trouble.until_s - outage.at_s) < 1.0
         for trouble in scenario.troubles
     )
-    is_waiting = is_start and any(is_isolated(scenario, node, outage.at_s) for node in scenario.nodes)
+    is_waiting = is_start and any(_has_used_grace(scenario, node, outage.at_s) for node in scenario.nodes)
     return _COMMAND_CHECK_S if is_waiting else 0.0
 
 
-def _measure_restart_wait_s(scenario: Scenario, outage: Outage, candidate: Outcome) -> float:
-    """The group's application crashes while another member cannot be asked."""
-    is_crash = any(
-        trouble.kind in ("crash_application", "break_application")
-        and trouble.group == outage.group
-        and outage.at_s - 1.0 <= trouble.at_s < outage.until_s
-        and any(_silences_voter(other) and other.at_s <= trouble.at_s < other.until_s for other in scenario.troubles)
+def _list_unproven_stops(scenario: Scenario) -> list[Trouble]:
+    """Return the troubles after which an application cannot start, and its stop fails because nothing runs."""
+    return [
+        trouble
         for trouble in scenario.troubles
+        if trouble.kind == "break_application" and scenario.find_group(trouble.group).stop_habit == STOP_FAILS_IF_DOWN
+    ]
+
+
+def _list_host_faults_s(scenario: Scenario, broken: Trouble, node: str) -> list[float]:
+    """Return when Sundog can know that the broken application's group must leave the node, which is cut off."""
+    if scenario.find_group(broken.group).kind not in WATCHING_KINDS:
+        return []
+    faults_s = []
+    for loss in list_network_losses(scenario, node):
+        patience_s = _LINK_PATIENCE_S if loss.kind == "unplug" else _SILENCE_PATIENCE_S
+        known_s = max(loss.at_s + patience_s, broken.at_s)
+        if known_s < min(loss.until_s, broken.until_s + _RETRY_S):
+            faults_s.append(known_s)
+    return faults_s
+
+
+def _measure_unproven_s(scenario: Scenario, outage: Outage, candidate: Outcome) -> float:
+    """The stop of the group's application is unproven, and its host is not known to be cut off."""
+    wait_s = 0.0
+    for broken in _list_unproven_stops(scenario):
+        if broken.group == outage.group:
+            has_standby = not set(scenario.find_group(broken.group).nodes) <= set(broken.nodes)
+            faults_s = _list_host_faults_s(scenario, broken, outage.node) if has_standby else []
+            until_s = min([outage.until_s, broken.until_s + _RETRY_S, *faults_s])
+            wait_s += max(until_s - max(outage.at_s, broken.at_s), 0.0)
+    return wait_s
+
+
+def _ends_unproven_stop(scenario: Scenario, reset: Reset) -> bool:
+    """The host is cut off while the stop of an application is unproven there."""
+    return any(
+        known_s <= reset.at_s <= known_s + 2 * TIMEOUT_S
+        for broken in _list_unproven_stops(scenario)
+        if reset.node in broken.nodes
+        for known_s in _list_host_faults_s(scenario, broken, reset.node)
     )
-    return _RESTART_CHECK_S if is_crash else 0.0
-
-
-def _measure_long_lease_s(scenario: Scenario, outage: Outage, candidate: Outcome) -> float:
-    """One of three or more nodes is lost with its group, while it depends on a poor disk or the switches are off."""
-    if scenario.device != DISK or len(scenario.nodes) < 3:
-        return 0.0
-    losses_at = [reset.at_s for reset in candidate.resets if reset.node == outage.node]
-    losses_at += [one.at_s for one in scenario.troubles if one.kind == "cut_power" and outage.node in one.nodes]
-    for lost_at in losses_at:
-        troubles = [trouble for trouble in scenario.troubles if trouble.at_s <= lost_at < trouble.until_s]
-        has_no_switches = any(trouble.kind == "reboot_switches" and trouble.links == BOTH for trouble in troubles)
-        is_waited_for = outage.at_s - POLL_S <= lost_at < outage.until_s - _LONG_LEASE_EXTRA_S
-        if is_waited_for and (has_no_switches or not has_good_disk(scenario, troubles, outage.node)):
-            return _LONG_LEASE_EXTRA_S
-    return 0.0
 
 
 TRADES = (
     Trade(
-        "a vote that is set aside costs the long lease",
-        "The remaining voters survive one more failure, so no owner counts as alone, and failovers stay fast. "
-        "An outage of all networks then outlasts the short lease, as it does in a complete cluster.",
-        ("0.5.0",),
-        _lacks_long_lease,
+        "an isolated node keeps its lease for three timeouts",
+        "A fault that ends within seconds must cost no host. A group whose stop hangs, or that watches no network, "
+        "therefore fails over that much later from a node that stays cut off. So does any group if a replica's "
+        "max_loss ends the grace before the orderly stop.",
+        ("0.7.0",),
+        measure_its_wait_s=_measure_grace_s,
+    ),
+    Trade(
+        "an unproven stop resets a host that is cut off",
+        "The group cannot serve there, and could otherwise not leave until an operator confirms the stop.",
+        ("0.7.0",),
+        _ends_unproven_stop,
     ),
     Trade(
         "an unproven stop waits",
         "A stop command that has failed does not prove that a mount or an address is gone, and a reset would take the "
-        "host's other groups down. The group stays on its owner until a repair, or an operator's confirmation.",
-        ("0.5.0", "0.6.0"),
+        "host's other groups down. The group stays on a healthy host until a repair, or an operator's confirmation.",
+        ("0.6.0",),
         measure_its_wait_s=_measure_unproven_s,
     ),
     Trade(
-        "a node without a network is reset",
-        "An orderly stop through the disk made the linked nodes depend on that disk, and on a stop that may hang. "
-        "The price is one reset, and a failover after the lease. A node without heartbeat links pays it too if it "
-        "watches no network, or if the disk fails it, because it no longer gets a long lease.",
+        "a node that stays without a network is reset",
+        "A stop through the disk may hang, and a group that watches no network would never leave. The price is one "
+        "reset after the grace. A node without heartbeat links pays it sooner if the disk fails it, because it gets "
+        "no long lease, or if a replica would otherwise exceed max_loss.",
         ("0.6.0",),
         _ends_isolation,
         _measure_command_wait_s,
-    ),
-    Trade(
-        "a restart waits for a silent node",
-        "That node may run a copy that was started by hand, and a restart would then start a second one.",
-        ("0.5.0",),
-        measure_its_wait_s=_measure_restart_wait_s,
-    ),
-    Trade(
-        "a failover waits for the long lease",
-        "Owners that depend on the disk get that lease, so that a pause of the disk resets none of them. The leader "
-        "cannot know whether a node that is then lost has received it.",
-        ("0.5.0",),
-        measure_its_wait_s=_measure_long_lease_s,
     ),
 )
 

@@ -126,7 +126,8 @@ def test_replicated_group_leaves_an_unplugged_owner_with_a_small_bound(tmp_path,
         await asyncio.sleep(0.5)
         cluster.stalled.clear()
         with unplugged(cluster, cabling, owner):
-            await cluster.until(lambda: cluster.owner("db") not in ("", owner), 2.5 * timeout_s)
+            grace_s = float(max_loss.removesuffix("s")) - 1.4 * timeout_s  # which the bound leaves
+            await cluster.until(lambda: cluster.owner("db") not in ("", owner), grace_s + 2.5 * timeout_s)
         assert_only_reset(cluster, owner)
 
     replica = REPLICA.replace("15.4s", max_loss)
