@@ -250,7 +250,7 @@ async def _generate_events(console: ConsoleState, session: Session) -> AsyncIter
         alive_at = time.monotonic()
         while True:
             changed.clear()
-            if not console.is_valid(session):
+            if not await console.is_valid(session):
                 yield b"event: ended\ndata: {}\n\n"
                 return
             for name in sent.keys() - console.feeds.keys():
@@ -318,7 +318,7 @@ async def relay_request(request: Request) -> Response:
         async with stack:
             with suppress(OSError):
                 while part := await reader.read(1 << 18):
-                    if maker is not None and not console.is_valid(maker):
+                    if maker is not None and not await console.is_valid(maker):
                         return
                     yield part
 

@@ -196,6 +196,7 @@ def _register_attempt(request: Request, user: str) -> None:
 async def _begin_session(request: Request, candidate: Session, journal_text: str) -> None:
     console = get_console(request)
     name = candidate.name
+    uid = None if candidate.memberships else await _read_unlocked_account(request, candidate)
     has_rights = await _has_rights(console, candidate)
     if not has_rights:
         reason = (
@@ -205,8 +206,23 @@ async def _begin_session(request: Request, candidate: Session, journal_text: str
         raise _refuse_login(candidate, is_certain=has_rights is False)
     if request.state.session is not None:
         console.sessions.end(request.state.session)
-    request.state.session = console.sessions.begin(candidate.user, candidate.person, candidate.memberships)
+    request.state.session = console.sessions.begin(candidate.user, candidate.person, candidate.memberships, uid)
     console.tell("LOGIN", "notice", journal_text, name, client_address(request))
+
+
+async def _read_unlocked_account(request: Request, candidate: Session) -> int:
+    """Return the account's user ID. PAM does not see a single sign-on, so the lock is checked here."""
+    console = get_console(request)
+    try:
+        state = await console.host_accounts.read_state(candidate.user, is_fresh=True)
+    except SundogError as error:
+        raise HttpRefusal(503, error.what, error.remedy) from None
+    if state.is_locked:
+        text = msg("the account {user} is locked", user=candidate.user)
+        console.tell("LOGIN-FAILED", "warning", text, candidate.name, client_address(request))
+        raise HttpRefusal(403, text, msg("ask an administrator of this host"))
+    await console.bind_tokens()
+    return state.uid
 
 
 async def _has_rights(console: ConsoleState, candidate: Session) -> Optional[bool]:

@@ -217,7 +217,8 @@ def serve(path: str, background: bool) -> int:
 
     async def run_server() -> None:
         journal = AuditedJournal(os.path.join(LOG_DIRECTORY, "journal"), log_line, recent=0)
-        await ConsoleServer(ConsoleState(config, checker.objection, journal), certificate).run_until_stopped(listener)
+        console = ConsoleState(config, checker.objection, checker.read_account, journal)
+        await ConsoleServer(console, certificate).run_until_stopped(listener)
 
     asyncio.run(run_server())
     return OK

@@ -9,9 +9,10 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.console.login.oidc_account_mapping import is_mapped
 from sundog.console.login.sessions import Session, cookie_name
-from sundog.console.request_context import HttpRefusal, client_address, get_console, secrets_match
+from sundog.console.request_context import ConsoleState, HttpRefusal, client_address, get_console, secrets_match
 from sundog.console.settings import CONSOLE, METRICS, USER, ApiToken
 from sundog.console.translations import set_page_language
+from sundog.errors import SundogError
 from sundog.messages import msg
 
 MAX_BODY_BYTES = 8 << 20
@@ -47,7 +48,7 @@ class SecurityMiddleware:
 
         set_page_language(Request(scope))
         try:
-            _check_request(Request(scope))
+            await _check_request(Request(scope))
             await self._app(scope, receive, with_headers)
         except HttpRefusal as refusal:
             await refusal.response(with_ids=scope["path"].startswith(_RELAY_PREFIX))(scope, receive, with_headers)
@@ -55,7 +56,7 @@ class SecurityMiddleware:
             return
 
 
-def _check_request(request: Request) -> None:
+async def _check_request(request: Request) -> None:
     """Check a request, and set `session`, `token` and the name of the `cookie` in its state.
 
     Raise `HttpRefusal` to reject it.
@@ -69,6 +70,11 @@ def _check_request(request: Request) -> None:
     token, session = _authenticate_token(request) if guarded else (None, None)
     if token is None:
         session = console.sessions.find(request.cookies.get(cookie, ""))
+    if session is not None and path.startswith(("/api/", "/metrics")) and not await _has_account(console, session):
+        if token is not None:
+            what = msg("the account of token {token} is locked, or was deleted", token=token.name)
+            raise _refuse_token(request, what, msg("unlock the account, or create a new token"), session.user)
+        session = None
     request.state.token = token
     request.state.session = session
     if not reads and request.headers.get("sec-fetch-site", "none") not in ("same-origin", "none"):
@@ -105,6 +111,13 @@ def _check_request(request: Request) -> None:
     max_bytes = _max_body_bytes(path) if guarded else MAX_ANONYMOUS_BODY_BYTES
     if int(request.headers.get("content-length", 0)) > max_bytes:
         raise HttpRefusal(413, msg("the request is larger than {max_bytes} bytes", max_bytes=max_bytes))
+
+
+async def _has_account(console: ConsoleState, session: Session) -> bool:
+    try:
+        return await console.has_usable_account(session)
+    except SundogError as error:
+        raise HttpRefusal(503, error.what, error.remedy) from None
 
 
 def _allowed_access(path: str) -> tuple[str, ...]:

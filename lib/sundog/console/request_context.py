@@ -15,7 +15,7 @@ from sundog.console.administration.added_clusters import AddedClusters
 from sundog.console.administration.issued_tokens import IssuedTokens
 from sundog.console.cluster_feed import PROBE_TIMEOUT_S, ClusterFeed, extract_status
 from sundog.console.coordinator_connections import Endpoint, EndpointUnreachable, LocalEndpoint, cancel_tasks
-from sundog.console.login.host_accounts import HostAccounts
+from sundog.console.login.host_accounts import AccountReader, HostAccounts
 from sundog.console.login.oidc import OidcClient
 from sundog.console.login.oidc_account_mapping import granted_rights
 from sundog.console.login.rate_limit import LoginRateLimiter
@@ -72,7 +72,9 @@ class HttpRefusal(SundogError):
 class ConsoleState:
     """The console's cluster feeds, sessions and journal. Create it inside the event loop."""
 
-    def __init__(self, settings: ConsoleSettings, passwords: PasswordCheck, journal: JournalWriter) -> None:
+    def __init__(
+        self, settings: ConsoleSettings, passwords: PasswordCheck, read_account: AccountReader, journal: JournalWriter
+    ) -> None:
         self.settings = settings
         self.passwords = passwords
         self._journal = journal
@@ -81,7 +83,7 @@ class ConsoleState:
         self._feeds_changed = asyncio.Event()
         self.issued_tokens = IssuedTokens(settings.state_directory)
         self.added_clusters = AddedClusters(settings.state_directory, settings.cluster_networks)
-        self.host_accounts = HostAccounts()
+        self.host_accounts = HostAccounts(read_account)
         self.sessions = Sessions(settings.idle_s, settings.longest_s)
         self.attempts = LoginRateLimiter()
         self.oidc = OidcClient(settings.provider) if settings.provider else None
@@ -107,6 +109,7 @@ class ConsoleState:
         """Follow the present clusters until cancelled. Raise the error of a feed that fails."""
         tasks: dict[ClusterFeed, "asyncio.Future[Any]"] = {}
         discovery = asyncio.ensure_future(self._await_own_cluster())
+        binding = asyncio.ensure_future(self.bind_tokens())
         try:
             while True:
                 self._feeds_changed.clear()
@@ -121,7 +124,7 @@ class ConsoleState:
                 for task in done:
                     task.result()
         finally:
-            cancel_tasks([discovery, *tasks.values()])
+            cancel_tasks([discovery, binding, *tasks.values()])
 
     async def _await_own_cluster(self) -> None:
         """Show this host's cluster as soon as the host has joined one."""
@@ -185,9 +188,34 @@ class ConsoleState:
             return self.granted_rights(session, None).configure
         return await self.host_accounts.can_configure(session.user)
 
-    def is_valid(self, session: Session) -> bool:
-        """Return whether the session, or the token that stands for one, is still in force."""
-        return self.issued_tokens.is_valid(session.token_id) if session.token_id else self.sessions.is_valid(session)
+    async def is_valid(self, session: Session) -> bool:
+        """Return whether the session, or the token that stands for one, is still known to be in force."""
+        is_open = self.issued_tokens.is_valid(session.token_id) if session.token_id else self.sessions.is_valid(session)
+        with suppress(SundogError):
+            return is_open and await self.has_usable_account(session)
+        return False
+
+    async def has_usable_account(self, session: Session) -> bool:
+        """Return whether the account is still the same, and not locked. If not, end the session.
+
+        Raise `SundogError` if that cannot be found out.
+        """
+        if session.memberships:
+            return True  # the person has no account
+        state = await self.host_accounts.read_state(session.user)
+        if session.token_id and session.uid is None:
+            self.issued_tokens.bind(session.user, state.uid)
+        has_used_password = bool(session.key or session.token_id) and not session.person
+        if state.admits(session.uid, has_used_password):
+            return True
+        self.sessions.end(session)
+        return False
+
+    async def bind_tokens(self) -> None:
+        """Tie each token without a user ID to its present account. One that fails is bound at its next use."""
+        for user in sorted(self.issued_tokens.list_unbound_users()):
+            with suppress(SundogError):
+                self.issued_tokens.bind(user, (await self.host_accounts.read_state(user)).uid)
 
     def identify(self, session: Session, cluster: str) -> dict[str, Any]:
         """Return the fields that tell a coordinator for whom the console asks (daemon/_clients/caller_rights.py)."""

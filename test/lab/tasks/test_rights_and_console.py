@@ -189,10 +189,16 @@ def test_console_outside_the_cluster_authenticates_by_pam_and_shows_a_failover(s
     site.until("bob administers the console", lambda: bob.get("/api/v1/connections").status == 200, PATIENCE_S)
     site.sh("office", "chage -E 1 bob")
     assert bob.post("/api/v1/session", {"user": "bob", "password": PASSWORD}).status == 401
+    site.until("his session has ended", lambda: bob.get("/api/v1/connections").status == 401, PATIENCE_S)
     noted = ann.ask("note", "site", group="web", text="hello").text
     assert "ann from 10.131.0.200 (console) by way of office at 10.131.0.9: hello" in noted, noted
     created = ann.post("/api/v1/tokens", {"name": "deploy", "access": "read", "lifetime_s": 3600}).json
     assert created["token"]["id"] in site.sh("office", "cat /var/sundog-console/tokens.json")
+    script = Browser(port, lab.path("office", "/etc/sundog/console/certificate.pem"), created["secret"])
+    for edit, status in (("s/^ann:/&*LK*/", 401), ("s/^ann:.LK./ann:/", 200)):  # as `passwd -l` and `-u` on illumos
+        site.sh("office", f"sed -i '{edit}' /etc/shadow")
+        site.until("the token follows", lambda status=status: script.ask("status", "site").status == status, PATIENCE_S)
+    assert ann.log_in("ann", PASSWORD).status == 200
     with ann.events() as events:
         lab.kill("n1")
         groups = (event["status"]["groups"] for _, event in events if event["status"])

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 from sundog.console import other_consoles, tls
 from sundog.console.app import ConsoleServer
 from sundog.console.coordinator_connections import Endpoint, LocalEndpoint
+from sundog.console.login.account_state import AccountState
 from sundog.console.main import listen
 from sundog.console.request_context import ConsoleState
 from sundog.console.settings import ConsoleSettings
@@ -104,6 +105,10 @@ class RunningConsole:
         self.url = f"https://127.0.0.1:{port}"
         self.certificate = folder / tls.CERTIFICATE
         self.console = self.server = self.loop = None
+        self.accounts = {}  # the state of each account that a test has changed
+
+    async def read_account(self, user):
+        return self.accounts.get(user, AccountState(1000))
 
     def stranger(self, token=""):
         return Browser(self.port, self.certificate, token)
@@ -153,7 +158,7 @@ def serve(clusters, folder, listener=None, **settings):
 
         async def live():
             served.loop = asyncio.get_running_loop()
-            served.console = ConsoleState(given, passwords, journal)
+            served.console = ConsoleState(given, passwords, served.read_account, journal)
             served.server = ConsoleServer(served.console, certificate)
             await served.server.run_until_stopped(listener)
 

@@ -12,6 +12,7 @@ from sundog.console import cluster_feed, request_context, tls
 from sundog.console.administration import issued_tokens, state_file
 from sundog.console.administration.added_clusters import is_allowed_address
 from sundog.console.login import host_accounts
+from sundog.console.login.account_state import NO_ACCOUNT, AccountState, parse_shadow_entry, read_account_state
 from sundog.console.openapi import build_description
 from unit.console.console_server import serve, until
 from unit.control.fake_daemon import coordinator, install_users
@@ -66,6 +67,64 @@ def actions(console):
 def assert_described(reply, path, method):
     described = build_description()["paths"][path][method]["responses"]["200"]
     jsonschema.validate(reply.json, described["content"]["application/json"]["schema"])
+
+
+@pytest.mark.parametrize(
+    "later",
+    [
+        AccountState(1000, is_locked=True),
+        AccountState(1000, lacks_password=True),
+        AccountState(NO_ACCOUNT),
+        AccountState(1001),
+    ],
+    ids=["locked", "password-removed", "deleted", "another-account"],
+)
+def test_token_and_session_end_with_their_account(console, later):
+    ann = console.browser("ann")
+    script = program(console, "ann", "manage")
+    with ann.events() as events:
+        next(events)
+        console.accounts["ann"] = later
+        assert [client.ask("status").status for client in (script, ann)] == [401, 401]
+        console.loop.call_soon_threadsafe(console.console.wake)
+        assert [name for name, _ in events][-1] == "ended"
+    del console.accounts["ann"]
+    assert [client.ask("status").status for client in (script, ann)] == [200, 401]
+
+
+def test_token_of_an_earlier_release_is_bound_to_its_present_account(console, shop, tmp_path):
+    secret = create(console.browser("ann"), "read").json["secret"]
+    stored = console.folder / "tokens.json"
+    (record,) = json.loads(stored.read_text())["records"]
+    del record["uid"]
+    stored.write_text(json.dumps({"records": [record]}))
+    with serve({"shop": [shop.path]}, tmp_path, state_directory=str(console.folder)) as upgraded:
+        until(lambda: '"uid": 1000' in stored.read_text())
+        assert upgraded.stranger(secret).ask("status").status == 200
+        upgraded.accounts["ann"] = AccountState(1001)
+        assert upgraded.stranger(secret).ask("status").status == 401
+
+
+@pytest.mark.parametrize(
+    ("password", "expires_on_day", "is_locked", "lacks_password"),
+    [
+        ("$5$salt$hash", -1, False, False),
+        ("NP", 0, False, False),
+        ("$5$salt$hash", 1, True, False),
+        ("*LK*$5$salt$hash", -1, True, False),
+        ("*LK*NP", -1, True, False),
+        ("*AL*$5$salt$hash", -1, True, False),
+        ("!$y$salt$hash", -1, True, False),
+        ("*LK*", -1, False, True),
+        ("!!", -1, False, True),
+    ],
+)
+def test_lock_is_read_from_the_shadow_entry(password, expires_on_day, is_locked, lacks_password):
+    assert parse_shadow_entry(7, password, expires_on_day) == AccountState(7, is_locked, lacks_password)
+
+
+def test_name_without_an_account_has_no_user_id():
+    assert read_account_state("no such user").uid == NO_ACCOUNT
 
 
 def test_a_token_is_shown_once_stored_hashed_audited_and_outlives_a_restart(console, shop, tmp_path):

@@ -35,7 +35,10 @@ _USE_RESOLUTION_S = 3600
 
 
 class IssuedToken(NamedTuple):
-    """Times are in seconds since 1970. `user`, `person` and `memberships` are those of the maker's session."""
+    """Times are in seconds since 1970. `user`, `person`, `memberships` and `uid` are those of the maker's session.
+
+    A token of 0.7.0 or earlier has no `uid` until it is bound.
+    """
 
     id: str
     name: str
@@ -47,6 +50,7 @@ class IssuedToken(NamedTuple):
     created: int
     expires: int
     used: int = 0
+    uid: Optional[int] = None
 
     @property
     def owner(self) -> str:
@@ -64,7 +68,9 @@ class IssuedToken(NamedTuple):
 
     def session(self) -> Session:
         limit = self.access if self.access in (MANAGE, CONFIGURE) else READ
-        return Session(self.user, person=self.person, memberships=self.memberships, token_id=self.id, limit=limit)
+        return Session(
+            self.user, person=self.person, memberships=self.memberships, token_id=self.id, limit=limit, uid=self.uid
+        )
 
     def plain(self) -> Answer:
         return {
@@ -82,7 +88,8 @@ class IssuedToken(NamedTuple):
 def _parse(record: Any) -> IssuedToken:
     texts = (str(record[key]) for key in ("id", "name", "digest", "access", "user", "person"))
     times = {key: int(record[key]) for key in ("created", "expires", "used")}
-    return IssuedToken._make((*texts, tuple(map(str, record["memberships"])), *times.values()))
+    uid = None if record.get("uid") is None else int(record["uid"])
+    return IssuedToken._make((*texts, tuple(map(str, record["memberships"])), *times.values(), uid))
 
 
 def _hash(secret: str) -> str:
@@ -130,6 +137,7 @@ class IssuedTokens:
             memberships=maker.memberships,
             created=now,
             expires=now + lifetime_s,
+            uid=maker.uid,
         )
         self._file.write([*self.all(), token], IssuedToken._asdict)
         return token, secret
@@ -167,10 +175,19 @@ class IssuedTokens:
         """Give a person's tokens the account and the groups that the person has now."""
 
         def renew(token: IssuedToken) -> IssuedToken:
-            is_own = token.person == login.person
-            return token._replace(user=login.account, memberships=login.memberships) if is_own else token
+            if token.person != login.person:
+                return token
+            uid = token.uid if token.user == login.account else None
+            return token._replace(user=login.account, memberships=login.memberships, uid=uid)
 
         self._update(renew)
+
+    def list_unbound_users(self) -> set[str]:
+        return {token.user for token in self._file.records if token.uid is None and not token.memberships}
+
+    def bind(self, user: str, uid: int) -> None:
+        """Tie the user's tokens that have no user ID to the account that has the name now."""
+        self._update(lambda token: token._replace(uid=uid) if (token.user, token.uid) == (user, None) else token)
 
     def expire_all_of(self, person: str) -> None:
         self._update(lambda token: _expired(token) if token.person == person else token)

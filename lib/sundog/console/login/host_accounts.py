@@ -1,10 +1,12 @@
-"""Looks up the authorisations that accounts have on the console's own host."""
+"""Looks up the authorisations, user IDs and locks that accounts have on the console's own host."""
 
 import asyncio
 import pwd
 import time
+from typing import Awaitable, Callable
 
 from sundog import platforms
+from sundog.console.login.account_state import AccountState
 from sundog.control.operation_table import MANAGE
 from sundog.control.rights import AUTHORISATIONS, CONSOLE_USER, derive_rights
 from sundog.errors import SundogError
@@ -12,6 +14,8 @@ from sundog.system.run import run
 
 CACHE_S = 5.0
 _LOOKUP_TIMEOUT_S = 10.0
+
+AccountReader = Callable[[str], Awaitable[AccountState]]
 
 
 def prepare_own_account() -> None:
@@ -30,10 +34,24 @@ def list_authorisations(user: str) -> list[str]:
 
 
 class HostAccounts:
-    """A cache of authorisations. A name service can hang, so each user has at most one lookup, in a thread."""
+    """A cache of accounts. A name service can hang, so each user has at most one lookup of each kind."""
 
-    def __init__(self) -> None:
+    def __init__(self, read_account: AccountReader) -> None:
+        self._read_account = read_account
+        self._states: dict[str, tuple[float, "asyncio.Future[AccountState]"]] = {}
         self._lookups: dict[str, tuple[float, "asyncio.Future[list[str]]"]] = {}
+
+    async def read_state(self, user: str, is_fresh: bool = False) -> AccountState:
+        """Return the account's user ID and lock. Raise `SundogError` if they cannot be read."""
+        now = time.monotonic()
+        self._states = {
+            name: (at, lookup)
+            for name, (at, lookup) in self._states.items()
+            if not lookup.done() or (now < at + CACHE_S and not (is_fresh and name == user))
+        }
+        if user not in self._states:
+            self._states[user] = now, asyncio.ensure_future(self._read_account(user))
+        return await asyncio.shield(self._states[user][1])
 
     async def can_configure(self, user: str) -> bool:
         return derive_rights(await self._look_up(user), {}).configure

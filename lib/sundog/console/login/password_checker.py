@@ -1,4 +1,4 @@
-"""The console's only process that stays root. It checks passwords with PAM, which reads /etc/shadow.
+"""The console's only process that stays root. It checks passwords with PAM, and locks. Both are in /etc/shadow.
 
 The process listens in a directory that only the console's account may enter, and serves each connection in a child
 process. It exits when the console does.
@@ -11,8 +11,10 @@ import select
 import signal
 import socket
 from contextlib import closing, suppress
+from typing import Any
 
 from sundog.console.login import pam
+from sundog.console.login.account_state import AccountState, read_account_state
 from sundog.console.service_remedies import restart_command
 from sundog.directories import make_directory
 from sundog.errors import SundogError
@@ -74,10 +76,20 @@ class PasswordChecker:
             )
         self._busy += 1
         try:
+            return str(await self._ask([user, password, address]))
+        finally:
+            self._busy -= 1
+
+    async def read_account(self, user: str) -> AccountState:
+        """Return the account's user ID and lock. Raise `SundogError` if they cannot be read."""
+        return AccountState(*await self._ask([user]))
+
+    async def _ask(self, request: list[str]) -> Any:
+        try:
             reader, writer = await asyncio.open_unix_connection(self._path)
             with closing(writer):
-                writer.write(encode_line([user, password, address]))
-                return str(json.loads(await wait_for(reader.readline(), CHECK_TIMEOUT_S)))
+                writer.write(encode_line(request))
+                return json.loads(await wait_for(reader.readline(), CHECK_TIMEOUT_S))
         except (OSError, ValueError, asyncio.TimeoutError):
             raise SundogError(
                 msg("PAM did not respond"),
@@ -86,8 +98,6 @@ class PasswordChecker:
                     command=restart_command("console"),
                 ),
             ) from None
-        finally:
-            self._busy -= 1
 
 
 def _serve(listener: socket.socket, ended: int, uid: int) -> None:
@@ -100,8 +110,9 @@ def _serve(listener: socket.socket, ended: int, uid: int) -> None:
                     # PAM modules wait for their own child processes.
                     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
                     signal.alarm(CHECK_TIMEOUT_S)
-                    user, password, address = json.loads(client.makefile("rb").readline(_MAX_REQUEST_BYTES))
-                    client.sendall(encode_line(pam.check_password(user, password, address)))
+                    request = json.loads(client.makefile("rb").readline(_MAX_REQUEST_BYTES))
+                    reply = read_account_state(*request) if len(request) == 1 else pam.check_password(*request)
+                    client.sendall(encode_line(reply))
                 except (OSError, AttributeError, MemoryError) as error:
                     log(f"sundog-console: cannot call PAM: {type(error).__name__}: {error}")
                 finally:

@@ -40,6 +40,8 @@ class Session:
     #: The ID of a token that was created in the page, and the highest right that the token may use.
     token_id: str = ""
     limit: str = CONFIGURE
+    #: The user ID that the account had at the login. A token of console.yaml has none.
+    uid: Optional[int] = None
 
     @property
     def name(self) -> str:
@@ -54,7 +56,9 @@ class Sessions:
         self._clock = clock
         self.open: dict[str, Session] = {}
 
-    def begin(self, user: str, person: str = "", memberships: tuple[str, ...] = ()) -> Session:
+    def begin(
+        self, user: str, person: str = "", memberships: tuple[str, ...] = (), uid: Optional[int] = None
+    ) -> Session:
         self.open = {key: other for key, other in self.open.items() if self.is_valid(other)}
         own = [other for other in self.open.values() if (other.user, other.person) == (user, person)]
         if len(own) >= MAX_SESSIONS_PER_USER:
@@ -67,6 +71,7 @@ class Sessions:
             self._clock(),
             person,
             memberships,
+            uid=uid,
         )
         self.open[session.key] = session
         return session
