@@ -101,6 +101,10 @@ def delegate(site):
     assert [name for name in before if before[name] != after[name]] == ["wiki"]
     listed = as_ann(site, "zone list")[1]
     assert "wiki" in listed and "git" not in listed and WWW.name not in listed
+    for command in ("status", "health", "explain wiki", "log --zone wiki", "incident list wiki --planned"):
+        code, said = as_ann(site, command)
+        assert code == 0 and "git" not in said and WWW.name not in said, said
+    assert "ann" in as_ann(site, "log --zone wiki")[1] and "no incidents" not in said
     assert as_ann(site, "zone stop git") == (1, as_ann(site, "zone stop gut")[1].replace("gut", "git"))
     site.run("n2", "sundog allow ann wiki --remove")
     assert as_ann(site, "zone restart wiki")[0] == 1
@@ -147,3 +151,19 @@ def test_a_week_needs_only_the_names_of_the_zones():
     with boot_zone_hosts(hosts=("n1", "n2", "n3")) as site:
         for day in (protect_and_add, stop_and_start, fail, delegate, change, remove, add_third_node):
             day(site)
+
+
+def test_the_last_zone_leaves_the_other_data_of_its_pool_in_service():
+    with boot_zone_hosts(hosts=("n1", "n2")) as site:
+        site.create_pools("n1", ["tank"])
+        site.run("n1", "zfs create -o sharenfs=on tank/home && echo kept > /tank/home/file")
+        site.install_and_boot("n1", [WIKI])
+        site.run("n1", INIT)
+        join(site, "n2")
+        enable(site, ["n1", "n2"])
+        site.run("n1", "sundog zone add wiki --yes")
+        site.until("the zone is online", lambda: list_zones(site) == {"wiki": ("online", "n1")}, WITHIN_S)
+        said = site.run("n2", "sundog zone remove wiki --yes 2>&1")
+        assert "imported at boot again" in said and "zpool import" not in said, said
+        assert not site.list_running("n1") and site.run("n1", "cat /tank/home/file").strip() == "kept"
+        assert "/tank/home" in site.run("n1", "share")

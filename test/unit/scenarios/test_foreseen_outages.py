@@ -2,6 +2,7 @@
 
 import asyncio
 import random
+from itertools import product
 from unittest.mock import patch
 
 import pytest
@@ -24,12 +25,52 @@ def test_random_planned_work(tmp_path, seed):
     DefectSequence(seed).run(tmp_path)
 
 
-@pytest.mark.parametrize("place", ["n1", EVERYWHERE])
-def test_failback_that_a_fresh_finding_has_aborted_follows_the_repair(tmp_path, place):
+def test_fault_inside_a_zone_costs_a_drain_only_that_zone(tmp_path):
+    async def scene(estate):
+        estate.plant(EVERYWHERE, *SHOP)
+        serving = estate.list_serving()
+        assert "shop" in (await estate.run("node drain n1 --dry-run")).out
+        estate.plant("n2", *SHOP)
+        assert (await estate.run("node drain n1 --reason x --json")).json()["code"] == "outage-foreseen"
+        estate.repair()
+        estate.plant(EVERYWHERE, *SHOP)
+        ran = await estate.run("node drain n1 --reason x")
+        assert ran.status == 0 and "shop would not start" in ran.out + ran.err
+        await estate.cluster.until(lambda: serving - estate.list_serving() == {SHOP}, 20)
+        assert estate.find_owner("hosting") == "n2"
+
+    play(tmp_path, scene)
+
+
+def test_fault_inside_a_zone_costs_a_patch_run_only_that_zone(tmp_path):
+    async def scene(estate):
+        estate.plant(EVERYWHERE, *SHOP)
+        serving = estate.list_serving()
+        ran = await estate.patch()
+        assert ran.status == 0 and "shop would not start" in ran.out + ran.err
+        assert estate.find_patch_run().state == "done" and serving - estate.list_serving() == {SHOP}
+
+    play(tmp_path, scene)
+
+
+def test_fault_inside_a_zone_holds_up_no_failback(tmp_path):
     async def scene(estate):
         await asyncio.sleep(30)
         await estate.run("node drain n1 --reason work")
-        estate.plant(place, *SHOP)
+        estate.plant(EVERYWHERE, *SHOP)
+        serving = estate.list_serving()
+        await estate.run("node resume n1")
+        await estate.cluster.until(lambda: estate.find_owner("hosting") == "n1", 60)
+        await estate.cluster.until(lambda: serving - estate.list_serving() == {SHOP}, 20)
+
+    play(tmp_path, scene, "three nodes", "automatic")
+
+
+def test_failback_that_a_fresh_finding_has_aborted_follows_the_repair(tmp_path):
+    async def scene(estate):
+        await asyncio.sleep(30)
+        await estate.run("node drain n1 --reason work")
+        estate.plant("n1", *SHOP)
         await estate.run("node resume n1")
         await asyncio.sleep(60)
         assert sum("GROUP-KEPT" in line for line in estate.cluster.trace) == 1
@@ -39,8 +80,13 @@ def test_failback_that_a_fresh_finding_has_aborted_follows_the_repair(tmp_path, 
     play(tmp_path, scene, "three nodes", "automatic")
 
 
-@pytest.mark.parametrize("place", ["n2", EVERYWHERE])
-@pytest.mark.parametrize("line", ["group move hosting", "group online hosting --node n2", "node drain n1 --reason x"])
+@pytest.mark.parametrize(
+    "line, place",
+    [
+        *product(["group move hosting", "group online hosting --node n2"], ["n2", EVERYWHERE]),
+        ("node drain n1 --reason x", "n2"),
+    ],
+)
 def test_refusal_names_the_zone_and_changes_nothing(tmp_path, line, place):
     async def scene(estate):
         estate.plant(place, *SHOP)

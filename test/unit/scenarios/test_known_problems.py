@@ -8,7 +8,6 @@ from sundog.units import STOPPED, UnitStatus
 from unit.scenarios.test_host_losses import BOOT_S, panic_in_turn
 from unit.scenarios.test_resource_stops import ALL, REST, list_active, play, run
 from virtual import retry_scenes
-from virtual.defects import estate
 
 pytestmark = pytest.mark.slow
 
@@ -73,15 +72,3 @@ def test_resume_restarts_a_zone_that_was_booted_by_hand_unless_its_check_has_pas
         assert ("RESTARTING" in n1.codes()) != waits_for_check
 
     play(tmp_path, scene)
-
-
-@pytest.mark.parametrize("workaround", ["node drain n1 --reason work --accept-outage", "zone stop shop"])
-def test_zone_that_would_start_nowhere_blocks_a_drain(tmp_path, workaround):
-    async def scene(site):
-        site.plant(estate.EVERYWHERE, "hosting", "shop")
-        assert (await site.run("node drain n1 --reason work --json")).json()["code"] == "outage-foreseen"
-        await site.run(workaround)
-        await site.run("node drain n1 --reason work")
-        await site.cluster.until(lambda: site.find_owner("hosting") == "n2", 30)
-
-    estate.play(tmp_path, scene)

@@ -135,7 +135,7 @@ class Estate:
         for machine in self.cluster.machines:
             machine.smf.packages.offered += 1
         ran = await self.run(f"upgrade --os --no-wait {options}")
-        if ran.status == 0:
+        if ran.status == 0 and "--dry-run" not in options:
             await asyncio.sleep(2)
             await self.cluster.until(lambda: self.find_patch_run().state != "running", 900)
             await asyncio.sleep(5)

@@ -1,6 +1,7 @@
 """One seeded run of the judge of defects. Each episode plants defects, and then does planned work or cuts the power.
 
 * No planned action without an override ends with fewer serving applications, and a refused one has stopped nothing.
+  Only a drain, a patch run and a failback may cost a zone, and only one whose defect is on every node.
 * A refusal names the application and the repair. An action that would cost nothing is not refused.
 * A failover goes to a node that can run the most applications, and a shutdown always ends.
 """
@@ -9,7 +10,7 @@ import asyncio
 import random
 from collections import Counter
 from pathlib import Path
-from typing import Sequence
+from typing import Collection, Sequence
 
 from virtual.defects import estate
 from virtual.defects.estate import APPLICATIONS, EVERYWHERE, REPAIR, ZONES
@@ -97,10 +98,21 @@ class DefectSequence:
         serving = self._estate.list_serving()
         return {name for name in self._estate.list_broken(node, group) if (group, name) in serving}
 
-    def _is_harmless(self, group: str, nodes: Sequence[str]) -> bool:
-        """Return whether one of the nodes would run all that serves. A group never moves to run nothing."""
+    def _list_doomed(self) -> set[tuple[str, str]]:
+        """Return the zones that have a defect inside. All are non-critical."""
+        return {(group, name) for place, group, name in self._estate.defects if place == EVERYWHERE and name in ZONES}
+
+    def _is_harmless(self, group: str, nodes: Sequence[str], excused: Collection[tuple[str, str]] = ()) -> bool:
+        """Return whether one of the nodes would run all that serves. A group never moves to run nothing.
+
+        A zone in `excused` need not run there, unless the node itself has a defect for it.
+        """
+        defects = self._estate.defects
         return any(
-            not self._list_lost(group, node) and len(self._estate.list_broken(node, group)) < len(APPLICATIONS[group])
+            all(
+                (group, name) in excused and (node, group, name) not in defects for name in self._list_lost(group, node)
+            )
+            and len(self._estate.list_broken(node, group)) < len(APPLICATIONS[group])
             for node in nodes
         )
 
@@ -109,8 +121,8 @@ class DefectSequence:
 
     # ---- planned work
 
-    async def _judge(self, line: str, is_harmless: bool) -> None:
-        serving = self._estate.list_serving()
+    async def _judge(self, line: str, is_harmless: bool, excused: Collection[tuple[str, str]] = ()) -> None:
+        serving = self._estate.list_serving().difference(excused)
         stops = self._estate.count_stops()
         ran = await self._estate.run(line)
         await asyncio.sleep(_AFTERMATH_S)
@@ -137,8 +149,9 @@ class DefectSequence:
         await self._prepare()
         node = self._estate.find_owner(self.script.choice("group", list(APPLICATIONS)))
         groups = [group for group in APPLICATIONS if self._estate.find_owner(group) == node]
-        is_harmless = all(self._is_harmless(group, self._list_standbys(group)) for group in groups)
-        await self._judge(f"node drain {node} --reason work --timeout 1m", is_harmless)
+        doomed = self._list_doomed()
+        is_harmless = all(self._is_harmless(group, self._list_standbys(group), doomed) for group in groups)
+        await self._judge(f"node drain {node} --reason work --timeout 1m", is_harmless, doomed)
         await self._estate.run(f"node resume {node}")
 
     async def _restart(self) -> None:
@@ -165,9 +178,10 @@ class DefectSequence:
 
     async def _patch(self) -> None:
         await self._prepare()
-        serving = self._estate.list_serving()
+        serving = self._estate.list_serving() - self._list_doomed()
+        obstacles = self._estate.defects - {(EVERYWHERE, *zone) for zone in self._list_doomed()}
         ran = await self._estate.patch("--timeout 2m")  # it waits that long for a rebooted node that has a defect
-        assert ran.status == 0 or self._estate.defects, f"false refusal: the patch run would cost nothing: {ran.err}"
+        assert ran.status == 0 or obstacles, f"false refusal: the patch run would cost nothing: {ran.err}"
         self._expect_serving(serving, "the patch run")
         self.outcomes["patch runs that began" if ran.status == 0 else "patch runs that were refused"] += 1
         await self._estate.run("upgrade --os --cancel")
@@ -178,7 +192,7 @@ class DefectSequence:
         await self._estate.run("group move hosting --node n1")  # a group that an operator has moved away stays there
         await self._estate.run("node drain n1 --reason work")
         self._plant(["n1", EVERYWHERE], ["hosting"])
-        serving = self._estate.list_serving()
+        serving = self._estate.list_serving() - self._list_doomed()
         await self._estate.run("node resume n1")
         await asyncio.sleep(2 * _CHECKED_S)
         self._expect_serving(serving, "the failback")

@@ -146,7 +146,7 @@ def _describe_switchover(move: PatchSwitchover) -> str:
         target=move["target"],
         estimate=format_estimate(move["away_s"]),
     )
-    return join("\n    ", [text, move["outage"]]) if "outage" in move else text
+    return join("\n    ", filter(None, (text, move.get("outage"), move.get("zone_faults"))))
 
 
 def _follow(session: Session, within_s: int) -> PatchStatus:

@@ -157,11 +157,14 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
     earlier = find_maintenance(status, "", node)
     is_repeated = earlier is not None and earlier["reason"] == reason and not earlier["until"] and not for_s
     warn_of_unverified_monitors(session, initial_groups)
-    text = send_request(session, "suspend", node=node, reason=reason, for_s=for_s, **session.consent)
+    reply = _ask_leader(session, "suspend", node=node, reason=reason, for_s=for_s, **session.consent)
+    text = reply["text"]
     session.record_change(bool(initial_groups) or not is_repeated)
     if timeout is None:
         session.print_result(text, {"ok": True, "text": text})
         return
+    if "zone_faults" in reply:
+        session.warn(msg("warning: {text}", text=reply["zone_faults"]))
     timeout += timeout_extension_s(status["groups"][name] for name in initial_groups)
     begin = quiet_since = runtime.current().monotonic()
     remaining = before = remaining_groups(session.control.status(), node, initial_groups)

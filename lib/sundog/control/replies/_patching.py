@@ -40,6 +40,7 @@ class PatchSwitchover(TypedDict):
     is_failback: Annotated[bool, "True if it follows the run, and false if it is part of the drain of `source`."]
     away_s: Annotated[Optional[float], "The expected downtime in seconds."]
     outage: NotRequired[Annotated[str, "The serving applications that would not start on the target, and why."]]
+    zone_faults: NotRequired[Annotated[str, "The non-critical zones that would start on no node, and why."]]
 
 
 class PatchRestart(TypedDict):

@@ -385,6 +385,7 @@ class GroupRequestReply(TextReply):
     changed: NotRequired[
         Annotated[bool, "False if `accept` had nothing to accept, or `resume` found only others' suspensions."]
     ]
+    zone_faults: NotRequired[Annotated[str, "For a drain: the non-critical zones that will start on no node, and why."]]
 
 
 class StaleDevices(TypedDict):

@@ -55,6 +55,31 @@ def list_outages(
     return {name: outlook for name, outlook in outlooks.items() if outlook.answer == NO and name not in of_owner.down}
 
 
+def split_outages(
+    group: Group, of_node: StartFacts, of_owner: StartFacts
+) -> tuple[dict[str, Outlook], dict[str, Outlook]]:
+    """Return the outages that hold up a drain or a failback, and the zones that only their own faults take down.
+
+    A zone's administrator can cause a fault that fails on every node, and must not block the work on the hosts with
+    it. It holds up nothing if the zone is not critical, and no other application needs the failing resource.
+    """
+    inside = {name: cause for name, cause in of_owner.fails_everywhere.items() if find_sole_zone(group, name)}
+    others = {name: cause for name, cause in of_owner.fails_everywhere.items() if name not in inside}
+    blocking = list_outages(group, of_node, of_owner._replace(fails_everywhere=others))
+    outages = list_outages(group, of_node, of_owner)
+    return blocking, {name: outlook for name, outlook in outages.items() if name not in blocking}
+
+
+def find_sole_zone(group: Group, name: str) -> str:
+    """Return the application that is a non-critical zone and has this resource, if no other needs that. Else ""."""
+    resource = group.find_resource(name)
+    users = [application for application, parts in group.resources_by_application.items() if name in parts]
+    zone = group.find_resource(users[0]) if len(users) == 1 else None
+    if resource is None or zone is None or zone.recovery_role != "container" or zone.critical:
+        return ""
+    return zone.name if resource.zone_name == zone.zone_name else ""
+
+
 def describe_outages(outages: Mapping[str, Outlook]) -> str:
     """Name the first applications, each with the cause and its repair. Return "" if there is none."""
     by_cause: dict[Outlook, list[str]] = {}

@@ -69,13 +69,16 @@ def forecast_switchovers(cluster: Cluster, nodes: NodeConditions, ledger: Ledger
 
 def list_outages(
     cluster: Cluster, run: PatchRun, move: Switchover, found: Findings, nodes: NodeConditions
-) -> dict[str, Outlook]:
-    """Return the serving applications that the move would cost. `found` has fresh findings by node and group."""
+) -> tuple[dict[str, Outlook], dict[str, Outlook]]:
+    """Return the serving applications that the move would cost, as `split_outages` does.
+
+    `found` has fresh findings by node and group.
+    """
     findings = found.get(move.target, {}).get(move.group, ())
     if move.target in run.nodes[: run.nodes.index(move.source)]:  # its update comes first
         findings = [finding for finding in findings if finding.code not in _CURED_BY_UPDATE]
     of_target = collect_facts((finding for finding in findings if finding.resource_start), node=move.target)
-    return _start_outlook.list_outages(cluster.groups[move.group], of_target, nodes.find_owner_facts(move.group))
+    return _start_outlook.split_outages(cluster.groups[move.group], of_target, nodes.find_owner_facts(move.group))
 
 
 def list_unready(run: PatchRun, found: Findings) -> list[dict[str, str]]:

@@ -13,7 +13,7 @@ from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.group import readiness
 from sundog.core.ledger._features import Feature, supports
-from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, Ledger
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry, Ledger
 from sundog.core.placement import _start_outlook, constraints, dependent_stops, pool_ties, ranking
 from sundog.core.placement.constraints import NodeConditions
 from sundog.daemon.config_changes.impact import owner
@@ -211,16 +211,21 @@ class TargetChecker:
                 return msg("group {group} cannot run on {target}: {reason}", group=name, target=target, reason=reason)
             if not is_failing and (reason := _describe_unchecked(found[name])):
                 return msg("the target {node} could not be checked: {reason}", node=target, reason=reason)
-            if not is_accepted and (reason := self._describe_outages(name, target, found[name])):
+            if not is_accepted and (reason := self._describe_outages(name, target, found[name], entry)):
                 return msg("group {group} on {target}: {reason}", group=name, target=target, reason=reason)
         return _describe_edit({name: found[name] for name in moving if name in found})
 
-    def _describe_outages(self, name: str, target: str, of_target: Sequence[readiness.Finding]) -> str:
+    def _describe_outages(
+        self, name: str, target: str, of_target: Sequence[readiness.Finding], moving: GroupEntry
+    ) -> str:
         group = self._daemon.cluster.groups.get(name)
         if group is None:
             return ""
         of_owner = self._daemon.readiness.of_owner.find_start_facts(name)
-        outages = _start_outlook.list_outages(group, readiness.collect_facts(of_target, node=target), of_owner)
+        ledger = self._daemon.node.ledger
+        of_node = readiness.collect_facts(of_target, node=target)
+        is_unattended = constraints.is_unattended_move(moving, ledger)
+        outages = constraints.list_obstacles(group, of_node, of_owner, ledger, is_unattended)
         return _start_outlook.describe_outages(outages)
 
     async def _ask(self, node: str, is_requested: bool, names: list[str]) -> Findings:

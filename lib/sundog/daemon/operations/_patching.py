@@ -78,7 +78,7 @@ async def patch_cluster(
     if supports(ledger.format, Feature.START_FACTS):
         run = replace(run, accepts_outage=accept_outage, is_timeout_fixed=fixed_timeout)
     forecast, lost = await _forecast(call, run)
-    if lost and not (dry_run or accept_outage):
+    if any("outage" in move for move in forecast["switchovers"]) and not (dry_run or accept_outage):
         reasons = (
             msg(
                 "group {group} on {target}: {reason}", group=move["group"], target=move["target"], reason=move["outage"]
@@ -176,10 +176,15 @@ async def _forecast(call: ClientCall, run: PatchRun) -> tuple[Answer, list[str]]
     switchovers = [{**move._asdict(), "away_s": times[move.group].away_s} for move in moves]
     lost = []
     for move, row in zip(moves if found else (), switchovers):
-        if outages := {} if move.is_failback else plan.list_outages(cluster, run, move, found, conditions):
+        outages, zones = ({}, {}) if move.is_failback else plan.list_outages(cluster, run, move, found, conditions)
+        if not supports(ledger.format, Feature.ZONE_FAULTS):
+            outages, zones = {**outages, **zones}, {}
+        if outages:
             row["outage"] = describe_outages(outages)
-            is_divided = bool(cluster.groups[move.group].applications)
-            lost += [f"{move.group}.{name}" if is_divided else move.group for name in outages]
+        if zones:
+            row["zone_faults"] = describe_outages(zones)
+        is_divided = bool(cluster.groups[move.group].applications)
+        lost += [f"{move.group}.{name}" if is_divided else move.group for name in (*outages, *zones)]
     forecast = {
         "switchovers": switchovers,
         "unready": plan.list_unready(run, found),

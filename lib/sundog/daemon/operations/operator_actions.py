@@ -1,6 +1,7 @@
 """Operations with which an operator changes the cluster."""
 
 from sundog.control.operation_table import EXPLAIN_REQUEST, BadRequest
+from sundog.core.ledger._node_readiness import NO_FACTS
 from sundog.core.ledger._suspensions import OWN
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, GroupEntry
 from sundog.core.messages.effects import Fence
@@ -13,15 +14,18 @@ from sundog.core.messages.requests import (
     QueryPlacement,
     StartDespiteSilentSite,
 )
+from sundog.core.placement._start_outlook import describe_outages, split_outages
 from sundog.daemon.config_changes import target_checks
+from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.fence_devices.delegation import is_order_current
 from sundog.daemon.operations import Answer, ClientCall, SharedCall, one_line
 from sundog.daemon.operations._maintenance_requests import build_record, request_end
 from sundog.daemon.operations.backup_and_restore_support import accept_pools_on_all_nodes
 from sundog.daemon.operations.suspension_wait import await_owners
 from sundog.daemon.request_labels import describe_request
+from sundog.daemon.status.forecast_inputs import query_conditions
 from sundog.errors import NotPermitted
-from sundog.messages import msg
+from sundog.messages import join, msg
 
 
 async def write_note(call: SharedCall, text: str, severity: str, group: str, by: str) -> Answer:
@@ -94,12 +98,31 @@ async def change_maintenance(
     if request == "resume":
         ending = EndMaintenance(group, node, None, entry, which, call.caller.rights.manage)
         return _with_note(await request_end(call.daemon, ending), note)
+    lost = ""
     if node:
         await target_checks.check_before_drain(call.daemon, node)
+        lost = await _describe_lost_zones(call, node)
     reply = await call.daemon.request(BeginMaintenance(entry, group, node, accept_outage))
     if not node:
         await await_owners(call.daemon, group)
+    if lost:
+        reply = {**_with_note(reply, "; " + lost), "zone_faults": lost}
     return _with_note(reply, note)
+
+
+async def _describe_lost_zones(call: ClientCall, node: str) -> str:
+    """Name the zones that a drain of the node takes down, because of faults inside them. Return "" for none."""
+    ledger = call.daemon.node.ledger
+    groups = [
+        group
+        for name, group in call.daemon.cluster.groups.items()
+        if owner(ledger, name) == node and not all(resource.critical for resource in group.resources)
+    ]
+    if not groups:
+        return ""
+    nodes = await query_conditions(call.daemon)
+    lost = (split_outages(group, NO_FACTS, nodes.find_owner_facts(group.name))[1] for group in groups)
+    return join("; ", map(describe_outages, filter(None, lost)))
 
 
 def _with_note(reply: Answer, note: str) -> Answer:
