@@ -87,6 +87,7 @@ class ClusterRights:
         async with self._change_lock:
             ledger = daemon.node.ledger
             subjects = list_subjects(daemon.cluster)
+            result: RightsResult
             if self._is_ledger_confirmed():
                 is_current = ledger.config_digest == daemon.cluster.digest
                 result = await in_thread(daemon.loop, partial(self._host.apply, ledger.rights, subjects, is_current))

@@ -56,7 +56,12 @@ def restrict_to_zones(incident: Incident, group: str, parts: frozenset[str]) -> 
         return None
     cause = (outcome.cause if is_own_fault else "") or _describe_shared_cause(incident)
     view = GroupOutcome(
-        *outcome[: GroupOutcome._fields.index("why")],
+        group,
+        outcome.state,
+        outcome.was,
+        outcome.node,
+        outcome.since,
+        outcome.away_s,
         why="",
         code=outcome.code,
         cause=cause,

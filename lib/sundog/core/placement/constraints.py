@@ -60,7 +60,7 @@ class NodeConditions:
     relayed: tuple[str, ...] = ()  # the nodes that the leader hears, or last heard, only through a quorum device
     failing_copies: tuple[tuple[str, str], ...] = ()  # each running group with a node that no final round would reach
     accepts_outage: bool = False  # an operator lets planned work stop an application that would not start again
-    is_unattended: bool = False  # the move is a failback, or part of a drain that has begun
+    is_unattended: bool = False  # the move is a failback, or part of a drain
 
     def __post_init__(self) -> None:
         # A program for an earlier release passes the encoded entries.
@@ -97,7 +97,7 @@ def assume_down(nodes: NodeConditions, reasons: Mapping[str, str]) -> NodeCondit
 
 def assume_drained(nodes: NodeConditions, node: str) -> NodeConditions:
     drained = nodes.drained if node in nodes.down else (*nodes.drained, node)
-    return replace(assume_down(nodes, {node: msg("it is drained")}), drained=drained)
+    return replace(assume_down(nodes, {node: msg("it is drained")}), drained=drained, is_unattended=True)
 
 
 def assume_available(nodes: NodeConditions, names: Container[Optional[str]]) -> NodeConditions:
@@ -166,7 +166,7 @@ def outage_objection(group: Group, node: str, nodes: NodeConditions, ledger: Led
         return None
     if nodes.accepts_outage or is_outage_accepted(entry, ledger):
         return None
-    is_unattended = nodes.is_unattended or entry.owner in nodes.drained or is_unattended_move(entry, ledger)
+    is_unattended = nodes.is_unattended or is_unattended_move(entry, ledger)
     return _start_outlook.describe_outages(list_obstacles(group, of_node, of_owner, ledger, is_unattended)) or None
 
 

@@ -63,6 +63,7 @@ def _list_protected_zones(call: SharedCall) -> set[str]:
 async def change_local_rights(call: SharedCall, user: str, change: Callable[[], Awaitable[bool]]) -> Answer:
     """Make a change on this host. Return the reply to `allow`, with the resulting rights or the error."""
     changed = False
+    result: Answer
     try:
         changed = await change()
         call.control.callers.clear_cache()
