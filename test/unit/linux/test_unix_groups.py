@@ -6,8 +6,9 @@ import pwd
 import pytest
 
 from sundog import platforms
-from sundog.control.rights import Denied, Rights, check_permission
+from sundog.control.rights import Denied, Rights, check_permission, derive_rights
 from sundog.daemon._clients import caller_rights
+from sundog.daemon.host_rights import HostRights
 from sundog.errors import ConfigProblem, SundogError
 from sundog.linux import console_setup
 from sundog.system.run import CommandResult
@@ -39,7 +40,8 @@ def members(monkeypatch):
 
 
 def rights_of_ann():
-    return caller_rights._load_caller("ann", GROUPS).rights
+    _, held = caller_rights.look_up_account("ann")
+    return derive_rights(ACCOUNTS.add_full_names(held, GROUPS), GROUPS)
 
 
 @pytest.mark.parametrize(
@@ -66,6 +68,8 @@ def test_a_name_that_no_unix_group_can_hold_is_shortened_and_grants_only_its_own
     assert rights_of_ann().groups == {group}
     (backed_up,), _ = ACCOUNTS.list_granted()["ann"]
     assert ACCOUNTS.name_right(backed_up) == name
+    # Under its short name, it would count as the right to a group that has left.
+    assert HostRights(ACCOUNTS, "").list_granted({("group", group)}) == {"ann": {("group", group)}}
 
 
 def test_a_refusal_names_the_unix_group():
