@@ -105,7 +105,8 @@ def test_command_with_zlogin_is_pointed_to_the_key(keys, is_warned):
 
 @pytest.mark.parametrize(("stop", "is_refused"), [("", True), (", stop: /opt/stop", False)])
 def test_server_that_nothing_would_end_is_refused(stop, is_refused):
-    group = f"  app: {{nodes: [n1, n2], resources: {{app: {{type: exec, start: 'zlogin local /opt/app'{stop}}}}}}}\n"
+    server = f"type: exec, start: '/usr/sbin/zlogin local /opt/app'{stop}"
+    group = f"  app: {{resources: {{app: {{{server}}}}}}}\n"
     text = TEXT.replace("BRAND", "native") + group
     for in_force in (False, True):
         result = validate(text, name="test", types=parameters(), fetch=FILES.__getitem__, in_force=in_force)
