@@ -180,7 +180,10 @@ def _network_problems(evidence: Evidence, view: ClusterView) -> Iterator[Problem
                 subnet,
                 node,
                 msg("{node} is cut off from network {network}", node=node, network=subnet),
-                msg("check the cable, switch port and VLAN of {node}, and that its firewall passes pings", node=node),
+                msg(
+                    "check the cable, switch port, VLAN and routes of {node}, and that its firewall passes pings",
+                    node=node,
+                ),
             )
 
 

@@ -36,8 +36,8 @@ SHORT_FAULT = Scenario(0, NODES, "n2", DISK, PATHS, (WEB,), (Trouble("unplug", 0
 FAILING_STOP = SHORT_FAULT._replace(
     groups=(WEB._replace(stop_habit=STOP_FAILS_IF_DOWN),),
     troubles=(
-        Trouble("unplug", 0.0, 60.0, ("n1",), (PUBLIC,)),
-        Trouble("break_application", 0.0, 60.0, ("n1",), group="web"),
+        Trouble("unplug", 0.0, 40.0, ("n1",), (PUBLIC,)),
+        Trouble("break_application", 0.0, 40.0, ("n1",), group="web"),
     ),
 )
 

@@ -155,7 +155,7 @@ def test_a_cable_is_the_cause_for_a_zone_that_has_no_address_in_the_cluster(tmp_
     async def check(cluster):
         await cluster.until(lambda: cluster.mailbox, 60)
         assert cluster.mailbox[-1].message.facts["todo"] == [
-            "check the cable, switch port and VLAN of n1, and that its firewall passes pings"
+            "check the cable, switch port, VLAN and routes of n1, and that its firewall passes pings"
         ]
 
     source = SOURCE.replace("      ip: {type: floating-ip, address: 192.0.2.100/24}\n", "")

@@ -131,6 +131,10 @@ class NetworkContactsReply(Reply):
     """The neighbours from which a node expects answers."""
 
     contacts: Annotated[dict[str, dict[str, NeighbourContact]], "By subnet and address, or by datalink."]
+    routes: Annotated[
+        dict[str, dict[str, NeighbourContact]],
+        "By subnet and address: the host's own routers that answer. The times also cover their routes.",
+    ]
 
 
 class ProbeFactsReply(Reply):

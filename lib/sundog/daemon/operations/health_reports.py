@@ -1,5 +1,8 @@
 """Operations that deliver evidence for the health model, from monitord and from other nodes."""
 
+from typing import Mapping
+
+from sundog.core.member.reachability import Contacts
 from sundog.daemon.operations import Answer, ClientCall
 
 
@@ -13,15 +16,20 @@ async def exchange_health(call: ClientCall, node: str, message: str) -> Answer:
 
 
 async def list_network_contacts(call: ClientCall) -> Answer:
-    await call.daemon.network_watch.renew_contacts()
-    contacts = {
+    watch = call.daemon.network_watch
+    await watch.renew_contacts()
+    routes = watch.routes.list_routes()
+    return {"ok": True, "contacts": _encode_contacts(watch.list_contacts()), "routes": _encode_contacts(routes)}
+
+
+def _encode_contacts(contacts: Mapping[str, Contacts]) -> Answer:
+    return {
         subnet: {
             address: {**contact._asdict(), "changes_s": list(contact.changes_s)}
             for address, contact in by_address.items()
         }
-        for subnet, by_address in call.daemon.network_watch.list_contacts().items()
+        for subnet, by_address in contacts.items()
     }
-    return {"ok": True, "contacts": contacts}
 
 
 HANDLERS = {

@@ -1,20 +1,19 @@
 """Finds the network settings that heartbeats do not test: a closed TCP port, and a route that only others have.
 
-Both are only warnings. A failover needs no TCP, and the clients may all be in the nodes' own subnet. One node is asked
-at a time, so the traffic does not grow with the cluster.
+Both are only warnings. A failover needs no TCP, and a node may lack a route by design; routes.py finds one that a node
+has lost. One node is asked at a time, so the traffic does not grow with the cluster.
 """
 
 import asyncio
 from typing import Iterator
 
-from sundog.config.model import Resource
-from sundog.config.script_files import CLUSTERPRO
 from sundog.config.sections.heartbeat_links import lan_endpoints
 from sundog.core.group.readiness import WARNING, Finding
 from sundog.core.member.membership import NEVER
 from sundog.core.member.reachability import Contacts
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.reachability.client_networks import ClientNetwork
+from sundog.daemon.reachability.routes import may_add_route
 from sundog.json_types import Answer
 from sundog.messages import msg
 from sundog.peer_requests import DEFAULT_TIMEOUT_S, PeerClient
@@ -48,7 +47,7 @@ class PeerComparison:
     def _may_have_group_route(self, node: str) -> bool:
         entries = self._daemon.node.ledger.groups
         return any(
-            _may_add_route(resource)
+            may_add_route(resource)
             for name, group in self._daemon.cluster.groups.items()
             if name in entries and entries[name].owner == node
             for resource in group.resources
@@ -106,14 +105,6 @@ class PeerComparison:
                 remedy = msg("compare 'netstat -rn' on both nodes, and add the route with 'route -p add'")
                 yield Finding("network-unusable", "", WARNING, text, remedy)
                 return
-
-
-def _may_add_route(resource: Resource) -> bool:
-    """Return whether the resource runs an agent or a script in the global zone, and not just a server."""
-    agent, oneshot, environment, zone = (
-        getattr(resource.params, key, None) for key in ("agent", "oneshot", "environment", "zone")
-    )
-    return bool(agent or oneshot == "true" or environment == CLUSTERPRO) and not zone
 
 
 def _list_routers(rows: Answer) -> list[str]:

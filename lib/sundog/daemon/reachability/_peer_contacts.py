@@ -53,11 +53,19 @@ class PeerContacts:
         return {node: found[node] or steady or _UNLISTED_LINK for node, steady in self._list_entries(LINK).items()}
 
     def _list_entries(self, key: str) -> dict[str, Contacts]:
+        in_notes = self._daemon.node.disk_relay.list_peer_contacts(self._daemon.loop.time(), key)
+        return {**in_notes, **self._read_replies("contacts", key)}
+
+    def list_routes(self, subnet: str) -> dict[str, Contacts]:
+        """Return the routers that work for each node that has just replied. Earlier versions list none."""
+        return self._read_replies("routes", subnet)
+
+    def _read_replies(self, field: str, key: str) -> dict[str, Contacts]:
         now = self._daemon.loop.time()
-        found = self._daemon.node.disk_relay.list_peer_contacts(now, key)
+        found: dict[str, Contacts] = {}
         for node, (asked_at, reply) in self._replies.items():
             if now < asked_at + _REPLY_LIFETIME_S:
-                rows = reply["contacts"].get(key, {})
+                rows = reply.get(field, {}).get(key, {})
                 found[node] = {address: _read_contact(row).aged(now - asked_at) for address, row in rows.items()}
         return found
 

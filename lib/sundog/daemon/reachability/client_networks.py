@@ -29,6 +29,8 @@ class Neighbour(NamedTuple):
 class ClientNetwork(NamedTuple):
     resources: Mapping[str, list[str]]  # by group: those with an address in the network and a health check
     neighbours: tuple[Neighbour, ...]
+    routed: Mapping[str, list[str]]  # those of `resources` whose replies need a route of the host
+    host_routers: tuple[str, ...]  # the routers in the host's routing table
 
 
 def find_served_subnets(cluster: Cluster, node: str) -> dict[Subnet, dict[str, list[Resource]]]:
@@ -59,8 +61,30 @@ def find_client_networks(cluster: Cluster, node: str, hops: Sequence[NextHop]) -
         )
         neighbours = {neighbour.address: neighbour for neighbour in found if neighbour.address not in own}
         names = {group: [resource.name for resource in members] for group, members in groups.items()}
-        networks[str(subnet)] = ClientNetwork(names, tuple(neighbours.values()))
+        routers = sorted({router.address for router in _find_routers(cluster, [], subnet, hops, interfaces)} - own)
+        routed = _find_routed(cluster, subnet, groups)
+        networks[str(subnet)] = ClientNetwork(names, tuple(neighbours.values()), routed, tuple(routers))
     return networks
+
+
+def _find_routed(cluster: Cluster, subnet: Subnet, groups: Mapping[str, list[Resource]]) -> dict[str, list[str]]:
+    """Leave out the exclusive-IP zones, and everything if a shared-IP zone adds its own router to the host's table."""
+    routed: dict[str, list[str]] = {}
+    for name, members in groups.items():
+        resources = cluster.groups[name].resources
+        exclusive = [resource for resource in resources if _has_own_stack(cluster, resource)]
+        shared = (resource for resource in resources if resource not in exclusive)
+        if any(any(_addresses_in(subnet, _zone_values(cluster, resource, "defrouter"))) for resource in shared):
+            return {}
+        zones = {getattr(resource.params, "zone", None) for resource in exclusive}
+        if names := [member.name for member in members if getattr(member.params, "zone", "") not in zones]:
+            routed[name] = names
+    return routed
+
+
+def _has_own_stack(cluster: Cluster, resource: Resource) -> bool:
+    files = (file for file in resource.param_values if isinstance(file, ZoneDescription))
+    return any(file.own_network(cluster.files.get(file, "")) for file in files)
 
 
 def _find_group_subnets(cluster: Cluster, group: Group, configured: list[Subnet]) -> dict[Subnet, list[Resource]]:

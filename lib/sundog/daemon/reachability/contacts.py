@@ -1,7 +1,8 @@
 """Keeps in touch with this node's neighbours, by pings and by the heartbeats that arrive anyway.
 
 Replies are expected only from a neighbour that has once replied to this host, because a firewall may drop pings. A file
-lists those neighbours, so that a fault that outlasts the coordinator is still noticed. Times are on the loop's clock.
+lists those neighbours, so that a fault that outlasts the coordinator is still noticed. It also lists the subnets in
+which the host has had a route (routes.py). Times are on the loop's clock.
 """
 
 import asyncio
@@ -28,6 +29,8 @@ REPEAT_S = 0.1
 #: A firewall is suspected after two rounds without any reply, which is before the silence is reported.
 _FILTER_AFTER_S = 4.5
 _REMEMBERED_TESTS = 256
+#: In the file, this stands for a route, in place of a neighbour's address.
+_ROUTE = "route"
 
 
 def _key(subnet: str, neighbour: Neighbour) -> str:
@@ -139,6 +142,12 @@ class ContactTracker:
 
     def forget_responders(self, subnet: str, network: ClientNetwork) -> None:
         self._responders -= {_key(subnet, neighbour) for neighbour in network.neighbours}
+
+    def remember_route(self, subnet: str) -> None:
+        self._responders.add(f"{subnet} {_ROUTE}")
+
+    def has_had_route(self, subnet: str) -> bool:
+        return f"{subnet} {_ROUTE}" in self._responders
 
     def _ping(self, key: str, neighbour: Neighbour) -> bool:
         """Send an echo request, and return whether there is a socket for it."""

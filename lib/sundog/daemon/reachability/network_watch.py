@@ -33,6 +33,7 @@ from sundog.daemon.reachability._peer_comparison import PeerComparison
 from sundog.daemon.reachability._peer_contacts import PeerContacts
 from sundog.daemon.reachability.client_networks import ClientNetwork, find_client_networks, find_served_subnets
 from sundog.daemon.reachability.contacts import REPEAT_S, REPLY_WAIT_S, ContactTracker
+from sundog.daemon.reachability.routes import ROUTE_PREFIX, RouteTracker
 from sundog.daemon.tasks import Alarm, in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.health._impaired_networks import find_network_problems
@@ -46,6 +47,8 @@ from sundog.system.async_wait import wait_for
 RESPONDERS_FILE = "neighbours"
 ROUND_INTERVAL_S = 2.0
 ROUTES_INTERVAL_S = 30.0
+#: The same while a route is missing.
+_MISSING_ROUTE_INTERVAL_S = 5.0
 #: A node in trouble judges this long after each round of pings, and this often once a lost link is due for a verdict.
 _STEP_S = 0.5
 #: While a router is down, every node asks every other. The pause between two requests grows with their number.
@@ -66,6 +69,10 @@ class _Finding(NamedTuple):
     better_nodes: tuple[str, ...]
 
 
+def _name_network(key: str) -> str:
+    return key.removeprefix(LINK_PREFIX).removeprefix(ROUTE_PREFIX)
+
+
 class NetworkWatch:
     """`list_next_hops` and `list_links_down` block. `directory` survives a reboot."""
 
@@ -80,6 +87,10 @@ class NetworkWatch:
         self._daemon = daemon
         self._list_next_hops = list_next_hops
         self._tracker = ContactTracker(daemon, os.path.join(directory, RESPONDERS_FILE))
+        self.routes = RouteTracker(daemon, self._tracker)
+        self._hops: list[NextHop] = []
+        self._routes_read_at = NEVER
+        self._networks_of: Optional[Cluster] = None  # the configuration from which they were derived
         self._links = LinkTracker(daemon, list_links_down)
         self._link_alarm = Alarm(daemon.loop)
         self._links_read_at = NEVER
@@ -87,7 +98,7 @@ class NetworkWatch:
         self._peer_contacts = PeerContacts(daemon, daemon.peers, self._judge_soon)
         self._comparison = PeerComparison(daemon, daemon.peers)
         self._networks: Mapping[str, ClientNetwork] = {}
-        self._findings: dict[str, _Finding] = {}  # by the key in `list_contacts`
+        self._findings: dict[str, _Finding] = {}  # by the key in `list_contacts`, or that of a route
         self._reported: tuple[LostNetwork, ...] = ()
         self._errors: set[str] = set()
         self._impaired: set[str] = set()  # as logged
@@ -138,36 +149,47 @@ class NetworkWatch:
         """Return the closed ports and missing routes."""
         found = [*self._comparison.list_closed_ports()]
         for subnet, network in self._networks.items():
-            found += self._comparison.find_missing_route(subnet, network, self._tracker.list_contacts(subnet, network))
+            if ROUTE_PREFIX + subnet not in self._findings:
+                contacts = self._tracker.list_contacts(subnet, network)
+                found += self._comparison.find_missing_route(subnet, network, contacts)
         return found
 
     # ---- evidence
 
     async def _follow_routes(self) -> None:
         daemon = self._daemon
-        cluster: Optional[Cluster] = None
-        hops: list[NextHop] = []
-        has_addresses = False
-        due_at = NEVER
         while True:
-            is_changed = daemon.cluster is not cluster
-            cluster = daemon.cluster
-            if is_changed:
-                has_addresses = bool(find_served_subnets(cluster, daemon.name))
-            if has_addresses and (is_changed or daemon.loop.time() >= due_at):
-                due_at = daemon.loop.time() + host_speed.scale(ROUTES_INTERVAL_S)
-                earlier = hops
-                try:
-                    hops = await in_thread(daemon.loop, self._list_next_hops)
-                except SundogError as error:
-                    self._log_error_once("routes", error.what)
-                is_changed = is_changed or hops != earlier
-            if is_changed:
-                self._networks = find_client_networks(cluster, daemon.name, hops)
+            interval_s = _MISSING_ROUTE_INTERVAL_S if self.routes.list_missing() else ROUTES_INTERVAL_S
+            is_due = daemon.loop.time() >= self._routes_read_at + host_speed.scale(interval_s)
+            if is_due or daemon.cluster is not self._networks_of:
+                await self._read_routes()
             for subnet, network in self._networks.items():
                 await self._detect_filter(subnet, network)
             await self._tracker.save_responders()
             await sleep_aligned(ROUND_INTERVAL_S)
+
+    async def _read_routes(self) -> bool:
+        """Derive the networks from the configuration and the routing table. Return whether the table is known now."""
+        daemon = self._daemon
+        cluster = daemon.cluster
+        read_at = daemon.loop.time()
+        self._routes_read_at = read_at
+        has_group_route = self.routes.may_have_group_route()
+        hops = self._hops
+        is_read = True
+        if self._networks or find_served_subnets(cluster, daemon.name):
+            try:
+                hops = await in_thread(daemon.loop, self._list_next_hops)
+            except SundogError as error:
+                self._log_error_once("routes", error.what)
+                is_read = False
+        if cluster is not self._networks_of or hops != self._hops:
+            self._hops = hops
+            self._networks_of = cluster
+            self._networks = find_client_networks(cluster, daemon.name, hops)
+        if is_read:
+            self.routes.record_reading(self._networks, read_at, has_group_route or self.routes.may_have_group_route())
+        return is_read
 
     async def _detect_filter(self, subnet: str, network: ClientNetwork) -> None:
         """Stop expecting replies to pings if they fail while a request passes. The next reply undoes that."""
@@ -211,7 +233,7 @@ class NetworkWatch:
                 self._tracker.run_round(self._networks)
                 self._log_impaired()
                 is_needed = self._share_contacts() or bool(self._links.troubled)
-                if is_needed or self._findings:
+                if is_needed or self._findings or self.routes.list_missing():
                     self._judge_alarm.set(self._daemon.loop.time() + _STEP_S)
                 if is_needed or self._daemon.loop.time() >= self._links_read_at + self._links.interval_s:
                     self.read_links_soon()
@@ -266,7 +288,7 @@ class NetworkWatch:
             if due_in_s > -LINK_PATIENCE_S:
                 self._judge_alarm.set(daemon.loop.time() + (due_in_s if due_in_s > 0 else _STEP_S) + 0.01)
                 pause_s = pause_s if due_in_s > 0 else _STEP_S
-            if any(map(find_missed_neighbours, self.list_contacts().values())):
+            if any(map(find_missed_neighbours, self.list_contacts().values())) or self.routes.list_missing():
                 self._peer_contacts.ask(pause_s)
             losses = self._find_losses()
             new = {key for key, loss in losses.items() if loss.better_nodes and not self._has_better_nodes(key)}
@@ -295,8 +317,10 @@ class NetworkWatch:
         links = {key for key in keys if key.startswith(LINK_PREFIX)}
         if links and await self._read_links():
             return links
+        routes = {key for key in keys if key.startswith(ROUTE_PREFIX)}
+        unread = routes if routes and not await self._read_routes() else set()
         await self._tracker.ping_again()
-        return keys - links
+        return keys - links - unread
 
     def _find_losses(self) -> dict[str, NetworkLoss]:
         cluster = self._daemon.cluster
@@ -308,6 +332,11 @@ class NetworkWatch:
                 others = {node: contacts for node, contacts in others.items() if node in rivals}
             loss = judge_network(own, others, key in self._findings, cluster.timing.timeout_s)
             if loss is not None:
+                losses[key] = loss
+        for subnet, missing_s in self.routes.list_missing().items():
+            key = ROUTE_PREFIX + subnet
+            loss = self.routes.judge(subnet, missing_s, self._peer_contacts.list_routes(subnet), key in self._findings)
+            if loss is not None and subnet in self._networks:
                 losses[key] = loss
         return losses
 
@@ -325,7 +354,9 @@ class NetworkWatch:
     def _list_users(self, key: str) -> list[Key]:
         if key in self._links.troubled:
             return sorted(self._links.troubled[key].users)
-        return [(group, name) for group, names in self._networks[key].resources.items() for name in names]
+        network = self._networks[_name_network(key)]
+        users = network.routed if key.startswith(ROUTE_PREFIX) else network.resources
+        return [(group, name) for group, names in users.items() for name in names]
 
     def _update_findings(self, losses: Mapping[str, NetworkLoss], confirmed: set[str]) -> None:
         earlier = self._findings
@@ -346,11 +377,13 @@ class NetworkWatch:
         text = msg(
             "{node} is cut off from network {network}, which {other} still reaches",
             node=self._daemon.name,
-            network=key.removeprefix(LINK_PREFIX),
+            network=_name_network(key),
             other=loss.better_nodes[0],
         )
         if key in self._links.troubled:
             text = msg("{link} has no link: {finding}", link=self._links.troubled[key].datalink, finding=text)
+        elif key.startswith(ROUTE_PREFIX):
+            text = msg("no route via a router that answers (see 'netstat -rn'): {finding}", finding=text)
         now = self._daemon.loop.time()
         return NetworkFault(failed_check(text, MOVE), now, now - loss.silent_s)
 
@@ -361,7 +394,7 @@ class NetworkWatch:
         lost: dict[str, LostNetwork] = {}
         faults: dict[Key, NetworkFault] = {}
         for key, finding in reversed(self._findings.items()):  # a lost link explains a silent router
-            name = key.removeprefix(LINK_PREFIX)
+            name = _name_network(key)
             if finding.fault is not None and name not in known and name not in lost:
                 daemon.log("NETWORK-LOST", "warning", finding.fault.result.message, node=daemon.name)
             if finding.fault is not None:

@@ -88,5 +88,12 @@ def test_resource_that_a_cut_would_fail(resources, watched):
     assert [name for network in find_networks(resources).values() for name in network.resources["web"]] == watched
 
 
+def test_only_addresses_on_the_stack_of_the_host_need_its_route():
+    (network,) = find_networks(f"{ZONE}, ip: {{{ZONE_ADDRESS}}}").values()
+    assert not network.routed
+    (network,) = find_networks("ip: {type: floating-ip, address: 10.0.0.100/24}").values()
+    assert network.routed == {"web": ["ip"]}
+
+
 def test_network_in_which_only_the_zone_has_an_address_is_not_watched():
     assert not find_networks(ZONE, [NextHop("192.168.7.1", "net1", False)])

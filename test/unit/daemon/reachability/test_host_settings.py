@@ -11,6 +11,7 @@ from virtual.cabling import BOTH
 from virtual.process import Host
 
 pytestmark = pytest.mark.slow
+ROUTER = "192.0.2.254"
 NEW_ROUTER = "192.0.2.253"
 
 
@@ -23,19 +24,81 @@ def add_router(cluster):
     set_routers(cluster["n1"], NEW_ROUTER)
 
 
-@pytest.mark.parametrize("routers", [(), ("192.0.2.254",)], ids=["no-route", "old-route"])
-def test_node_without_a_route_via_the_new_router_is_reported_before_a_move(play, routers):
+def remove_route_of_n2(cluster):
+    set_routers(cluster["n2"])
+
+
+def has_lost_network(machine):
+    return "NETWORK-LOST" in machine.codes()
+
+
+def test_node_that_never_had_a_route_is_only_reported_before_a_move(play):
     async def scene(cluster, cabling):
-        add_router(cluster)
-        set_routers(cluster["n2"], *routers)
-        with cabling.drop_traffic("router"):
-            await asyncio.sleep(60)
-            assert "host-unhealthy" in await list_problems(cluster)
-            assert NEW_ROUTER in (await cluster["n1"].sundog("group", "move", "db", "--dry-run")).out
-            set_routers(cluster["n2"], NEW_ROUTER)
-            await asyncio.sleep(35)
-            assert not await list_problems(cluster)
+        await asyncio.sleep(80)
+        assert await list_problems(cluster) == {"host-unhealthy"}
+        assert ROUTER in (await cluster["n1"].sundog("group", "move", "db", "--dry-run")).out
+        set_routers(cluster["n2"], ROUTER)
+        await asyncio.sleep(35)
+        assert not await list_problems(cluster)
         assert not list_harm(cluster)
+
+    play(scene, prepare=remove_route_of_n2)
+
+
+@pytest.mark.parametrize("routers", [(), (ROUTER,)], ids=["no-route", "old-route"])
+def test_group_leaves_a_node_that_has_lost_its_route(play, routers):
+    async def scene(cluster, cabling):
+        if routers:
+            add_router(cluster)
+            await asyncio.sleep(35)
+            cluster.network.hosts[ROUTER].is_on = False
+        set_routers(cluster["n2"], *routers)
+        await cluster.until(lambda: cluster.is_online("web", "n1"), 85)
+        await asyncio.sleep(20)
+        assert "network-lost" in await list_problems(cluster)
+        assert (await cluster["n1"].sundog("group", "move", "db", "--node", "n2")).status
+        set_routers(cluster["n2"], NEW_ROUTER if routers else ROUTER)
+        await cluster.until(lambda: "NETWORK-BACK" in cluster["n2"].codes(), 10)
+
+    play(scene)
+
+
+def test_no_group_fails_back_to_a_node_that_has_booted_without_its_route(play):
+    async def scene(cluster, cabling):
+        cluster["n2"].power_off()
+        await cluster.until(lambda: cluster.is_online("web", "n1"), 30)
+        set_routers(cluster["n2"])
+        cluster["n2"].boot()
+        await asyncio.sleep(10)
+        is_found_at_once = has_lost_network(cluster["n2"])
+        await asyncio.sleep(200)
+        assert cluster.is_online("web", "n1") and not list_harm(cluster)
+        assert is_found_at_once
+
+    play(scene, PAIR.replace("  web:\n", "  web:\n    failback: automatic\n"))
+
+
+def test_route_that_returns_within_seconds_moves_nothing(play):
+    async def scene(cluster, cabling):
+        for _ in range(3):  # one of these includes a reading of the routes
+            set_routers(cluster["n2"])
+            await asyncio.sleep(12)
+            set_routers(cluster["n2"], ROUTER)
+            await asyncio.sleep(8)
+        assert not list_harm(cluster) and not has_lost_network(cluster["n2"])
+
+    play(scene)
+
+
+def test_nothing_moves_while_all_nodes_lose_and_regain_the_route(play):
+    async def scene(cluster, cabling):
+        for routers, later_s in ((), 8), ((ROUTER,), 25):
+            set_routers(cluster["n1"], *routers)
+            await asyncio.sleep(later_s)
+            set_routers(cluster["n2"], *routers)
+            await asyncio.sleep(70)
+            assert not await list_problems(cluster)
+        assert not list_harm(cluster) and not any(map(has_lost_network, cluster.machines))
 
     play(scene)
 
@@ -59,11 +122,24 @@ def test_nodes_may_use_different_routers(play):
 )
 def test_route_that_moves_with_a_group_is_not_missed_on_its_standby(play, keys):
     async def scene(cluster, cabling):
-        set_routers(cluster["n2"])
         await asyncio.sleep(100)
         assert not await list_problems(cluster)
 
-    play(scene, PAIR.replace("  web:\n", f"      route: {{{keys}}}\n  web:\n"))
+    play(scene, PAIR.replace("  web:\n", f"      route: {{{keys}}}\n  web:\n"), prepare=remove_route_of_n2)
+
+
+def test_route_that_has_left_with_a_group_is_not_lost(play):
+    async def scene(cluster, cabling):
+        assert (await cluster["n1"].sundog("group", "move", "db", "--node", "n2")).status == 0
+        set_routers(cluster["n2"], ROUTER)
+        await asyncio.sleep(35)
+        set_routers(cluster["n2"])
+        assert (await cluster["n1"].sundog("group", "move", "db", "--node", "n1")).status == 0
+        await asyncio.sleep(85)
+        assert cluster.is_online("web", "n2") and not has_lost_network(cluster["n2"])
+
+    script = "route: {type: exec, oneshot: true, start: /opt/route add, stop: /opt/route delete}"
+    play(scene, PAIR.replace("  web:\n", f"      {script}\n  web:\n"), prepare=remove_route_of_n2)
 
 
 def test_firewall_that_passes_only_heartbeats_is_reported(play):

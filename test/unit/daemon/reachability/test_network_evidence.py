@@ -40,10 +40,11 @@ UNWATCHED = PAIR.replace("100/24", "100/24, watch: off")
 
 @pytest.fixture
 def play(tmp_path):
-    def run(scene, source=PAIR, has_router=True):
+    def run(scene, source=PAIR, has_router=True, prepare=lambda cluster: None):
         async def start(cluster):
             cabling = Cabling(cluster)
             cluster.network.hosts["192.0.2.254"].is_on = has_router
+            prepare(cluster)
             cluster.boot()
             await cluster.until(lambda: cluster.is_online("db", "n1") and cluster.is_online("web", "n2"), 120)
             await asyncio.sleep(12)
