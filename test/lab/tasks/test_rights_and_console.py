@@ -114,7 +114,7 @@ def test_a_user_operates_her_group_by_the_command_and_by_svcadm(site):
     site.bring("n1", "n3", PATIENCE_S)
     assert site.sh("n3", "sundog allow ann web --remove --here") == "n3: ann has no rights\n"
     absent = site.lab.exec("n1", ["sundog", "allow", "eve", "web"], check=False)
-    assert absent.returncode == 1 and "n2: there is no user eve" in absent.stdout
+    assert absent.returncode == 1 and "there is no user eve" in absent.stderr
 
 
 def test_a_user_who_floods_the_journal_is_refused_and_wipes_nothing(site):

@@ -84,9 +84,11 @@ def test_a_right_ends_with_its_zone_or_group_also_on_a_node_that_is_down(play):
     async def scene(cluster, n1, n2):
         assert (await n1.sundog("allow", "ann", "wiki", "shop")).status == 0
         await switch_off(cluster, n2)
+        assert (await n1.sundog("fence", "confirm", "n2", "--yes")).status == 0  # or nothing can be added
         source = (await n1.ask(op="export"))["source"]
         for text in (source.replace(WIKI, "").replace(SHOP, ""), source):
-            assert (await n1.ask(op="apply", source=text, stop=True))["ok"]
+            reply = await n1.ask(op="apply", source=text, stop=True)
+            assert reply["ok"], reply
         await rejoin(cluster, n2)
         for machine in (n1, n2):
             assert held_by_ann(machine) == []

@@ -24,7 +24,7 @@ class JournalEntry(TypedDict):
     steps: NotRequired[
         Annotated[dict[str, list[float]], "For each step of a start or stop: how many seconds ago it began and ended."]
     ]
-    deferred: NotRequired[Annotated[bool, "True if the entry was written some time after its event."]]
+    deferred: NotRequired[Annotated[int, "Present if the entry was written some time after its event."]]
     host: NotRequired[Annotated[str, "The node that wrote the entry."]]
     remedy: NotRequired[Annotated[str, "The next step, if the request asked for `advice`."]]
 
