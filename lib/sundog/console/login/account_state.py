@@ -1,23 +1,21 @@
 """Reads an account's user ID, and whether it is locked. Only root can see a lock, which is in shadow(5)."""
 
-import ctypes
 import pwd
-import sys
 import time
 from typing import NamedTuple, Optional
 
+from sundog.errors import SundogError
+from sundog.messages import msg
+from sundog.system.run import run
+
+GETENT = "/usr/bin/getent"
 #: The user ID of a name that has no account on this host. It may still have one in a cluster.
 NO_ACCOUNT = -1
 #: What `passwd -l` puts before the hash on Solaris and illumos, and on Linux. Solaris has `*AL*` after failed logins.
 _LOCK_PREFIXES = ("*LK*", "*AL*", "!")
 _DAY_S = 86400
-_Days = ctypes.c_int if sys.platform.startswith("sunos") else ctypes.c_long
-
-
-class _ShadowEntry(ctypes.Structure):
-    """The beginning of `struct spwd`."""
-
-    _fields_ = [("name", ctypes.c_char_p), ("password", ctypes.c_char_p), ("aging", _Days * 5), ("expires", _Days)]
+_NOT_FOUND = 2
+_TIMEOUT_S = 20.0
 
 
 class AccountState(NamedTuple):
@@ -41,14 +39,15 @@ def parse_shadow_entry(uid: int, password: str, expires_on_day: int) -> AccountS
 
 
 def read_account_state(user: str) -> AccountState:
-    """Look the account up in the name services, which may block."""
+    """Look the account up in the name services, which may block. Raises SundogError."""
     try:
         uid = pwd.getpwnam(user).pw_uid
     except (KeyError, ValueError):
         return AccountState(NO_ACCOUNT)
-    libc = ctypes.CDLL(None)
-    libc.getspnam.restype = ctypes.POINTER(_ShadowEntry)
-    entry = libc.getspnam(user.encode())
-    if not entry:
+    result = run([GETENT, "shadow", user], timeout_s=_TIMEOUT_S)
+    if result.rc == _NOT_FOUND:
         return AccountState(uid)  # a directory need not offer shadow entries
-    return parse_shadow_entry(uid, (entry[0].password or b"").decode(errors="replace"), entry[0].expires)
+    fields = result.out.strip().split(":")
+    if not result.ok or len(fields) < 8:
+        raise SundogError(msg("the lock of user {user} cannot be read", user=user))  # the output has a hash
+    return parse_shadow_entry(uid, fields[1], int(fields[7]) if fields[7].isdigit() else 0)

@@ -113,6 +113,8 @@ def _serve(listener: socket.socket, ended: int, uid: int) -> None:
                     request = json.loads(client.makefile("rb").readline(_MAX_REQUEST_BYTES))
                     reply = read_account_state(*request) if len(request) == 1 else pam.check_password(*request)
                     client.sendall(encode_line(reply))
+                except SundogError as error:
+                    log(f"sundog-console: {error}")
                 except (OSError, AttributeError, MemoryError) as error:
                     log(f"sundog-console: cannot call PAM: {type(error).__name__}: {error}")
                 finally:
