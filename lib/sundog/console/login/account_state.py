@@ -4,17 +4,15 @@ import pwd
 import time
 from typing import NamedTuple, Optional
 
-from sundog.errors import SundogError
-from sundog.messages import msg
 from sundog.system.run import run
 
 GETENT = "/usr/bin/getent"
+SHADOW = "/etc/shadow"
 #: The user ID of a name that has no account on this host. It may still have one in a cluster.
 NO_ACCOUNT = -1
 #: What `passwd -l` puts before the hash on Solaris and illumos, and on Linux. Solaris has `*AL*` after failed logins.
 _LOCK_PREFIXES = ("*LK*", "*AL*", "!")
 _DAY_S = 86400
-_NOT_FOUND = 2
 _TIMEOUT_S = 20.0
 
 
@@ -39,15 +37,15 @@ def parse_shadow_entry(uid: int, password: str, expires_on_day: int) -> AccountS
 
 
 def read_account_state(user: str) -> AccountState:
-    """Look the account up in the name services, which may block. Raises SundogError."""
+    """Look the account up in the name services, which may block. Raises OSError and SundogError."""
     try:
         uid = pwd.getpwnam(user).pw_uid
     except (KeyError, ValueError):
         return AccountState(NO_ACCOUNT)
-    result = run([GETENT, "shadow", user], timeout_s=_TIMEOUT_S)
-    if result.rc == _NOT_FOUND:
-        return AccountState(uid)  # a directory need not offer shadow entries
-    fields = result.out.strip().split(":")
-    if not result.ok or len(fields) < 8:
-        raise SundogError(msg("the lock of user {user} cannot be read", user=user))  # the output has a hash
+    with open(SHADOW, encoding="utf-8", errors="replace") as file:
+        entry = next((line for line in file if line.startswith(f"{user}:")), "")
+    # A directory need not offer shadow entries, and not every getent has that database.
+    fields = (entry or run([GETENT, "shadow", user], timeout_s=_TIMEOUT_S).out).strip().split(":")
+    if len(fields) < 8:
+        return AccountState(uid)
     return parse_shadow_entry(uid, fields[1], int(fields[7]) if fields[7].isdigit() else 0)
