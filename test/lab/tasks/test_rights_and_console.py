@@ -190,6 +190,8 @@ def test_console_outside_the_cluster_authenticates_by_pam_and_shows_a_failover(s
     site.sh("office", "chage -E 1 bob")
     assert bob.post("/api/v1/session", {"user": "bob", "password": PASSWORD}).status == 401
     site.until("his session has ended", lambda: bob.get("/api/v1/connections").status == 401, PATIENCE_S)
+    site.sh("office", "chage -E -1 bob")
+    assert bob.log_in("bob", PASSWORD).status == 200
     noted = ann.ask("note", "site", group="web", text="hello").text
     assert "ann from 10.131.0.200 (console) by way of office at 10.131.0.9: hello" in noted, noted
     created = ann.post("/api/v1/tokens", {"name": "deploy", "access": "read", "lifetime_s": 3600}).json
