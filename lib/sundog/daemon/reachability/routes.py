@@ -36,10 +36,12 @@ class RouteTracker:
         self._read_at = 0.0
 
     def may_have_group_route(self) -> bool:
+        """Return whether a stop on this node may remove a route. To miss that route later would move healthy groups."""
         daemon = self._daemon
         owned = daemon.node.ledger.groups_assigned_to(daemon.name, daemon.boot.boot_id)
         groups = (group for name, group in daemon.cluster.groups.items() if name in owned)
-        return any(may_add_route(resource) for group in groups for resource in group.resources)
+        resources = (resource for group in groups for resource in group.resources)
+        return any(may_add_route(resource) or _has_stop_program(resource) for resource in resources)
 
     def record_reading(self, networks: Mapping[str, ClientNetwork], read_at: float, has_group_route: bool) -> None:
         """Record the routers of the networks. `has_group_route` says whether a group may have added one of them."""
@@ -125,3 +127,9 @@ def may_add_route(resource: Resource) -> bool:
         getattr(resource.params, key, None) for key in ("agent", "oneshot", "environment", "zone")
     )
     return bool(agent or oneshot == "true" or environment == CLUSTERPRO) and not zone
+
+
+def _has_stop_program(resource: Resource) -> bool:
+    """Return whether the resource has a stop command or is a service, in the global zone."""
+    stop, service, zone = (getattr(resource.params, key, None) for key in ("stop", "fmri", "zone"))
+    return bool(stop or service) and not zone

@@ -128,7 +128,15 @@ def test_route_that_moves_with_a_group_is_not_missed_on_its_standby(play, keys):
     play(scene, PAIR.replace("  web:\n", f"      route: {{{keys}}}\n  web:\n"), prepare=remove_route_of_n2)
 
 
-def test_route_that_has_left_with_a_group_is_not_lost(play):
+@pytest.mark.parametrize(
+    "keys",
+    [
+        "type: exec, oneshot: true, start: /opt/route add, stop: /opt/route delete",
+        "type: exec, start: /opt/start.sh, stop: /opt/stop.sh",
+        "type: service, fmri: 'svc:/site/route:default'",
+    ],
+)
+def test_route_that_has_left_with_a_group_is_not_lost(play, keys):
     async def scene(cluster, cabling):
         assert (await cluster["n1"].sundog("group", "move", "db", "--node", "n2")).status == 0
         set_routers(cluster["n2"], ROUTER)
@@ -138,8 +146,7 @@ def test_route_that_has_left_with_a_group_is_not_lost(play):
         await asyncio.sleep(85)
         assert cluster.is_online("web", "n2") and not has_lost_network(cluster["n2"])
 
-    script = "route: {type: exec, oneshot: true, start: /opt/route add, stop: /opt/route delete}"
-    play(scene, PAIR.replace("  web:\n", f"      {script}\n  web:\n"), prepare=remove_route_of_n2)
+    play(scene, PAIR.replace("  web:\n", f"      route: {{{keys}}}\n  web:\n"), prepare=remove_route_of_n2)
 
 
 def test_firewall_that_passes_only_heartbeats_is_reported(play):
