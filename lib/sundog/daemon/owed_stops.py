@@ -13,8 +13,9 @@ from functools import partial
 from typing import Iterator, Optional, Protocol
 
 from sundog import polling
-from sundog.config.model import Cluster, Resource
-from sundog.core.ledger.ledger import NEW_ENTRY
+from sundog.config.model import Cluster, Group, Resource
+from sundog.core.cause import codes
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOPPING
 from sundog.core.ledger.maintenance import find_suspension, suspended_parts
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups._phases import ACTIVE, IDLE
@@ -144,10 +145,21 @@ class OwedStops:
         for snapshot, resource in self._list_successors(record):
             entry = daemon.node.ledger.groups.get(snapshot.group.name, NEW_ENTRY)
             is_here = snapshot.phase != IDLE or entry.is_assigned_to(daemon.name, daemon.boot.boot_id)
+            is_here = is_here or (_is_same_start(record, snapshot, resource) and self._may_arrive(snapshot.group))
             is_off = snapshot.phase == ACTIVE and resource.name in snapshot.off and not _is_running(snapshot, resource)
             if is_here and not is_off:
                 return True
         return False
+
+    def _may_arrive(self, group: Group) -> bool:
+        """Return whether the group moves to this node, or is being placed. Its start would wait for a slow stop."""
+        daemon = self._daemon
+        entry = daemon.node.ledger.groups.get(group.name, NEW_ENTRY)
+        if not daemon.node.has_newest_ledger or entry.wanted != ONLINE or daemon.name not in group.nodes:
+            return False
+        if entry.state == OFFLINE:
+            return entry.target in (None, daemon.name) and entry.cause.code not in codes.WITHOUT_NODE
+        return entry.state == STOPPING and entry.target == daemon.name
 
     def _is_left_to_operator(self, record: StartRecord) -> bool:
         """Return whether an operator has started the resource here, or may have done so during a suspension."""

@@ -167,6 +167,32 @@ def test_no_stop_runs_if_the_group_comes_straight_back(play, kind):
     play(scene, describe(kind))
 
 
+def test_no_stop_delays_a_group_that_waits_for_another_after_a_power_cut(play):
+    async def scene(cluster, n1, n2, job):
+        job.stop_hangs = True
+        n1.resource("other", "disk").start_s = 10
+        n1.reset()
+        n2.reset()
+        await cluster.until(lambda: list_methods(job).count("start") == 2, 40)
+        assert list_methods(job) == ["start", "start"]
+
+    play(scene, describe().replace("  web:\n", "  web:\n    after: [other]\n"))
+
+
+def test_failed_stop_is_not_repeated_while_the_group_moves_to_its_host(play):
+    async def scene(cluster, n1, n2, job):
+        await crash(cluster, n1)
+        job.stop_error = "/tank/job: not found"
+        n1.boot()
+        await cluster.until(lambda: "stop" in list_methods(job), 20)
+        await asyncio.sleep(50)
+        n2.resource("web", "job").stop_s = 20
+        assert (await n2.sundog("group", "move", "web")).status == 0
+        assert list_methods(job) == ["start", "stop", "start"]
+
+    play(scene, describe())
+
+
 @each_job
 def test_start_of_an_earlier_release_is_taken_over(play, kind):
     async def scene(cluster, n1, n2, job):
