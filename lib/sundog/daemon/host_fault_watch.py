@@ -99,8 +99,13 @@ class HostFaultWatch:
         return self._storage_faults[group.name] or self._find_failed_monitor(group)
 
     def _find_failed_monitor(self, group: Group) -> str:
-        """Describe a host monitor that fails here, but not on all other nodes of the group."""
+        """Describe a host monitor that fails here, but not on all other nodes of the group.
+
+        It need not be the cause of the group's failure, so it is no reason for a reset that interrupts other groups.
+        """
         daemon = self._daemon
+        if set(daemon.group_runner.active()) != {group.name}:
+            return ""
         rows = daemon.health_tracker.host_rows()
         for problem in find_host_monitor_problems(daemon.cluster, daemon.name, daemon.node.ledger, rows):
             if problem.code != _MONITOR_FAILED:

@@ -156,6 +156,19 @@ def test_host_monitor_that_fails_on_all_nodes_resets_none(play):
     play(scene)
 
 
+def test_host_monitor_costs_no_other_group_its_host(play):
+    async def scene(cluster, n1, cause):
+        with cause("monitor"):
+            await asyncio.sleep(10)
+            make_typo(n1)
+            await asyncio.sleep(45)
+            assert not n1.resets and cluster.entry("n2").unproven
+            assert (await cluster["n2"].sundog("group", "move", "db")).status == 0
+            await cluster.until(lambda: cluster.owner() == "n2", 60)
+
+    play(scene, SOURCE + "  db: {nodes: [n1, n2], resources: {data: {type: zpool, pool: pond}}}\n")
+
+
 def test_host_is_not_reset_if_failed_stops_block(play):
     async def scene(cluster, n1, cause):
         await block(cluster, n1)
