@@ -38,6 +38,8 @@ OPEN = [
         for options in ("rw", "ro", "root=admin", "none=guest", "ro,rw=admin", "sec=krb5", "sec=sys,rw=a,sec=krb5")
     ),
     f"{NFS}, options: 'root=admin,sec=krb5,rw=a'",
+    f"{NFS}, options: 'rw=a,secure'",
+    *(f"{share}, options: '{options}'" for share in (NFS, SMB) for options in ("rw=", "rw=a,ro=")),
 ]
 LIMITED = [
     *(f"{NFS}, options: '{options}'" for options in ("rw=@10.0.0.0/24", "ro=a,root=a", "anon=0,sec=krb5,rw=a", "rw=*")),

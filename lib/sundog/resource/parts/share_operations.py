@@ -43,15 +43,16 @@ class ShareOptions(Field):
 def find_missing_access_list(options: Optional[str]) -> str:
     """Return an example of an access list if the options admit a client that they do not name, and else "".
 
-    Each `sec=` begins a clause with lists of its own. A clause without a list gives all clients write access, and so
-    does a bare `rw`; a bare `ro` lets all of them read (share_nfs(8)).
+    Each `sec=` or `secure` begins a clause with lists of its own. A clause without a list gives all clients write
+    access, and so does a bare `rw`; a bare `ro` lets all of them read (share_nfs(8)). An empty list is the same as none
+    (mountd.c, in_access_list; smb_util.c, smb_chk_hostaccess).
     """
     clauses: list[set[str]] = [set()]
     for option in (options or "").split(","):
-        name, equals, _ = option.partition("=")
-        if name == "sec":
+        name, _, value = option.partition("=")
+        if name in ("sec", "secure"):
             clauses.append(set())
-        clauses[-1].add(name + equals)
+        clauses[-1].add(f"{name}=" if value else name)
     if len(clauses) > 1 and clauses[0].isdisjoint(_CLAUSE_OPTIONS):
         del clauses[0]  # options such as anon= apply to all clauses, and do not begin one for the default sec=sys
     is_limited = all(clause & {"rw=", "ro="} and clause.isdisjoint(("rw", "ro")) for clause in clauses)
