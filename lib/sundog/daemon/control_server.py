@@ -405,7 +405,12 @@ class ControlServer(BaseControlServer):
             record = self.daemon.node.ledger.groups.get(group, NEW_ENTRY).stop_records.get(name)
             return record.by if record else None
 
-        return ClusterFacts(self.daemon.cluster.groups, list_authors, find_stopper)
+        def list_failed(group: str) -> set[str]:
+            status = self.daemon.status()["groups"][group]
+            services = (status["service"], *status.get("applications", {}).values())
+            return {service["resource"] for service in services if service["state"] == "failed"}
+
+        return ClusterFacts(self.daemon.cluster.groups, list_authors, find_stopper, list_failed)
 
     def _create_call(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, uid: int) -> ClientCall:
         return ClientCall(self, reader, writer, uid)

@@ -98,9 +98,8 @@ class AgentServer(BaseControlServer):
 
         view = self._agent.view
         links = view.reading.cib.find_links() if view.reading else {}
-        return ClusterFacts(
-            {name: _GroupRules(linked) for name, linked in links.items()}, list_authors, lambda group, name: None
-        )
+        groups = {name: _GroupRules(linked) for name, linked in links.items()}
+        return ClusterFacts(groups, list_authors, lambda group, name: None, lambda group: set())
 
     async def _change_rights(
         self,

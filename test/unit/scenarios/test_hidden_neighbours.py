@@ -154,6 +154,41 @@ def test_no_operation_tells_of_a_neighbour(tmp_path):
     play(tmp_path, GROUPS, scene)
 
 
+async def expect_silent_history(machine):
+    for request in ({"op": "status"}, {"op": "journal", "lines": 1000}, {"op": "incidents", "planned": True}):
+        text = json.dumps(await read_reply(machine, request))
+        assert HIDDEN not in text, text[max(text.index(HIDDEN) - 300, 0) :][:600]
+
+
+def test_the_restart_of_her_zone_neither_starts_nor_quotes_a_failed_neighbour(tmp_path):
+    async def scene(estate):
+        n1, n2 = estate.cluster.machines
+        estate.break_resource("hosting.rival-base", NO_START)
+        await asyncio.sleep(75)
+        restart = {"op": "resource-restart", "group": "hosting", "resource": "wiki", "wait_s": 10}
+        for machine in (n1, n2):
+            reply = await machine.ask(**restart, **ANN)
+            assert not reply["ok"] and "outside its zone" in reply["error"], reply
+        assert (await n1.ask(**restart))["result"] == "failed"
+        await asyncio.sleep(20)
+        await expect_silent_history(n1)
+
+    play(tmp_path, GROUPS, scene)
+
+
+def test_the_recovery_of_her_zone_does_not_quote_a_neighbour_that_needs_it(tmp_path):
+    async def scene(estate):
+        n1, _ = estate.cluster.machines
+        n1.resource("hosting", "rival-shop").stop_error = "rival is busy"
+        estate.break_resource("hosting.wiki", NO_ANSWER)
+        await asyncio.sleep(120)
+        await expect_silent_history(n1)
+        assert any(entry["code"] == "RESTART-FAILED" and "rival is busy" in entry["text"] for entry in n1.entries)
+
+    shop = "zone: rival-shop, critical: false, needs: [tank"
+    play(tmp_path, GROUPS.replace(shop, f"{shop}, wiki"), scene)
+
+
 def test_she_sees_the_failures_of_her_zone_and_a_refusal_for_other_groups(tmp_path):
     async def scene(estate):
         n1, n2 = estate.cluster.machines

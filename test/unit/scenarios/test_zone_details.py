@@ -41,7 +41,10 @@ def test_an_administrator_of_a_zone_may_ask_only_about_that_zone(operation):
 
 def test_an_administrator_of_a_zone_may_preview_only_a_restart_of_that_zone():
     facts = ClusterFacts(
-        parse(SOURCE, name="cluster.yaml", types=TYPES, files={}).groups, lambda subject: [], lambda group, name: None
+        parse(SOURCE, name="cluster.yaml", types=TYPES, files={}).groups,
+        lambda subject: [],
+        lambda group, name: None,
+        lambda group: set(),
     )
     ann = Rights(zones=frozenset([("web", "wiki")]))
     check_request("ann", ann, "preview-restart", {"group": "web", "resource": "wiki"}, lambda: facts)

@@ -438,7 +438,8 @@ class GroupAgent:
         """Record the result of a local restart, and log a failure."""
         if not self._recovery.record_restart_result(now, event, self._cluster.groups.get(event.group)) or event.ok:
             return []
-        return [_agent_journal.restart_failed(event.group, self.name, event.resource, event.reason)]
+        reasons = {event.neighbour: event.neighbour_reason, event.resource: event.reason}
+        return [_agent_journal.restart_failed(event.group, self.name, name, reasons[name]) for name in reasons if name]
 
     def handle_restart_request(self, now: float, event: RestartRequested, ledger: Ledger) -> AnswerRestart:
         """Decide whether the service manager may restart a resource on its own, by the rules of Sundog's restarts.

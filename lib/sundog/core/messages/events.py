@@ -88,13 +88,15 @@ class InterruptionChanged:
 
 @dataclass(frozen=True)
 class Restarted:
-    """A Restart has finished."""
+    """A Restart has finished. If it has failed because of a `neighbour` of the resource's zone, `reason` omits that."""
 
     group: str
     epoch: int
     resource: str
     ok: bool
     reason: str = ""
+    neighbour: str = ""
+    neighbour_reason: str = ""
 
 
 @dataclass(frozen=True)

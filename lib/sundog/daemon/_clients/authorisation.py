@@ -37,11 +37,13 @@ class ClusterFacts(NamedTuple):
 
     `list_authors` returns who has suspended GROUP, GROUP.NAME, or with "" the cluster.
     `find_stopper` returns who has stopped a resource of a group on request, or None.
+    `list_failed` returns the resources of a group that have failed.
     """
 
     groups: Mapping[str, Any]
     list_authors: Callable[[str], list[str]]
     find_stopper: Callable[[str, str], Optional[str]]
+    list_failed: Callable[[str], set[str]]
 
 
 class _Effect(NamedTuple):
@@ -121,6 +123,12 @@ def _check_zone_parts(user: str, rights: Rights, name: str, effect: _Effect, fac
         raise NotPermitted(
             msg("{resource} needs a resource outside its zone that is stopped", resource=f"{name}.{effect.part}"),
             msg("ask an operator to start it"),
+        )
+    # A restart includes the failed resources that it needs, and all their dependents.
+    if effect.request == "restart" and not needed.isdisjoint(facts.list_failed(name)):
+        raise NotPermitted(
+            msg("{resource} needs a resource outside its zone that has failed", resource=f"{name}.{effect.part}"),
+            msg("if this lasts, ask an operator"),
         )
 
 

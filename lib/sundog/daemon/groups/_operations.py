@@ -302,6 +302,7 @@ class Restart(Operation):
     def __init__(self, units: PartialGroup, epoch: int, scope: tuple[Unit, ...], resource: str) -> None:
         super().__init__(units, epoch, scope)
         self._resource = resource
+        self._unstopped = ""  # the resource whose stop has failed
 
     @classmethod
     def plan(cls, units: PartialGroup, epoch: int, resource: str, others: Collection[str]) -> "Restart":
@@ -318,6 +319,10 @@ class Restart(Operation):
         """In an active group, a stopped group's unit would count as an operator's request."""
         return not self.is_holding_down or self._units.group.unit not in self.scope
 
+    def _finish_stop(self, result: StopResult) -> list[GroupAction]:
+        self._unstopped = result.resource
+        return super()._finish_stop(result)
+
     def _finish_clearing(self) -> list[GroupAction]:
         direct_stop = None if self.step is None else self.step.direct_stop
         if direct_stop is not None and direct_stop.resources == (self._resource,):
@@ -333,7 +338,18 @@ class Restart(Operation):
             units.reported_failures.update(set(own).intersection(units.failed_units()))
         has_started = units.has_failed(result.resource) and all(units.states[unit].state == RUNNING for unit in own)
         ok = (result.ok or has_started) and not self._stop_failure
-        return [events.Restarted(units.group.name, self.epoch, self._resource, ok, self._stop_failure or result.reason)]
+        event = events.Restarted(units.group.name, self.epoch, self._resource, ok, self._stop_failure or result.reason)
+        culprit = self._unstopped if self._stop_failure else result.resource
+        if ok or not self._is_outside_zone(culprit):
+            return [event]
+        # The zone's administrator reads every text about her resource, so the neighbour gets an entry of its own.
+        reason = msg("a resource outside its zone has failed")
+        return [replace(event, reason=reason, neighbour=culprit, neighbour_reason=event.reason)]
+
+    def _is_outside_zone(self, name: str) -> bool:
+        """Return whether the restarted resource belongs to a zone, and the one with this name does not belong to it."""
+        own, other = map(self._units.group.find_resource, (self._resource, name))
+        return own is not None and other is not None and own.zone_name not in ("", other.zone_name)
 
 
 class SwitchOff(Operation):

@@ -49,6 +49,7 @@ class StopResult(NamedTuple):
     reason: str = ""
     final: bool = False
     is_unproven: bool = False
+    resource: str = ""  # whose stop has failed, if that is known
 
 
 @dataclass(frozen=True)
@@ -215,7 +216,8 @@ class StopLadder:
         # The service manager may never carry out a stop beside one that hangs.
         patience_s = max(map(progress.stop_timeout_s, self._resources.values()), default=0.0)
         is_overdue = now - given_up_at >= patience_s * self._units.timeout_multiplier
-        return self._failures[first] if is_rest_down or is_overdue or not self._must_finish else None
+        failure = self._failures[first]._replace(resource=first.resource)
+        return failure if is_rest_down or is_overdue or not self._must_finish else None
 
     def finish_forced_stop(self, now: float, unit: Unit, result: StopResult, error: str) -> bool:
         """Take the result of a forced stop, and its error without the resource's name. Return whether it suffices."""
