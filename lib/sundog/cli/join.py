@@ -122,8 +122,11 @@ def command(
     finally:
         connection.close()
     session.record_change()
+    from sundog.backup.ledger_and_vote_files import store_configuration
     from sundog.support.host.prerequisites import find_missing_prerequisites
 
+    if cluster.unconfirmed_shares:
+        store_configuration(cluster, PLACES.var)
     missing = find_missing_prerequisites(cluster)
     node = cluster.nodes[guest.name]
     addresses = list(node.addresses)

@@ -9,10 +9,10 @@ import click
 from sundog import polling, runtime
 from sundog._cautions import costing_a_vote
 from sundog.atomic_files import write_atomically
-from sundog.cli.local.config_file import read
+from sundog.cli.local.config_file import examine_text
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.config.install import DIRECTORY, write_synced
-from sundog.config.load import read_text_file
+from sundog.config.load import read_text_file, require_valid
 from sundog.config.model import Cluster, DiskHolder, DiskLink, WitnessHolder
 from sundog.config.sections import heartbeat_links
 from sundog.control.client import NoDaemon
@@ -129,7 +129,7 @@ def change(session: Session, file: str, away: tuple[str, ...]) -> None:
 
 def load_configuration() -> Cluster:
     path = Path(DIRECTORY) / "cluster.yaml"
-    return read(read_text_file(path), str(path))
+    return require_valid(examine_text(read_text_file(path), str(path), in_force=True))
 
 
 def find_blockers(cluster: Cluster, here: str, own: ClusterKey, new: ClusterKey, away: tuple[str, ...]) -> list[str]:

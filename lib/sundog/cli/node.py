@@ -145,7 +145,7 @@ def add(
     if name in old.nodes:
         raise CannotEdit(msg("{name} is already a node of the cluster", name=name), "sundog node list")
     node = resolve_prefixes(old, NewNode(name, addresses, site, votes, home_site, link=link))
-    new = parse_with_nodes(with_new_node(old, node), {*old.nodes, name})
+    new = parse_with_nodes(old, with_new_node(old, node), {*old.nodes, name})
     text, version = apply_configuration(session, new, comment, base)
     session.record_change()
     warnings = new_warnings(old, new)
@@ -190,7 +190,7 @@ def remove(session: Session, name: str, comment: str) -> None:
     require_cluster_mode()
     base = session.control.status()["config_version"]
     old = load_active(session)
-    new = parse_with_nodes(without_node(old.source, name), {*old.nodes} - {name})
+    new = parse_with_nodes(old, without_node(old.source, name), {*old.nodes} - {name})
     text, version = apply_configuration(session, new, comment, base)
     session.record_change()
     warnings = new_warnings(old, new)

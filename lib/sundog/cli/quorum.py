@@ -223,7 +223,7 @@ def change_quorum_devices(
     from sundog.config.size_limits import require_coordinator_accepts
 
     old = load_active(session)
-    new = parse_with_quorum_devices(edit(old.source), {*old.holders, *added} - {*removed})
+    new = parse_with_quorum_devices(old, edit(old.source), {*old.holders, *added} - {*removed})
     for name in added:
         require_usable_disk(new, new.holders[name])
     require_coordinator_accepts(new.source, new.files, session.control.quorum)

@@ -100,15 +100,17 @@ def validate_file(
     in_force: bool = False,
     asks_host: bool = False,
     hosts: risks.HostFacts = risks.NO_HOST_FACTS,
+    active: Optional[Cluster] = None,
 ) -> ValidationResult:
     """Validate the YAML file or tar archive at `path`. A missing or invalid file is reported, and never raises."""
+    check = partial(
+        validate, name=path, types=types, in_force=in_force, asks_host=asks_host, hosts=hosts, active=active
+    )
     try:
         if tar_archive.is_archive(path):
             fetch_member = partial(_decode_member, read_archive(Path(path)))
             text = fetch_member(FILE)
-            return validate(
-                text, name=path, types=types, fetch=fetch_member, in_force=in_force, asks_host=asks_host, hosts=hosts
-            )
+            return check(text, fetch=fetch_member)
         text = read_text_file(Path(path))
     except BadValue as error:
         return ValidationResult(None, (Problem(ERROR, path, SourcePosition(1, 1), error.what, error.remedy),))
@@ -116,7 +118,7 @@ def validate_file(
     def fetch(file: str) -> str:
         return read_referenced_file(str(Path(path).parent), file)
 
-    result = validate(text, name=path, types=types, fetch=fetch, in_force=in_force, asks_host=asks_host, hosts=hosts)
+    result = check(text, fetch=fetch)
     directory = str(Path(path).parent)
     shadowed = shadowed_files(directory, result.cluster.files) if result.cluster else ()
     return result._replace(
@@ -147,12 +149,14 @@ def validate(
     in_force: bool = False,
     asks_host: bool = False,
     hosts: risks.HostFacts = risks.NO_HOST_FACTS,
+    active: Optional[Cluster] = None,
 ) -> ValidationResult:
     """Validate `text`, and build the model if there is no error.
 
     `fetch` returns the contents of a referenced file, or raises BadValue. Set `in_force` for the active configuration:
     settings that only earlier versions accepted are then warnings instead of errors. `asks_host` adds the
-    checks of config/host_review.py. Some risks exist only on certain `hosts`.
+    checks of config/host_review.py. Some risks exist only on certain `hosts`. `active` is the configuration that
+    `text` is to replace; its shares may stay without an access list.
     """
     shape = schema.cluster_shape(types)
     report = ProblemCollector(name, lru_cache(None)(lambda: schema.key_locations(shape)), in_force)
@@ -198,7 +202,7 @@ def validate(
     if top is None or report.failed:
         return ValidationResult(None, problems)
     cluster = replace(build_cluster(top, types, text, files), setting_formats=report.setting_formats)
-    cluster = replace(cluster, unconfirmed_shares=share_access.check(top, cluster, report))
+    cluster = replace(cluster, unconfirmed_shares=share_access.check(top, cluster, active, report))
     _monitor_targets.check(top, cluster, report)
     if asks_host:
         report.problems += host_review.review_resources(top, cluster, name)

@@ -6,7 +6,7 @@ That word is `access: all`. It is no parameter of the resource, so adding it res
 from typing import Any, Mapping, Optional
 
 from sundog.config.fields import Word
-from sundog.config.model import Cluster
+from sundog.config.model import Cluster, Resource
 from sundog.config.schema_shapes import Key, ParsedSection, ProblemCollector, Scalar
 from sundog.config.yaml_editor import with_values
 from sundog.errors import ConfigProblem
@@ -44,7 +44,15 @@ def _describe(group: str, resource: str, example: str) -> tuple[str, str]:
     )
 
 
-def check(top: ParsedSection, cluster: Cluster, report: ProblemCollector) -> tuple[tuple[str, str], ...]:
+def _is_unchanged(group: str, resource: Resource, active: Optional[Cluster]) -> bool:
+    """Such a resource must not block a change, because `access` cannot be set until every node can read it."""
+    before = active.groups[group].find_resource(resource.name) if active and group in active.groups else None
+    return before is not None and before.params == resource.params
+
+
+def check(
+    top: ParsedSection, cluster: Cluster, active: Optional[Cluster], report: ProblemCollector
+) -> tuple[tuple[str, str], ...]:
     """Report each resource with neither an access list nor `access: all`. Return their groups and names."""
     unconfirmed = []
     for group, spec in top.record("groups").records():
@@ -53,7 +61,8 @@ def check(top: ParsedSection, cluster: Cluster, report: ProblemCollector) -> tup
             keys = sections[resource.name]
             example = _find_missing_list(resource.params)
             if example and KEY not in keys:
-                report.refuse(keys.mark, *_describe(group, resource.name, example))
+                if not _is_unchanged(group, resource, active):
+                    report.refuse(keys.mark, *_describe(group, resource.name, example))
                 unconfirmed.append((group, resource.name))
             elif not example and KEY in keys and hasattr(resource.params, "find_missing_access_list"):
                 report.say(
@@ -76,8 +85,7 @@ def require_access_lists(cluster: Cluster, active: Optional[Cluster] = None) -> 
     for group, name in cluster.unconfirmed_shares:
         resource = cluster.groups[group].find_resource(name)
         assert resource is not None
-        before = active.groups[group].find_resource(name) if active and group in active.groups else None
-        if before is None or before.params != resource.params:
+        if not _is_unchanged(group, resource, active):
             raise ConfigProblem(*_describe(group, name, _find_missing_list(resource.params)))
 
 

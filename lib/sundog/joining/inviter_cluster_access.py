@@ -8,6 +8,7 @@ from sundog.config.install import install
 from sundog.config.load import load, read_referenced_file, validate
 from sundog.config.model import Cluster
 from sundog.config.new_node import NewNode, with_new_node
+from sundog.config.share_access import require_access_lists
 from sundog.config.size_limits import (
     MAX_FILE_BYTES,
     SHRINK_REMEDY,
@@ -47,7 +48,9 @@ class InvitingCluster:
                 msg("'sundog init' creates a cluster, and 'sundog join HOST' joins an existing one"),
             )
         loaded = load(self.places.file, parameters())
-        if self.coordinator.running() is not None and self.coordinator.quorum()["config_digest"] != loaded.digest:
+        if self.coordinator.running() is None:
+            require_access_lists(loaded)  # the joining host would take this file for one that a cluster has run
+        elif self.coordinator.quorum()["config_digest"] != loaded.digest:
             raise SundogError(
                 msg("{file} is not the active configuration", file=self.places.file),
                 msg("run 'sundog apply' first, or undo the changes to the file"),
@@ -98,6 +101,7 @@ class InvitingCluster:
             name="cluster.yaml",
             types=parameters(),
             fetch=lambda file: read_referenced_file(self.places.etc, file),
+            active=cluster,
         )
         if reading.cluster is None or set(reading.cluster.nodes) != {*cluster.nodes, joiner.name}:
             errors = [problem for problem in reading.problems if problem.severity == ERROR]

@@ -4,6 +4,8 @@ from types import SimpleNamespace
 
 import pytest
 
+from sundog.cli import key
+from sundog.cli.local import config_file
 from sundog.cli.parts import config_change
 from sundog.errors import SundogError
 
@@ -43,3 +45,17 @@ def test_a_risk_is_one_line_about_the_new_groups(active, named, tmp_path, capsys
     lines = [line for line in capsys.readouterr().err.splitlines() if "max_loss" in line]
     assert len(lines) == bool(named)
     assert all(f"group {named[0]} " in line and line.endswith(f"({len(named) - 1} more like this)") for line in lines)
+
+
+def test_commands_open_a_stored_file_that_would_be_refused_as_a_change(tmp_path, monkeypatch):
+    (tmp_path / "cluster.yaml").write_text(
+        HEAD.replace(", n3: {addresses: [192.0.2.3]}", "")
+        + "  web: {nodes: [n1, n2], resources: {data: {type: zpool, pool: tank}}}\n"
+        + "quorum: {arbiter: ping, targets: [192.0.2.254]}\n"
+    )
+    for module in (config_file, key):
+        monkeypatch.setattr(module, "DIRECTORY", str(tmp_path))
+    stored = config_file.load_from_disk()
+    assert key.load_configuration() == stored
+    with pytest.raises(SundogError, match="with ping targets"):
+        config_file.parse_with_nodes(stored, stored.source, {"n1", "n2"})

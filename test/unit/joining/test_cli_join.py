@@ -104,6 +104,17 @@ def test_host_joins_with_the_code_that_invite_prints(
     assert Path(hosts[1].file).read_text() == Path(hosts[0].file).read_text()
 
 
+SHARE = "groups: {files: {nodes: [n1], resources: {share: {type: nfs-share, path: /srv}}}}\n"
+
+
+def test_no_host_is_invited_with_an_open_share_that_has_never_run(
+    hosts: tuple[NodePaths, NodePaths], tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    Path(hosts[0].file).write_text(TEXT.format(key=hosts[0].key) + SHARE)
+    assert run(["--control", str(tmp_path / "control"), "invite", "--json"]) != 0
+    assert "files.share has no access list" in capsys.readouterr()[0]
+
+
 def on_any_port(open_: Any) -> Any:
     def opened(door: Any, addresses: Any, port: int) -> Any:
         return open_(door, addresses, 0)

@@ -4,15 +4,17 @@ This module is slow to import. A command that also has read-only subcommands imp
 """
 
 import os
+from functools import partial
 from pathlib import Path
+from typing import Optional
 
 from sundog.cli.parts.command_context import Session
 from sundog.config.install import DIRECTORY
-from sundog.config.load import ValidationResult, read_referenced_file, read_text_file, validate
+from sundog.config.load import ValidationResult, read_referenced_file, read_text_file, require_valid, validate
 from sundog.config.membership_edits import CannotEdit
 from sundog.config.model import Cluster, DiskHolder, PassiveHolder
 from sundog.config.risks import NO_HOST_FACTS, find_unaccepted_risks
-from sundog.config.validation_errors import WARNING, ConfigError
+from sundog.config.validation_errors import WARNING
 from sundog.messages import msg
 from sundog.terminal.vocabulary import word
 
@@ -22,8 +24,8 @@ def path() -> str:
 
 
 def load_from_disk() -> Cluster:
-    """Load this node's cluster.yaml. Raises ConfigError."""
-    return read(read_text_file(Path(path())), path())
+    """Load this node's cluster.yaml, which an earlier version may have accepted. Raises ConfigError."""
+    return require_valid(examine_text(read_text_file(Path(path())), path(), in_force=True))
 
 
 def load_active(session: Session) -> Cluster:
@@ -37,9 +39,9 @@ def load_active(session: Session) -> Cluster:
     return cluster
 
 
-def parse_with_nodes(text: str, nodes: set[str]) -> Cluster:
+def parse_with_nodes(old: Cluster, text: str, nodes: set[str]) -> Cluster:
     """Parse the edited text, which must have exactly these nodes. Raises ConfigError, CannotEdit."""
-    cluster = read(text, msg("{path} as changed", path=path()))
+    cluster = _parse_change(old, text)
     if set(cluster.nodes) != nodes:
         raise CannotEdit(
             msg("the nodes section has a layout that this command cannot edit"),
@@ -48,9 +50,9 @@ def parse_with_nodes(text: str, nodes: set[str]) -> Cluster:
     return cluster
 
 
-def parse_with_quorum_devices(text: str, holders: set[str]) -> Cluster:
+def parse_with_quorum_devices(old: Cluster, text: str, holders: set[str]) -> Cluster:
     """Parse the edited text, which must have exactly these quorum devices. Raises ConfigError, CannotEdit."""
-    cluster = read(text, msg("{path} as changed", path=path()))
+    cluster = _parse_change(old, text)
     if set(cluster.holders) != holders:
         raise CannotEdit(
             msg("{path}: the quorum section has a layout that this command cannot edit", path=path()),
@@ -90,18 +92,16 @@ def require_usable_disk(cluster: Cluster, holder: PassiveHolder) -> None:
             )
 
 
-def read(text: str, name: str) -> Cluster:
-    """Parse a configuration whose files are in the directory of the active one. Raises ConfigError."""
-    reading = examine_text(text, name)
-    if reading.cluster is None:
-        raise ConfigError(reading.problems)
-    return reading.cluster
+def _parse_change(old: Cluster, text: str) -> Cluster:
+    return require_valid(examine_text(text, msg("{path} as changed", path=path()), active=old))
 
 
-def examine_text(text: str, name: str) -> ValidationResult:
+def examine_text(text: str, name: str, in_force: bool = False, active: Optional[Cluster] = None) -> ValidationResult:
+    """Validate a configuration whose files are in the directory of the active one."""
     from sundog.resource import parameters
 
-    return validate(text, name=name, types=parameters(), fetch=lambda file: read_referenced_file(DIRECTORY, file))
+    fetch = partial(read_referenced_file, DIRECTORY)
+    return validate(text, name=name, types=parameters(), fetch=fetch, in_force=in_force, active=active)
 
 
 def new_warnings(old: Cluster, new: Cluster) -> list[str]:

@@ -14,7 +14,7 @@ from sundog.cli.parts._outage_option import OVERRIDE
 from sundog.cli.parts.command_context import FAILED, Failed, Session, TimedOut
 from sundog.cli.parts.dry_run import format_estimate
 from sundog.config.install import DIRECTORY
-from sundog.config.load import read_referenced_file, validate, validate_file
+from sundog.config.load import parse, read_referenced_file, validate, validate_file
 from sundog.config.model import Cluster
 from sundog.config.size_limits import require_coordinator_accepts
 from sundog.config.validation_errors import RISK, ConfigError, Problem
@@ -65,12 +65,24 @@ def load_file(session: Session, file: str) -> tuple[Cluster, Optional[int]]:
     from sundog.resource import parameters
 
     reading = validate_file(file, parameters(), asks_host=True)
+    if reading.cluster is None and (active := _fetch_active(session)) and active.unconfirmed_shares:
+        reading = validate_file(file, parameters(), asks_host=True, active=active)
     if reading.cluster is None:
         session.facts["problems"] = [problem.plain() for problem in reading.problems]
         raise ConfigError(reading.problems)
     _print_findings(session, reading.problems)
     source, base = export_version_comment.split(reading.cluster.source, reading.cluster.name)
     return replace(reading.cluster, source=source), base
+
+
+def _fetch_active(session: Session) -> Optional[Cluster]:
+    from sundog.resource import parameters
+
+    try:
+        exported = session.control.ask(op="export")
+        return parse(exported["source"], name="cluster.yaml", types=parameters(), files=exported["files"])
+    except SundogError:
+        return None
 
 
 def _print_findings(session: Session, problems: Sequence[Problem]) -> None:
