@@ -40,6 +40,7 @@ def notes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
         patch.setattr(main, "reset_host", lambda how: None)
         patch.setattr(virtual_machine, "SMBIOS", str(folder / "smbios"))  # the tests' own host may be virtual
         patch.setattr(virtual_machine, "VIRTINFO", str(folder / "virtinfo"))
+        patch.setattr(virtual_machine, "CPUID", str(folder / "cpuid"))
         patch.setenv(platforms.OVERRIDE_VARIABLE, platforms.SOLARIS.name)  # also on a workstation with systemd
         yield
 

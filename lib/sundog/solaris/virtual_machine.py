@@ -1,9 +1,10 @@
 """Finds out whether this host is a virtual machine, and reads the UUID by which its hypervisor knows it.
 
-An x86 guest is recognised by the names in its SMBIOS, and a logical domain or a kernel zone by virtinfo(8). A host that
-has neither command counts as physical. That includes Linux, where Sundog runs no cluster and so fences nothing.
+An x86 guest is recognised by the names in its SMBIOS or else by its processor, and a logical domain or a kernel zone by
+virtinfo(8). Linux has none of these interfaces and counts as physical; Sundog runs no cluster there.
 """
 
+import os
 import re
 from typing import Optional
 
@@ -13,9 +14,11 @@ from sundog.system.run import CommandFailed, CommandMissing, Run
 
 SMBIOS = "/usr/sbin/smbios"
 VIRTINFO = "/usr/sbin/virtinfo"
+CPUID = "/dev/cpu/self/cpuid"
 QUERY_TIMEOUT_S = 10.0
 
 LOGICAL_DOMAINS = "Oracle VM Server for SPARC"
+_UNKNOWN_HYPERVISOR = "unknown hypervisor"
 
 #: Patterns for "MANUFACTURER PRODUCT" of the SMBIOS system record. Some of these makers also build physical hosts.
 _SMBIOS_NAMES = {
@@ -70,7 +73,20 @@ def detect_virtual_machine(run: Run) -> Optional[VirtualMachine]:
     domain = _read_domain(run)
     if re.search(r"^DOMAINROLE\|.*\bcontrol=false\b", domain, re.M):
         return VirtualMachine(LOGICAL_DOMAINS, _parse_uuid(domain))
-    return None
+    return VirtualMachine(_UNKNOWN_HYPERVISOR, _parse_uuid(system)) if _has_hypervisor_bit() else None
+
+
+def _has_hypervisor_bit() -> bool:
+    """Return bit 31 of ecx in function 1 of CPUID, which the kernel also goes by (cpuid.c, determine_platform).
+
+    The offset of a read selects the function, and the result is eax, ebx, ecx and edx (cpuid(4D)).
+    """
+    try:
+        with open(CPUID, "rb", buffering=0) as device:
+            registers = os.pread(device.fileno(), 16, 1)
+    except OSError:
+        return False  # SPARC, or Linux
+    return bool(int.from_bytes(registers[8:12], "little") >> 31)
 
 
 def _read_system_record(run: Run) -> str:

@@ -1,8 +1,11 @@
-"""A virtual machine is recognised by smbios or virtinfo, and every other host counts as physical."""
+"""A virtual machine is recognised by smbios, virtinfo or its processor, and every other host counts as physical."""
+
+import struct
 
 import pytest
 
 from sundog.config.hypervisors import VirtualMachine
+from sundog.solaris import virtual_machine
 from sundog.solaris.virtual_machine import LOGICAL_DOMAINS, detect_virtual_machine, read_system_uuid
 from sundog.system.run import run
 from sunlab.commands.smbios import format_system_record
@@ -45,6 +48,14 @@ def test_only_a_guest_domain_is_virtual(control, machine):
 
 def test_kernel_zone_is_virtual():
     assert detect_virtual_machine(host(current="kernel-zone\n"))
+
+
+@pytest.mark.parametrize("ecx, is_virtual", [(0xFFFA3203, True), (0x7FFEFBFF, False)])
+def test_processor_reveals_a_guest_with_unknown_names(tmp_path, monkeypatch, ecx, is_virtual):
+    device = tmp_path / "cpuid"
+    device.write_bytes(bytes(1) + struct.pack("<4I", 0x50657, 0x800, ecx, 0xBFEBFBFF))
+    monkeypatch.setattr(virtual_machine, "CPUID", str(device))
+    assert bool(detect_virtual_machine(host("  Manufacturer: Red Hat\n  Product: RHEL\n"))) == is_virtual
 
 
 @pytest.mark.parametrize("digit", "0F?")
