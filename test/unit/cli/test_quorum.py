@@ -33,7 +33,7 @@ def coordinator(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Coo
     (tmp_path / "cluster.yaml").write_text(text)
     server = Coordinator(str(tmp_path / "control"))
     server.quorum = {
-        "config_digest": config_file.read(text, "").digest,
+        "config_digest": config_file.examine_text(text, "").cluster.digest,
         "holders": {"disk1": {"votes": 1}},
         "changing": False,
         "waits": "",
@@ -110,7 +110,7 @@ def test_a_second_path_to_a_partition_that_votes_is_refused(
     initialise(str(tmp_path / "c2"), "shop", ("n1", "n2"), KEY, "")
     text = CLUSTER.format(folder=tmp_path) + f"quorum: {{holders: {{disk0: {{type: disk, device: {tmp_path}/c2}}}}}}\n"
     (tmp_path / "cluster.yaml").write_text(text)
-    coordinator.quorum["config_digest"] = config_file.read(text, "").digest
+    coordinator.quorum["config_digest"] = config_file.examine_text(text, "").cluster.digest
     assert add(coordinator, tmp_path / "c3") == 2
     assert f"{tmp_path}/c3 is the same partition as {tmp_path}/c2, which votes as disk0" in capsys.readouterr().err
     assert applied(coordinator) == []
@@ -119,7 +119,7 @@ def test_a_second_path_to_a_partition_that_votes_is_refused(
 def test_change_prints_its_new_warnings(tmp_path: Path) -> None:
     two = CLUSTER.format(folder=tmp_path)
     three = two.replace("links:", "  n3: {addresses: [10.0.0.3]}\nlinks:")
-    before = config_file.read(three, "")
-    after = config_file.read(two, "")
+    before = config_file.examine_text(three, "").cluster
+    after = config_file.examine_text(two, "").cluster
     assert ["no_tie_breaker" in one for one in config_file.new_warnings(before, after)] == [True]
     assert config_file.new_warnings(after, before) == config_file.new_warnings(after, after) == []

@@ -8,10 +8,13 @@ from typing import Any, Iterator
 import pytest
 from click.testing import CliRunner
 
+from sundog.backup.ledger_and_vote_files import stored_configuration
 from sundog.cli import invite, join
 from sundog.cli.main import run, sundog
+from sundog.config.load import load
 from sundog.joining import authentication, host_discovery, inviter_cluster_access
 from sundog.joining.node_paths import NodePaths
+from sundog.resource import parameters
 
 KEY = "c3Vu" * 10 + "c3U=\n"
 TEXT = """\
@@ -20,6 +23,7 @@ key_file: {key}
 nodes: {{n1: {{addresses: [127.0.0.1]}}}}
 links: {{lo: {{type: lan, network: 127.0.0.0/24}}}}
 """
+SHARE = "groups: {files: {nodes: [n1], resources: {share: {type: nfs-share, path: /srv}}}}\n"
 
 
 @pytest.fixture
@@ -49,9 +53,10 @@ class Hostid:
         self.hostid = lambda: hostid
 
 
-@pytest.mark.parametrize("consent", [[], ["--no-tie-breaker"]])
+@pytest.mark.parametrize("consent, groups", [([], ""), (["--no-tie-breaker"], ""), ([], SHARE)])
 def test_host_joins_with_the_code_that_invite_prints(
     consent: list[str],
+    groups: str,
     hosts: tuple[NodePaths, NodePaths],
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
@@ -60,6 +65,9 @@ def test_host_joins_with_the_code_that_invite_prints(
     shown: list[Any] = []
     ended: list[int] = []
     code = tmp_path / "code"
+    if groups:  # a running cluster has such a share until all its nodes are upgraded
+        Path(hosts[0].file).write_text(TEXT.format(key=hosts[0].key) + groups)
+        monkeypatch.setattr(inviter_cluster_access, "require_access_lists", lambda cluster: None)
 
     def type_it(reception: Any, lasts_s: float) -> None:
         """Join while the inviting host waits."""
@@ -90,7 +98,9 @@ def test_host_joins_with_the_code_that_invite_prints(
     joined, done = [json.loads(line) for line in capsys.readouterr()[0].splitlines()]
     assert ended == [0] and done["ok"] and done["joined"] == {"n2": ["127.0.0.2"]}
     for texts in (done["warnings"], joined.pop("risks")):
-        assert ["'no_tie_breaker: accept'" in text for text in texts] == ([] if consent else [True])
+        assert ["'no_tie_breaker: accept'" in text for text in texts if "group files" not in text] == (
+            [] if consent else [True]
+        )
     assert ("\nno_tie_breaker: accept" in Path(hosts[0].file).read_text()) == bool(consent)
     assert {**joined, "host": []} == {
         "ok": True,
@@ -102,9 +112,8 @@ def test_host_joins_with_the_code_that_invite_prints(
     }
     assert done["changed"] is True
     assert Path(hosts[1].file).read_text() == Path(hosts[0].file).read_text()
-
-
-SHARE = "groups: {files: {nodes: [n1], resources: {share: {type: nfs-share, path: /srv}}}}\n"
+    # Without this copy, the coordinator would refuse the share.
+    assert bool(stored_configuration(load(hosts[1].file, parameters()).digest, hosts[1].var)) == bool(groups)
 
 
 def test_no_host_is_invited_with_an_open_share_that_has_never_run(
