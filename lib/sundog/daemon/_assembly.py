@@ -263,7 +263,7 @@ def attach_components(
     daemon.patching = PatchScheduler(daemon, daemon.control.path, run.host.get_update_host)
     daemon.layout_reports = LayoutReports(rollout, daemon.peers, str(daemon.boot.incarnation), daemon.start_task)
     daemon.cluster_rights = ClusterRights(
-        daemon, HostRights(run.host.get_accounts(), paths.var), daemon.control.forget_callers
+        daemon, HostRights(run.host.get_accounts(), f"{paths.var}-rights"), daemon.control.forget_callers
     )
     daemon.secret_replicator = SecretReplicator(
         loop,

@@ -2,10 +2,12 @@
 
 A grant is applied once, which a file remembers. So it waits for an account that does not exist yet, but does not pass
 to a later account of the same name. A revocation is applied whenever the host has the right.
+
+That file must return to an earlier boot environment together with /etc/user_attr, and must not be copied to another
+node. It is therefore in neither /var/sundog, which has its own file system, nor /etc/sundog.
 """
 
 import json
-import os
 from contextlib import suppress
 from typing import Collection, NamedTuple, Optional, Sequence
 
@@ -42,9 +44,9 @@ def change_account(accounts: Accounts, user: str, rights: Sequence[Right], remov
 
 
 class HostRights:
-    def __init__(self, accounts: Accounts, var_directory: str) -> None:
+    def __init__(self, accounts: Accounts, path: str) -> None:
         self._accounts = accounts
-        self._path = os.path.join(var_directory, "applied-rights")
+        self._path = path
 
     def list_granted(self, subjects: Collection[Right]) -> dict[str, set[Right]]:
         """Return the rights that are assigned directly, by user. Raises SundogError."""

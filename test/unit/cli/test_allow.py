@@ -48,7 +48,7 @@ def allow(shop, monkeypatch, tmp_path):  # noqa: F811
     shop.node.ledger.rights = ()
     shop.node.has_newest_ledger = True
     shop.cluster.single = False
-    host = HostRights(platforms.current().accounts, str(tmp_path))
+    host = HostRights(platforms.current().accounts, str(tmp_path / "applied"))
     shop.cluster_rights = ClusterRights(shop, host, shop.control.forget_callers)
     cluster = parse(HOSTING, name="cluster.yaml", types=parameters(), files={"z.cfg": "create -b\n"})
     shop.cluster.groups["web"] = cluster.groups["web"]

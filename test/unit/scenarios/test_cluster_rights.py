@@ -1,6 +1,7 @@
 """Rights belong to the cluster: every node follows `sundog allow`, and a right ends with its zone or group."""
 
 import asyncio
+from pathlib import Path
 
 import pytest
 
@@ -111,6 +112,26 @@ def test_a_grant_waits_for_the_account_but_passes_to_no_later_one(play):
         assert held_by_ann(n2) == [ZONE_RIGHT]
 
     play(scene, [()])
+
+
+def test_a_node_follows_again_after_its_return_to_an_earlier_boot_environment(play):
+    async def scene(cluster, n1, n2):
+        def read_root_files():
+            """/var/sundog has its own file system, which keeps its contents."""
+            return {path: path.read_bytes() for path in Path(n2.paths.var).parent.iterdir() if path.is_file()}
+
+        assert (await n1.sundog("allow", "ann", "shop")).status == 0
+        files, held = read_root_files(), held_by_ann(n2)
+        assert (await n1.sundog("allow", "ann", "wiki")).status == 0
+        assert (await n1.sundog("allow", "ann", "shop", "--remove")).status == 0
+        await switch_off(cluster, n2)
+        n2.smf.accounts.held["ann"] = held
+        for path, content in files.items():
+            path.write_bytes(content)
+        await rejoin(cluster, n2)
+        assert held_by_ann(n2) == [ZONE_RIGHT]
+
+    play(scene)
 
 
 def test_earlier_rights_stay_and_are_recorded_if_all_nodes_have_them(play):
