@@ -66,7 +66,7 @@ def test_a_dead_node_is_removed_only_once_it_is_fenced_and_rollback_brings_it_ba
         "the fence confirmation is accepted", lambda: sundog(site, "n1", "fence confirm n3 --yes")["ok"], WITHIN_S
     )
     removed = sundog(site, "n1", "node remove n3 --comment burnt")
-    assert removed["version"] == 2 and any("2 votes" in text for text in removed["warnings"])
+    assert removed["version"] == 2 and any("no_tie_breaker: accept" in text for text in removed["warnings"])
     wait_until_active(site, 2, "n1", "n2")
     assert "there is no node n3" in sundog(site, "n1", "node remove n3")["error"]
     site.until("both nodes list the same versions", lambda: history(site, "n1") == history(site, "n2"), WITHIN_S)
