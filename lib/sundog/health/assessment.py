@@ -2,6 +2,7 @@
 
 from typing import Callable, Iterator, NamedTuple
 
+from sundog.config.lease_doubts import GUEST
 from sundog.config.risks import HostFacts, find_unaccepted_risks
 from sundog.core.lead import cluster_stop
 from sundog.core.ledger import _patch_run, maintenance, timeouts
@@ -83,6 +84,7 @@ def _lasting_problems(evidence: Evidence) -> Iterator[Problem]:
 def _risk_problems(evidence: Evidence) -> Iterator[Problem]:
     """Yield the risks that the user has not accepted. Until all nodes are upgraded, `apply` refuses their lines."""
     if not supports(evidence.ledger.format, Feature.CONSENT):
+        yield from _unprotected_guest_problems(evidence)
         return
     mirrored = frozenset(pool for entry in evidence.ledger.groups.values() for pool in list_mirrored(entry.devices))
     traits = {node: member.traits for node, member in evidence.ledger.members.items()}
@@ -90,6 +92,19 @@ def _risk_problems(evidence: Evidence) -> Iterator[Problem]:
     for risk in find_unaccepted_risks(evidence.cluster, hosts):
         step = {"action": "accept-risk", "section": ".".join(risk.section), "line": risk.line} if risk.line else None
         yield Problem(risk.code, risk.name, None, risk.message, risk.remedy, risk.group, next_step=step)
+
+
+def _unprotected_guest_problems(evidence: Evidence) -> Iterator[Problem]:
+    """Yield the risk of a paused guest while the ledger's format is too old for its failover to wait."""
+    hosts = HostFacts().with_trait(GUEST, evidence.virtual_machines)
+    for risk in find_unaccepted_risks(evidence.cluster, hosts):
+        if risk.code == "vm-unfenced":
+            message = msg(
+                "a pause can corrupt the shared storage of virtual machines without required fencing: {names}",
+                names=", ".join(sorted(evidence.virtual_machines)),
+            )
+            remedy = msg("run this version on every node, so that a failover waits; or give each a fence device")
+            yield Problem(risk.code, risk.name, None, message, remedy)
 
 
 def _cluster_problems(evidence: Evidence) -> Iterator[Problem]:

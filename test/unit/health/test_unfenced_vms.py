@@ -10,12 +10,14 @@ from sundog.config.hypervisors import KVM, VMWARE, VirtualMachine
 from sundog.config.load import parse
 from sundog.config.risks import HostFacts, find_unaccepted_risks
 from sundog.config.validation_errors import ConfigError
+from sundog.core.ledger._features import Feature, supports
 from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
 from sundog.errors import ConfigProblem
 from sundog.health.evidence import NodeReport
 from sundog.health.evidence_codec import read_report
 from sundog.resource import parameters
 from virtual.cluster import run_cluster
+from virtual.shapes import DISK
 
 GUEST = VirtualMachine(KVM, "4214a3c8-7b1e-4f52-9d06-5c2e8f1a7b30")
 SOURCE = """
@@ -119,3 +121,19 @@ def test_running_cluster_is_degraded_until_the_named_line_is_added(tmp_path):
         await scene(cluster)
 
     run_cluster(tmp_path, source, on_guests, boots=False)
+
+
+@pytest.mark.slow
+def test_risk_is_reported_while_an_absent_node_holds_back_the_format(tmp_path):
+    async def scene(cluster):
+        for node in ("n1", "n2"):
+            cluster[node].is_guest = True
+            cluster[node].boot()
+        await cluster.until(lambda: cluster["n1"].runs("web"), 60)
+        await asyncio.sleep(10)
+        assert not supports(cluster["n2"].run.node.ledger.format, Feature.CONSENT)
+        problems = {problem["code"]: problem for problem in (await cluster["n2"].status())["problems"]}
+        assert "waits" not in problems["vm-unfenced"]["message"]
+
+    source = SOURCE.replace("[10.0.0.3]}", "[10.0.0.3], votes: 0}") + DISK
+    run_cluster(tmp_path, source + f"key_file: {tmp_path}/key\n", scene, boots=False)
