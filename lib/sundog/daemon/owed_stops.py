@@ -125,6 +125,16 @@ class OwedStops:
                 tasks.append(stop.task)
         return not tasks or not (await asyncio.wait(tasks, timeout=_BEFORE_START_S))[1]
 
+    def describe_awaited(self) -> dict[str, str]:
+        """Return the groups whose start here would wait for a stop that is running, each with the reason."""
+        text = msg("{resource} waits for a stop that an earlier boot has left undone")
+        return {
+            snapshot.group.name: text.format(resource=resource.name)
+            for stop in self._stops
+            if stop.task is not None
+            for snapshot, resource in self._list_successors(stop.record)
+        }
+
     def _list_successors(self, record: StartRecord) -> Iterator[tuple[GroupSnapshot, Resource]]:
         """Yield the configured resources that the stop could harm: the same one, or else all that may replace it."""
         snapshots = self._daemon.group_runner.snapshots.latest

@@ -147,11 +147,25 @@ def test_start_waits_for_an_owed_stop_that_runs(play):
         n1.boot()
         await cluster.until(lambda: "stop" in list_methods(job), 20)
         assert (await n2.sundog("group", "move", "other")).status == 0 and job.is_on_disk
-        assert (await n2.sundog("group", "move", "web")).status == 0
+        n2.power_off()
+        await cluster.until(lambda: cluster.entry("n1").owner == "n1", 15)
+        assert list_methods(job) == ["start", "stop"]
         await asyncio.sleep(25)
         assert job.is_whole and list_methods(job) == ["start", "stop", "start"]
 
     play(scene, describe())
+
+
+def test_group_fails_back_only_after_a_hanging_owed_stop_has_ended(play):
+    async def scene(cluster, n1, n2, job):
+        await crash(cluster, n1)
+        job.stop_hangs = True
+        n1.boot()
+        await asyncio.sleep(100)
+        assert cluster.is_online("web", "n2")
+        await cluster.until(lambda: cluster.is_online("web", "n1"), 20)
+
+    play(scene, describe(keys=", stop_timeout: 100s").replace("  web:\n", "  web:\n    failback: automatic\n"))
 
 
 @each_job

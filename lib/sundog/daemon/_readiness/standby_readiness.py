@@ -45,6 +45,7 @@ from sundog.daemon.groups.host_operations import HostOperations
 from sundog.daemon.groups.readiness_queries import Identities, list_standby_groups
 from sundog.daemon.groups.standby_warnings import StandbyWarnings
 from sundog.daemon.monitors.monitord_bridge import HealthTracker
+from sundog.daemon.owed_stops import OwedStops
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.reachability.network_watch import NetworkWatch
@@ -73,6 +74,7 @@ class ReadinessContext(node_findings.HostFindingsContext, OwnerContext, Protocol
     health_tracker: HealthTracker
     host_health: HostHealth
     network_watch: NetworkWatch
+    owed_stops: OwedStops
     rollout: ConfigRollout
     stray_scanner: StrayScanner
 
@@ -437,6 +439,8 @@ class Readiness:
             for name in results.keys() - found.keys():
                 del results[name]
         entries = {**self._service_objections, **summarize_findings(found, self.name)}
+        for name, reason in self.daemon.owed_stops.describe_awaited().items():
+            entries.update(encode_switchover_reason(name, reason))
         for name in self.daemon.group_runner.active():
             entries.update(encode_start_facts(name, self.of_owner.find_start_facts(name)))
         if self.handed_over:
