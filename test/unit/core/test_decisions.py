@@ -165,6 +165,20 @@ def test_latest_failures_keep_their_truncated_reasons() -> None:
     )
 
 
+def test_a_failure_that_the_preflight_confirms_is_explained_once() -> None:
+    reason = "the pool lacks a device" + ", and another" * 8 + "; reconnect them"
+    entry = failure_records.add_failure(GroupEntry(), "n2", Cause(RESOURCE_FAILED, resource="ip", detail=reason))
+
+    def verdict(objection: str) -> str:
+        book = ledger(replace(entry, failures=tuple(replace(one, count=9) for one in entry.failures)))
+        unfit = {"n2": {"web": objection}}
+        nodes = group_placement.NodeConditions({"n1": "down", "n3": "down"}, group_placement.decode_by_node(unfit))
+        return group_placement.place_group(WEB, nodes, book).candidates[1].verdict
+
+    assert verdict(f"ip: {reason}") == f"failed here 9 times; ip: {reason}"
+    assert "the pool lacks a device" in verdict("ip: no link")
+
+
 def test_a_long_reason_of_a_failure_is_cut_at_a_word_and_keeps_its_remedy() -> None:
     what = "pool shopmail is on no device that this host sees" + ", nor anywhere else" * 9
     remedy = "; compare 'zpool import' here with a host that sees it, or ask the storage administrator"

@@ -169,9 +169,9 @@ def _describe_failed_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) 
     retried = list_retry_nodes(group, nodes, ledger)
     verdicts: dict[str, str] = {}
     for node in group.nodes:
-        failure = failure_records.describe_failure(node, entry)
         obstacle = nodes.down.get(node) or nodes.not_ready.get(node, NO_OBJECTIONS).objections.get(group.name)
         outlook = msg("Sundog keeps retrying") if node in retried else obstacle
+        failure = failure_records.describe_failure(node, entry, beside=outlook or "")
         if failure and outlook:
             verdicts[node] = join("; ", [failure, outlook])
     return verdicts

@@ -32,13 +32,18 @@ def failure_objection(group: str, node: str, entry: GroupEntry) -> Optional[str]
     return join("; ", [problem, msg("to clear the failure, run 'sundog group clear {group}'", group=group)])
 
 
-def describe_failure(node: str, entry: GroupEntry) -> Optional[str]:
-    """Return how often and why the group has failed on `node`, or None if it has not."""
+def describe_failure(node: str, entry: GroupEntry, beside: str = "") -> Optional[str]:
+    """Return how often and why the group has failed on `node`, or None if it has not.
+
+    The reason is left out if it only abridges `beside`, a text that the reader gets too.
+    """
     failure = next((recorded for recorded in entry.failures if recorded.node == node), None)
     if failure is None:
         return None
     problem = msg_plural("failed here once", "failed here {count} times", failure.count)
-    detail = msg(" ({reason})", reason=failure.reason) if failure.reason else ""
+    in_full = beside.removeprefix(f"{failure.resource}: ")
+    is_repeated = bool(beside) and failure.finding.detail == truncate_with_remedy(in_full, _MAX_REASON_LENGTH)
+    detail = msg(" ({reason})", reason=failure.reason) if failure.reason and not is_repeated else ""
     return problem + detail
 
 

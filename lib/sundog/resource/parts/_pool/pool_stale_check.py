@@ -223,8 +223,7 @@ class StaleDeviceCheck:
     def _missing_half_error(self, assessment: ImportVerdict) -> HalfMissing:
         return HalfMissing(
             msg(
-                "pool {pool} lacks a half of a mirror that has vanished together with its owner, and may have newer "
-                "writes than {disk_names}",
+                "pool {pool} lacks a half of a mirror that may have newer writes than {disk_names}",
                 pool=self._pool,
                 disk_names=format_disk_names(assessment.unconfirmed),
             ),
