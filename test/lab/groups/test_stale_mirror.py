@@ -192,7 +192,7 @@ def test_a_half_that_vanishes_with_the_owner_is_given_up_only_with_consent_and_n
 
         if lost_half == "wait":
             untouched = site.digest(B)
-            site.until("the start is refused", lambda: "vanished" in site.entry(first).get("why", ""))
+            site.until("the start is refused", lambda: "lacks a half" in site.entry(first).get("why", ""))
             site.until("health names the command", lambda: "--accept-loss" in site.sundog(first, "health").stdout)
             assert site.digest(B) == untouched
             accepted = site.sundog(first, "group online tcp --accept-loss")
