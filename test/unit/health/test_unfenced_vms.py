@@ -10,6 +10,7 @@ from sundog.config.hypervisors import KVM, VMWARE, VirtualMachine
 from sundog.config.load import parse
 from sundog.config.risks import HostFacts, find_unaccepted_risks
 from sundog.config.validation_errors import ConfigError
+from sundog.core.ledger import formats
 from sundog.core.ledger._features import Feature, supports
 from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
 from sundog.errors import ConfigProblem
@@ -124,7 +125,27 @@ def test_running_cluster_is_degraded_until_the_named_line_is_added(tmp_path):
 
 
 @pytest.mark.slow
-def test_risk_is_reported_while_an_absent_node_holds_back_the_format(tmp_path):
+def test_guest_waits_although_a_node_without_a_vote_has_never_started(tmp_path):
+    async def scene(cluster):
+        for node in ("n1", "n2"):
+            cluster[node].is_guest = True
+            cluster[node].boot()
+        await cluster.until(lambda: cluster["n1"].runs("web"), 60)
+        await asyncio.sleep(5)
+        cluster["n1"].power_off()
+        await asyncio.sleep(60)
+        assert not cluster["n2"].runs("web")
+        assert (await cluster["n2"].sundog("fence", "confirm", "n1", "--yes")).status == 0
+        await cluster.until(lambda: cluster["n2"].runs("web"), 60)
+
+    source = SOURCE.replace("[10.0.0.3]}", "[10.0.0.3], votes: 0}") + DISK
+    run_cluster(tmp_path, source + f"key_file: {tmp_path}/key\n", scene, boots=False)
+
+
+@pytest.mark.slow
+def test_risk_is_reported_while_an_earlier_version_holds_back_the_format(tmp_path, monkeypatch):
+    monkeypatch.setattr(formats, "SHOWN", {**formats.SHOWN, "/format": str(formats.EIGHTH)})
+
     async def scene(cluster):
         for node in ("n1", "n2"):
             cluster[node].is_guest = True

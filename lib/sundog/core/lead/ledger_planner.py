@@ -449,7 +449,9 @@ def _raise_format(view: LeaderView, draft: PlanDraft) -> None:
         for node, peer in view.peers.peers.items():
             member = draft.ledger.members.get(node)
             is_absent = peer.beat is None if member is None else not member.joined
-            if is_absent:
+            if is_absent and member is None and node not in draft.ledger.voter_names:
+                del known[node]  # it has never taken part, and may stay away for months while safeguards wait for it
+            elif is_absent:
                 # It may return with any version that reads this configuration, whatever it has advertised.
                 needed = max(view.cluster.setting_formats.values(), default=formats.FIRST)
                 known[node] = needed if peer.beat is None else min(needed, known[node])
