@@ -157,6 +157,7 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "drill-overdue": ProblemType(WARNING, "group", 0, "a standby's scheduled drill is two days late"),
     "drill-leftovers": ProblemType(WARNING, "node", 120, "the clones or processes of a drill cannot be removed"),
     "half-detached": ProblemType(WARNING, "pool", 15, "a pool runs without a half that may have newer writes"),
+    "pool-unrecorded": ProblemType(WARNING, "pool", 60, "the current devices of a redundant pool cannot be recorded"),
     "stale-mirror": ProblemType(WARNING, "pool", 15, "a device of a redundant pool has missed recent writes"),
     "stray-resource": ProblemType(WARNING, "group", 15, "a resource is active on a node without a permit"),
     "stop-owed": ProblemType(

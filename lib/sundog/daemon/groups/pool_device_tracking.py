@@ -18,6 +18,7 @@ from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.progress import describe_exclusive
 from sundog.daemon.tasks import SharedCheck, in_thread, sleep_aligned
 from sundog.errors import SundogError
+from sundog.health.problem import Problem
 from sundog.messages import msg
 from sundog.resource.parts._pool.pool_device_survey import DeviceSurvey, PoolSurveyor, survey_pools
 from sundog.solaris.storage import pool_disk_cache
@@ -54,7 +55,7 @@ class WatchedPool:
         self.devices: Optional[PoolDevices] = None
         self.stale: tuple[str, ...] = ()
         self.logged_stale: tuple[str, ...] = ()
-        self.is_warned = False
+        self.warning = ""  # while its devices cannot be recorded
 
 
 class PoolDeviceRecorder:
@@ -197,7 +198,7 @@ class PoolDeviceRecorder:
             self._ledger(), devices
         ):
             pool.devices = devices
-            pool.is_warned = False
+            pool.warning = ""
             self._submit(DevicesChecked(pool.group, pool.epoch, pool.exclusive_name, devices))
         else:
             self._warn(
@@ -245,17 +246,27 @@ class PoolDeviceRecorder:
                 )
 
     def _warn(self, pool: WatchedPool, cause: str) -> None:
-        if not pool.is_warned:
-            pool.is_warned = True
-            self._log(
-                "POOL-UNRECORDED",
-                "warning",
-                msg(
-                    "the current devices of {exclusive_name} of group {group} cannot be recorded, so a "
-                    "failover could import a stale one: {cause}",
-                    exclusive_name=describe_exclusive(pool.exclusive_name),
-                    group=pool.group,
-                    cause=cause,
-                ),
-                pool.group,
-            )
+        is_new = not pool.warning
+        pool.warning = msg(
+            "the current devices of {exclusive_name} of group {group} cannot be recorded, so a "
+            "failover could import a stale one: {cause}",
+            exclusive_name=describe_exclusive(pool.exclusive_name),
+            group=pool.group,
+            cause=cause,
+        )
+        if is_new:
+            self._log("POOL-UNRECORDED", "warning", pool.warning, pool.group)
+
+    def list_problems(self, node: str) -> Iterator[Problem]:
+        """Yield a problem for each pool whose devices cannot be recorded. Earlier releases do not know its code."""
+        is_known = supports(self._ledger().format, Feature.LOST_HALVES)
+        for pool in self._pools.values():
+            if pool.warning:
+                remedy = msg(
+                    "check that 'zpool status {pool}' responds on {node}; if the ledger has no room, move groups to "
+                    "another cluster",
+                    pool=pool.name,
+                    node=node,
+                )
+                problem = Problem("pool-unrecorded", pool.name, node, pool.warning, remedy, pool.group)
+                yield problem if is_known else problem._replace(code="check-warning", group=None)

@@ -20,6 +20,7 @@ from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.drills.controller import DrillController
 from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execution import GroupRunner
+from sundog.daemon.groups.pool_device_tracking import PoolDeviceRecorder
 from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.health_reports import disk_space
 from sundog.daemon.health_reports._lossy_links import find_lossy_link_problems
@@ -61,6 +62,7 @@ class LocalReportContext(HostFindingsContext, Protocol):
     network_watch: NetworkWatch
     owed_stops: OwedStops
     pinger: Pinger
+    pool_device_recorder: PoolDeviceRecorder
     quorum_devices: QuorumDevices
     readiness: Readiness
     rollout: ConfigRollout
@@ -106,6 +108,7 @@ class LocalReportBuilder:
             *find_lossy_link_problems(daemon.cluster, self._name, daemon.list_lossy_addresses()),
             *find_network_problems(self._name, daemon.network_watch.list_impaired(), daemon.node.ledger.format),
             *daemon.data_error_monitor.problems(),
+            *daemon.pool_device_recorder.list_problems(self._name),
             *daemon.drills.problems(),
             *daemon.owed_stops.list_problems(),
             *replica_problems.find_node_problems(self._name, replicas, daemon.node.ledger),

@@ -110,6 +110,24 @@ def test_failed_check_warns_and_delays_no_method():
     run_in_virtual_time(scenario())
 
 
+@pytest.mark.parametrize("fault", ["no room", "no answer"])
+def test_a_pool_is_a_problem_in_health_until_its_devices_can_be_recorded(fault):
+    async def scenario():
+        owner = Owner(ONLY_A if fault == "no room" else [(-9, "", ""), ONLY_A], formats.NEWEST)
+        sound = owner.ledger
+        if fault == "no room":
+            full = GroupEntry(devices={"pool big": PoolDevices((join_tags(range(4000)),))})
+            owner.ledger = replace(sound, groups={"db": replace(ENTRY, devices={}), "big": full})
+        await owner.watch.record_now("db", FMRI)
+        (problem,) = owner.watch.list_problems("n1")
+        assert (problem.id, problem.group, problem.severity) == ("pool-unrecorded/pool/tank@n1", "db", "warning")
+        owner.ledger = sound
+        await owner.watch.record_now("db", FMRI)
+        assert not list(owner.watch.list_problems("n1"))
+
+    run_in_virtual_time(scenario())
+
+
 def test_nothing_is_checked_while_a_node_of_an_earlier_version_is_a_member():
     async def scenario():
         owner = Owner(ONLY_A, formats.SECOND)

@@ -53,6 +53,7 @@ const ALARMS = {
   "drill-overdue": (p) => t("The drill of group {name} on {node} is overdue.", p),
   "drill-leftovers": (p) => t("Node {name} cannot clean up after a drill.", p),
   "half-detached": (p) => t("Pool {name} runs without a half that may have newer writes.", p),
+  "pool-unrecorded": (p) => t("The current devices of pool {name} cannot be recorded.", p),
   "stale-mirror": (p) => t("A device of pool {name} has missed recent writes.", p),
   "stray-resource": (p) => t("A resource of {name} is active on {node}, where it should not be.", p),
   "group-cost-host": (p) => t("Group {name} has cost a host, so its recovery is restricted.", p),
