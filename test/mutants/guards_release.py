@@ -149,8 +149,8 @@ MUTANTS = (
     ),
     Mutant(
         "daemon/config_changes/_adopted_resources",
-        "new.groups.keys() - daemon.rollout.cluster.groups.keys()",
-        "()",
+        "daemon.name in group.nodes and not owner(daemon.node.ledger, name)",
+        "False",
         "scenarios/test_release.py::test_next_change_waits_for_the_owner_and_adopts_the_resources_under_another_name",
     ),
     Mutant(

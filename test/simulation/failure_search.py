@@ -68,6 +68,7 @@ _TESTS = (
     "sites",
     "silent_sites",
     "abandoned_takeover",
+    "forced_imports",
 )
 _EXCLUDED = ("storms", "thirty_two")
 

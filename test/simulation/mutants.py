@@ -48,6 +48,7 @@ _LIKELY = {
     "lead/failover": "resource_failures",
     "group/group_agent": "resource_failures",
     "placement/state_transitions": "resource_failures",
+    "group/exclusive_resources": "forced_imports",
     "group/permits": "resource_failures",
     "recovery/host_monitor_recovery": "host_monitors",
     "replica/copy_comparison": "replica_recovery",

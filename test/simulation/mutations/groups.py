@@ -195,7 +195,7 @@ MUTATIONS: tuple[Mutation, ...] = (
     ),
     *of(
         "lead/fencing",
-        (" or proofs.is_fenced(node, boot_id):", ":"),
+        ("group, node) or proofs.is_fenced(node, boot_id):", "group, node):"),
         (
             "if view.proofs.is_fenced(node, beat.boot_id):",
             "if False:",
@@ -205,12 +205,9 @@ MUTATIONS: tuple[Mutation, ...] = (
         ("and not join.is_restored(node, beat.boot_id, beat.incarnation, ledger)", ""),
         ("if member.joined:\n    _plan_for_member", "if False:\n    _plan_for_member"),
         ("owned.items() if group not in stopping}", "owned.items()}"),
-        ("elif lost and (has_ended or view.have_earlier_leases_expired(draft.ledger, node)):", "else:"),
+        ("if lost and (has_ended or view.have_earlier_leases_expired(draft.ledger, node)):", "if lost:"),
         ("if join.is_report_pending(view.now, node, draft.ledger, view.peers, timing):", "if False:"),
-        (
-            "if waits is not None and beat is not None and _is_same_or_later_boot(",
-            "if False and _is_same_or_later_boot(",
-        ),
+        ("if waits and beat is not None and _is_same_or_later_boot(", "if False and _is_same_or_later_boot("),
         (
             "not status.barred and view.now < view.peers.last_frame_at(node, member.boot_id) + timing.timeout_s / 2",
             "not status.barred and False",
@@ -249,7 +246,6 @@ MUTATIONS: tuple[Mutation, ...] = (
             "if node == view.me or is_heard(view, node):",
         ),
         ("if early else None", "if False else None"),
-        ("if not waiting:", "if False:"),
         ("if not request.force and would_lose_quorum", "if False and would_lose_quorum"),
         ("if node == view.me:\n    return _refuse", "if False:\n    return _refuse"),
         (
