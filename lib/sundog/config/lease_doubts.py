@@ -64,7 +64,4 @@ def _fails_over_with_loss(group: Group, source: str) -> bool:
 
 
 def _is_writable_ufs(resource: Resource) -> bool:
-    if resource.type != "filesystem":
-        return False
-    options = (resource.params.options or "").split(",")
-    return resource.params.fstype in (None, "ufs") and ("ro" not in options or "rw" in options)
+    return bool(getattr(resource.params, "is_writable_ufs", False))

@@ -18,10 +18,11 @@ _ZLOGIN = re.compile(r"""(?m)^(?![ \t]*#).*(?<![\w.-])zlogin["']?\s""")
 
 def check(top: ParsedSection, files: Mapping[str, str], report: ProblemCollector) -> None:
     """`files` has the contents of the zones' files and of the distributed scripts."""
-    described = zone_files(list(resource_values(top)), dict(files))
+    values = list(resource_values(top))
+    described = zone_files(values, dict(files))
     foreign = {zone for zone, (file, text) in described.items() if not file.has_visible_smf(text)}
     for group, spec in top.record("groups").records():
-        has_zone = any(params.value("type") == "zone" for _, params in spec.record("resources").records())
+        has_zone = any(value.group == group and value.word.exclusive == "zone" for value in values)
         for resource, params in spec.record("resources").records():
             if not any(params.value(key) for key in _PROGRAM_KEYS):
                 continue

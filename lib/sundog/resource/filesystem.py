@@ -104,6 +104,12 @@ class Params(NamedTuple):
     def defaults(self) -> Mapping[str, str]:
         return {"fstype": "ufs", "repair": "safe"}
 
+    @property
+    def is_writable_ufs(self) -> bool:
+        """Whether a kernel may flush this file system while it panics (config/lease_doubts.py)."""
+        options = (self.options or "").split(",")
+        return self.fstype in (None, "ufs") and ("ro" not in options or "rw" in options)
+
 
 def get_smf_properties(params: Params) -> Mapping[str, Mapping[str, str]]:
     """The device may be an iSCSI disk."""
