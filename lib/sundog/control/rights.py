@@ -20,7 +20,6 @@ from sundog.control.operation_table import (
     BadRequest,
     required_right,
 )
-from sundog.core.ledger import right_records
 from sundog.errors import SundogError
 from sundog.json_types import Answer
 from sundog.messages import msg
@@ -40,7 +39,6 @@ ZONE_ADMINISTRATION = "solaris.zone.manage"
 #: `sundog allow` grants this one instead. zonecfg copies each `solaris.zone.*/ZONE` into the zone's configuration,
 #: which then counts as edited, and revokes it at a `delete` (libzonecfg.c, zonecfg_update_userauths).
 ZONE_DELEGATION = "solaris.sundog.zone"
-_SCOPED_AUTHORISATIONS = {right_records.GROUP: AUTHORISATIONS[MANAGE], right_records.ZONE: ZONE_DELEGATION}
 #: The console's account. Besides root, only this account may send requests on behalf of another user.
 CONSOLE_USER = "sundogui"
 MAX_NAME_LENGTH = 200
@@ -138,25 +136,6 @@ def group_authorisations(group: str) -> list[str]:
 def list_zone_authorisations(zone: str) -> list[str]:
     """Return the authorisations that each make a user the administrator of the zone."""
     return [f"{ZONE_DELEGATION}/{zone}", f"{ZONE_ADMINISTRATION}/{zone}"]
-
-
-def name_authorisation(scope: str, name: str) -> str:
-    """Return the authorisation that `sundog allow` grants for a right (core/ledger/right_records.py)."""
-    return AUTHORISATIONS[name] if scope == right_records.CLUSTER else f"{_SCOPED_AUTHORISATIONS[scope]}/{name}"
-
-
-def list_revoked_authorisations(scope: str, name: str) -> list[str]:
-    return list_zone_authorisations(name) if scope == right_records.ZONE else [name_authorisation(scope, name)]
-
-
-def parse_authorisation(authorisation: str) -> Optional[tuple[str, str]]:
-    """Return the scope and the name of the right, or None if `sundog allow` grants no such authorisation."""
-    prefix, _, name = authorisation.partition("/")
-    for scope, scoped in _SCOPED_AUTHORISATIONS.items():
-        if prefix == scoped and name and "*" not in name:
-            return scope, name
-    levels = [level for level, whole in AUTHORISATIONS.items() if whole == authorisation]
-    return (right_records.CLUSTER, levels[0]) if levels else None
 
 
 def has_authorisation(held: Iterable[str], required: str) -> bool:

@@ -7,9 +7,9 @@ see whether it is hidden, could guess them.
 
 from typing import Any, Callable, Mapping, Optional
 
-from sundog.core.group.part_records import is_only_about, view_entry
 from sundog.json_types import Answer
 from sundog.messages import msg
+from sundog.part_records import is_only_about, view_entry
 
 #: By group, the resources and monitors that belong to the user's zones alone. Other groups are not changed here.
 ZoneParts = Mapping[str, frozenset[str]]

@@ -12,14 +12,14 @@ from functools import partial
 from typing import Callable, Optional, Protocol, Sequence
 
 from sundog import polling
-from sundog.control.rights import Denied, list_revoked_authorisations
+from sundog.control.rights import Denied
 from sundog.core.lead import ledger_size
 from sundog.core.lead.user_rights import list_subjects
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.right_records import RightRecord
 from sundog.core.messages.requests import ChangeRights
 from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.host_rights import HostRights, Right, RightsResult
+from sundog.daemon.host_rights import HostRights, Right, RightsResult, list_revoked_authorisations
 from sundog.daemon.tasks import Alarm, in_thread
 from sundog.errors import SundogError
 from sundog.messages import msg

@@ -1,4 +1,4 @@
-"""Makes the rights of this host's accounts follow the ledger's records. All calls block.
+"""Makes the rights of this host's accounts follow the ledger's records. Calls that read or change them block.
 
 A grant is applied once, which a file remembers. So it waits for an account that does not exist yet, but does not pass
 to a later account of the same name. A revocation is applied whenever the host has the right.
@@ -12,8 +12,9 @@ from contextlib import suppress
 from typing import Collection, NamedTuple, Optional, Sequence
 
 from sundog.atomic_files import write_atomically
-from sundog.control.rights import list_revoked_authorisations, name_authorisation, parse_authorisation
-from sundog.core.ledger.right_records import CLUSTER, RightRecord
+from sundog.control.operation_table import MANAGE
+from sundog.control.rights import AUTHORISATIONS, ZONE_DELEGATION, list_zone_authorisations
+from sundog.core.ledger.right_records import CLUSTER, GROUP, ZONE, RightRecord
 from sundog.errors import SundogError
 from sundog.messages import msg
 from sundog.platforms.accounts import Accounts
@@ -21,6 +22,7 @@ from sundog.system.run import run
 
 #: The scope and the name of a right.
 Right = tuple[str, str]
+_SCOPED_AUTHORISATIONS = {GROUP: AUTHORISATIONS[MANAGE], ZONE: ZONE_DELEGATION}
 
 
 class RightsResult(NamedTuple):
@@ -31,6 +33,25 @@ class RightsResult(NamedTuple):
     changes: Sequence[RightRecord] = ()
     errors: dict[str, str] = {}  # by user
     missing_users: frozenset[str] = frozenset()
+
+
+def name_authorisation(scope: str, name: str) -> str:
+    """Return the authorisation that `sundog allow` grants for a right."""
+    return AUTHORISATIONS[name] if scope == CLUSTER else f"{_SCOPED_AUTHORISATIONS[scope]}/{name}"
+
+
+def list_revoked_authorisations(scope: str, name: str) -> list[str]:
+    return list_zone_authorisations(name) if scope == ZONE else [name_authorisation(scope, name)]
+
+
+def parse_authorisation(authorisation: str) -> Optional[tuple[str, str]]:
+    """Return the scope and the name of the right, or None if `sundog allow` grants no such authorisation."""
+    prefix, _, name = authorisation.partition("/")
+    for scope, scoped in _SCOPED_AUTHORISATIONS.items():
+        if prefix == scoped and name and "*" not in name:
+            return scope, name
+    levels = [level for level, whole in AUTHORISATIONS.items() if whole == authorisation]
+    return (CLUSTER, levels[0]) if levels else None
 
 
 def change_account(accounts: Accounts, user: str, rights: Sequence[Right], remove: bool) -> bool:

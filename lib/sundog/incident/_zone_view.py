@@ -3,13 +3,13 @@
 from typing import Optional, Sequence
 
 from sundog import runtime
-from sundog.core.group.part_records import list_named_parts, view_entry
 from sundog.incident import correlate, history_files
 from sundog.incident.model import DOWN, OFF, SERVES, GroupOutcome, Incident
 from sundog.incident.outcome_sentences import join_names
 from sundog.incident.recent_history import read_sealed_ids
 from sundog.json_types import Answer
 from sundog.messages import msg
+from sundog.part_records import list_named_parts, view_entry
 
 _ORIGIN_KEYS = ("time", "code", "severity", "node")
 

@@ -7,7 +7,6 @@ from typing import Mapping
 
 from sundog import runtime
 from sundog.control.operation_table import BadRequest
-from sundog.core.group.part_records import view_entry
 from sundog.daemon.operations import Answer, ClientCall, SharedCall
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
@@ -16,6 +15,7 @@ from sundog.incident.downtime_totals import compute_percent
 from sundog.incident.journal_entries import MAX_LINES, EntryFilter
 from sundog.journal.writer import Entry
 from sundog.messages import msg
+from sundog.part_records import view_entry
 
 #: The limit on the entries of all nodes that the coordinator merges for one reply.
 MAX_MERGED_ENTRIES = 30000

@@ -4,12 +4,12 @@ from typing import Awaitable, Callable, Sequence
 
 from sundog import platforms, polling
 from sundog.control.operation_table import BadRequest
-from sundog.control.rights import AUTHORISATIONS, name_authorisation
+from sundog.control.rights import AUTHORISATIONS
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.right_records import CLUSTER, GROUP, ZONE, RightRecord
 from sundog.core.messages.requests import ChangeRights
 from sundog.daemon.cluster_rights import PEER_TIMEOUT_S
-from sundog.daemon.host_rights import Right
+from sundog.daemon.host_rights import Right, name_authorisation
 from sundog.daemon.operations import Answer, ClientCall, SharedCall
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.errors import SundogError
