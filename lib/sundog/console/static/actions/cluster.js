@@ -114,7 +114,8 @@ export function allow(cluster) {
       { user, remove, ...what.startsWith("--") ? { rights: [what.slice(2)] } : { groups: what ? [what] : [] } }),
     result: (answer) => Object.entries(answer.hosts).map(([host, item]) =>
       banner(item.error ? "bad" : "good",
-        `${host}: ${translate(item.error || item.pending || "") || t("Current rights: {text}", { text: held(item.rights) })}`)),
+        `${host}: ${translate(item.error || item.pending || "")
+          || t("Current rights: {text}", { text: held(item.rights) })}`)),
   };
 }
 
