@@ -36,7 +36,7 @@ def test_check_that_a_node_did_not_make_is_reported(tmp_path, monkeypatch, answe
             raise answer
         return {"diff": {"hosts": answer}}
 
-    monkeypatch.setattr(Session, "control", SimpleNamespace(status=lambda: {"cluster": "shop"}))
+    monkeypatch.setattr(Session, "control", SimpleNamespace(status=lambda: {"cluster": "shop", "groups": {}}))
     monkeypatch.setattr(Session, "ask", ask)
     file = tmp_path / "cluster.yaml"
     file.write_text(SOURCE)

@@ -67,7 +67,9 @@ def test_a_shared_incident_is_cut_down_to_the_users_groups(ask):
 
 def test_the_incident_of_another_group_is_found_neither_by_its_id_nor_by_its_group(ask):
     foreign = ask("reader")[-1]["id"]
-    assert ask("ann", group="payroll") == []
+    for group in ("payroll", "absent"):  # the refusal does not tell whether the group exists
+        with pytest.raises(client.Refused, match=f"^ann may not ask for 'incidents {group}', which requires"):
+            ask("ann", group=group)
     with pytest.raises(client.Refused, match="there is no incident"):
         ask("ann", id=foreign)
     with pytest.raises(client.Refused, match="guest may not"):
