@@ -87,7 +87,9 @@ def _select_returned_pools(group: Group, removal: Removal, names: Sequence[str],
     if not removal.zones or state == "offline":
         return []
     return [
-        configured.name for configured in group.resources if configured.name in names and configured.exclusive_names("pool")
+        configured.name
+        for configured in group.resources
+        if configured.name in names and configured.exclusive_names("pool")
     ]
 
 
