@@ -1,19 +1,25 @@
 """Reads an account's user ID, and whether it is locked. Only root can see a lock, which is in shadow(5)."""
 
+import ctypes
+import os
 import pwd
+import sys
 import time
 from typing import NamedTuple, Optional
 
-from sundog.system.run import run
-
-GETENT = "/usr/bin/getent"
 SHADOW = "/etc/shadow"
 #: The user ID of a name that has no account on this host. It may still have one in a cluster.
 NO_ACCOUNT = -1
 #: What `passwd -l` puts before the hash on Solaris and illumos, and on Linux. Solaris has `*AL*` after failed logins.
 _LOCK_PREFIXES = ("*LK*", "*AL*", "!")
 _DAY_S = 86400
-_TIMEOUT_S = 20.0
+_Days = ctypes.c_int if sys.platform.startswith("sunos") else ctypes.c_long
+
+
+class _ShadowEntry(ctypes.Structure):
+    """The beginning of `struct spwd` in shadow.h."""
+
+    _fields_ = [("name", ctypes.c_char_p), ("password", ctypes.c_char_p), ("ageing", _Days * 5), ("expiry", _Days)]
 
 
 class AccountState(NamedTuple):
@@ -37,15 +43,24 @@ def parse_shadow_entry(uid: int, password: str, expires_on_day: int) -> AccountS
 
 
 def read_account_state(user: str) -> AccountState:
-    """Look the account up in the name services, which may block. Raises OSError and SundogError."""
+    """Look the account up in the name services, which may block. Not thread-safe. Raises OSError."""
     try:
         uid = pwd.getpwnam(user).pw_uid
     except (KeyError, ValueError):
         return AccountState(NO_ACCOUNT)
     with open(SHADOW, encoding="utf-8", errors="replace") as file:
         entry = next((line for line in file if line.startswith(f"{user}:")), "")
-    # A directory need not offer shadow entries, and not every getent has that database.
-    fields = (entry or run([GETENT, "shadow", user], timeout_s=_TIMEOUT_S).out).strip().split(":")
+    fields = entry.strip().split(":")
     if len(fields) < 8:
-        return AccountState(uid)
+        return read_directory_entry(user, uid)
     return parse_shadow_entry(uid, fields[1], int(fields[7]) if fields[7].isdigit() else 0)
+
+
+def read_directory_entry(user: str, uid: int) -> AccountState:
+    """Ask the name services with getspnam(3C). A directory need not offer shadow entries."""
+    getspnam = ctypes.CDLL(None).getspnam
+    getspnam.restype = ctypes.POINTER(_ShadowEntry)
+    entry = getspnam(os.fsencode(user))
+    if not entry:
+        return AccountState(uid)
+    return parse_shadow_entry(uid, os.fsdecode(entry.contents.password or b""), entry.contents.expiry)
