@@ -13,7 +13,7 @@ from sundog.core.placement.group_placement import describe_verdict
 from sundog.daemon.groups.progress import describe_unit_state
 from sundog.daemon.remote_events import protocol
 from sundog.daemon.remote_events.event_store import EventRecord, EventStore
-from sundog.daemon.strays.found_strays import StrayRegister
+from sundog.daemon.strays.found_strays import Sighting, StrayRegister
 from sundog.incident import entry_parser
 from sundog.incident.entry_messages import encode_entry, unpack_entry
 from sundog.kinds import Activity
@@ -71,12 +71,21 @@ def test_stray_survives_a_restart_with_or_without_its_ids(tmp_path, damage):
     register = StrayRegister("1", str(path), lambda *entry: None)
     register.record(("2", "3"), Activity(TEXT, "4", writes=True), is_contested=True)
     register.save()
-    assert json.loads(path.read_text()) == [["2", "3", [TEXT, "4", False, True], 0.0, True]]
+    assert json.loads(path.read_text()) == [["2", "3", [TEXT, "4", False, True], 1e12, True]]
     if damage is not None:
         path.with_suffix(".ids").write_bytes(damage)
     restarted = StrayRegister("1", str(path), lambda *entry: None)
     assert restarted.sightings == register.sightings
     assert has_english(restarted.problems("2")[0]) == (damage is not None)
+
+
+def test_strays_that_0_7_0_has_stored_survive_an_upgrade_in_the_same_boot(tmp_path):
+    path = tmp_path / "strays"
+    path.write_text('[["2", "3", ["4", "5", false, true], 812.5, true], ["2", "6", ["7", "8", true, false], 9, false]]')
+    assert StrayRegister("1", str(path), lambda *entry: None).sightings == {
+        ("2", "3"): Sighting(Activity("4", "5", writes=True), overlapped=True),
+        ("2", "6"): Sighting(Activity("7", "8", adoptable=True), overlapped=False),
+    }
 
 
 def test_event_keeps_its_ids_over_a_restart_and_until_it_expires(tmp_path):

@@ -21,6 +21,8 @@ from sundog.messages import msg
 _MAX_TEXTS = 16
 _LONGEST_TEXT = 220
 _LONGEST_NAMES = 400  # together
+#: A dead field of the file. After a downgrade in the same boot, 0.7.0 drops a stray some time after this moment.
+_SEEN_AT = 1e12
 
 Key = tuple[str, str]  # group, resource
 
@@ -65,7 +67,7 @@ class StrayRegister:
         with contextlib.suppress(OSError, ValueError, TypeError):
             self.sightings = {
                 (group, name): Sighting(Activity(*activity), overlapped)
-                for group, name, activity, *_, overlapped in load_with_ids(path)  # 0.7.0 has also stored a time
+                for group, name, activity, _, overlapped in load_with_ids(path)
             }
         self._saved = dict(self.sightings)
 
@@ -178,6 +180,6 @@ class StrayRegister:
             return
         self._saved = dict(self.sightings)
         with contextlib.suppress(OSError):
-            rows = [(*key, *sighting) for key, sighting in self.sightings.items()]
+            rows = [(*key, activity, _SEEN_AT, overlapped) for key, (activity, overlapped) in self.sightings.items()]
             write_atomically(self._path, json.dumps(rows).encode(), sync=False)
             save_ids(self._path, rows)
