@@ -16,6 +16,17 @@ def is_only_about(fields: Mapping[str, Any], parts: frozenset[str]) -> bool:
     return bool(named) and named <= parts
 
 
+def list_parts_at(time: str, part_times: Mapping[str, str]) -> frozenset[str]:
+    """Return the parts that existed at the time of an entry. Until then, their names may have been those of others."""
+    return frozenset(part for part, since in part_times.items() if since <= time)
+
+
+def predates_parts(entry: Mapping[str, Any], part_times: Mapping[str, Mapping[str, str]]) -> bool:
+    """Return whether the entry is about one of these groups, but not about parts that existed at its time."""
+    times = part_times.get(entry.get("group", ""))
+    return times is not None and not is_only_about(entry.get("fields") or {}, list_parts_at(entry["time"], times))
+
+
 def view_entry(entry: Mapping[str, Any], parts: Mapping[str, frozenset[str]]) -> Optional[dict[str, Any]]:
     """Return the entry, or None if it is about one of these groups, but not about its `parts` alone."""
     if entry.get("group") not in parts:

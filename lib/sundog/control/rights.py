@@ -23,6 +23,7 @@ from sundog.control.operation_table import (
 from sundog.errors import SundogError
 from sundog.json_types import Answer
 from sundog.messages import msg
+from sundog.part_records import predates_parts
 from sundog.text import clean
 
 if TYPE_CHECKING:
@@ -78,6 +79,7 @@ class Rights(NamedTuple):
 
     The user may see and manage `groups` without any flag. `zones` has the group and the name of each zone that the user
     administers in another group, and `parts` those of each resource and monitor that the user sees there.
+    `part_times` has, by group and part, the time from which the user sees its history. Only a coordinator knows it.
     """
 
     read: bool = False
@@ -87,6 +89,7 @@ class Rights(NamedTuple):
     groups: frozenset[str] = frozenset()
     zones: frozenset[tuple[str, str]] = frozenset()
     parts: frozenset[tuple[str, str]] = frozenset()
+    part_times: Mapping[str, Mapping[str, str]] = {}
 
     @property
     def has_any(self) -> bool:
@@ -340,6 +343,8 @@ def filter_reply(rights: Rights, name: str, reply: Answer, group: str = "") -> O
     """
     if rights.read or reply.get("ok") is False:
         return reply
+    if name == "log" and "entry" in reply and predates_parts(reply["entry"], rights.part_times):
+        return None
     zones = rights.parts_by_group
     if name in zone_view.GROUP_VIEWS and group in zones:
         return zone_view.GROUP_VIEWS[name](reply, zones, group)

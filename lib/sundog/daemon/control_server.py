@@ -26,7 +26,6 @@ from sundog.daemon._clients.authorisation import ClusterFacts, check_request
 from sundog.daemon._clients.caller_rights import CallerDirectory, is_root
 from sundog.daemon._clients.control_backend import ControlBackend
 from sundog.daemon._clients.user_request_rate_limits import RateLimited, RateLimiter
-from sundog.daemon._clients.zone_parts import list_visible_parts
 from sundog.daemon.components import Daemon
 from sundog.daemon.health_reports.exception_guard import InternalError
 from sundog.daemon.operations import Answer, ClientCall, Handler, SharedCall, load_handlers, one_line
@@ -386,13 +385,16 @@ class ControlServer(BaseControlServer):
 
     async def _derive_rights(self, user: str, held: Sequence[str]) -> Rights:
         rights = await super()._derive_rights(user, await self.daemon.cluster_rights.withhold_revoked(user, held))
+        if not rights.zones:
+            return rights
         groups = self.daemon.cluster.groups
-        parts = frozenset(
-            (name, part)
+        times = await self.daemon.rollout.read_part_times()
+        part_times = {
+            name: times.date_visible_parts(groups[name], {zone for group, zone in rights.zones if group == name})
             for name in {group for group, _ in rights.zones}
-            for part in list_visible_parts(groups[name], {zone for group, zone in rights.zones if group == name})
-        )
-        return rights._replace(parts=parts)
+        }
+        parts = frozenset((name, part) for name in part_times for part in part_times[name])
+        return rights._replace(parts=parts, part_times=part_times)
 
     def _read_facts(self) -> ClusterFacts:
         def list_authors(subject: str) -> list[str]:

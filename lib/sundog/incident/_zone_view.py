@@ -1,6 +1,6 @@
 """Cuts incidents down to what they meant for one zone. Their own reports may quote the zone's neighbours."""
 
-from typing import Optional, Sequence
+from typing import Mapping, Optional
 
 from sundog import runtime
 from sundog.incident import correlate, history_files
@@ -9,16 +9,16 @@ from sundog.incident.outcome_sentences import join_names
 from sundog.incident.recent_history import read_sealed_ids
 from sundog.json_types import Answer
 from sundog.messages import msg
-from sundog.part_records import list_named_parts, view_entry
+from sundog.part_records import list_named_parts, list_parts_at, view_entry
 
 _ORIGIN_KEYS = ("time", "code", "severity", "node")
 
 
-def read_incidents(folder: str, group: str, parts: Sequence[str], lines: int) -> Answer:
+def read_incidents(folder: str, group: str, part_times: Mapping[str, str], lines: int) -> Answer:
     """Return the latest incidents of the zone that has these resources and monitors, with planned work."""
     history = history_files.read_history(folder)
     every = correlate.build_incidents(history, runtime.current().time(), False, read_sealed_ids(folder))
-    views = filter(None, (restrict_to_zones(incident, group, frozenset(parts)) for incident in every))
+    views = filter(None, (restrict_to_zones(incident, group, part_times) for incident in every))
     return {"incidents": [_summarise(view) for view in views if view.groups][-lines:]}
 
 
@@ -37,11 +37,15 @@ def _summarise(view: Incident) -> Answer:
     }
 
 
-def restrict_to_zones(incident: Incident, group: str, parts: frozenset[str]) -> Optional[Incident]:
+def restrict_to_zones(incident: Incident, group: str, part_times: Mapping[str, str]) -> Optional[Incident]:
     """Return what the incident has meant for these resources and monitors of the group, or None if it was nothing.
 
     The records decide whether the group had other applications, because a neighbour may have left it since.
+    `part_times` has the time at which each part was added.
     """
+    parts = list_parts_at(incident.began, part_times)
+    if not parts:
+        return None
     if incident.finding:
         return incident if incident.finding.group == group and incident.finding.name in parts else None
     outcome = next((outcome for outcome in incident.groups if outcome.group == group), None)

@@ -42,12 +42,12 @@ def incidents(
     planned: bool = False,
     visible: Optional[Sequence[str]] = None,
     problems: Sequence[Mapping[str, Any]] = (),
-    zones: Mapping[str, Sequence[str]] = {},
+    zones: Mapping[str, Mapping[str, str]] = {},
 ) -> Answer:
     """Return the latest incidents, or the one with the ID `wanted`.
 
     `problems` are those of the status, which has the next steps.
-    With `visible`, the result tells only of these groups, and of the parts that `zones` has for other groups.
+    With `visible`, the result tells only of these groups, and of the parts that `zones` dates for other groups.
     `skipped` describes damaged data. Raises ConfigProblem.
     """
     history = history_files.read_history(folder)
@@ -82,13 +82,13 @@ def incidents(
 
 
 def _restrict(
-    incidents: list[Incident], groups: Optional[Sequence[str]], zones: Mapping[str, Sequence[str]]
+    incidents: list[Incident], groups: Optional[Sequence[str]], zones: Mapping[str, Mapping[str, str]]
 ) -> list[Incident]:
     if groups is None:
         return incidents
     restricted = []
     for incident in incidents:
-        views = [restrict_to_zones(incident, group, frozenset(parts)) for group, parts in zones.items()]
+        views = [restrict_to_zones(incident, group, times) for group, times in zones.items()]
         found = [*restrict_to_groups([incident], groups), *filter(None, views)]
         if found:
             outcomes = tuple(outcome for view in found for outcome in view.groups)
@@ -112,7 +112,7 @@ def _find_by_id(
     history: history_files.History,
     now: float,
     visible: Optional[Sequence[str]],
-    zones: Mapping[str, Sequence[str]],
+    zones: Mapping[str, Mapping[str, str]],
 ) -> Incident:
     """Return the incident with this ID. An ID that has left the cluster history may still be in this node's own
     history.

@@ -9,6 +9,7 @@ from sundog.config.model import Rules
 from sundog.core.ledger import formats
 from sundog.core.messages import request_codec
 from sundog.daemon._clients import caller_rights
+from sundog.daemon._clients.zone_parts import PartTimes
 from sundog.daemon.control_server import ControlServer
 from sundog.errors import NotPermitted
 from sundog.journal.audit_journal import AuditedJournal
@@ -58,6 +59,7 @@ class FakeDaemon:
         self.node = SimpleNamespace(
             leader=None, ledger=SimpleNamespace(maintenance={}, groups={}, format=formats.NEWEST)
         )
+        self.rollout = SimpleNamespace(read_part_times=lambda: asyncio.sleep(0, PartTimes({}, 0)))
         self.cluster_rights = SimpleNamespace(withhold_revoked=lambda user, held: asyncio.sleep(0, held))
         self.requests = []
         self.loop = asyncio.new_event_loop()

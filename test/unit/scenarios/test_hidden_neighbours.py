@@ -230,3 +230,41 @@ def test_the_right_to_the_only_zone_covers_neither_its_group_nor_a_former_neighb
         assert await ask_everything(n1, may_change=True) == set(HERS)
 
     play(tmp_path, head + rival + wiki, scene)
+
+
+def test_she_sees_nothing_of_an_earlier_zone_with_the_name_of_hers(tmp_path):
+    head = "groups:\n  hosting:\n    nodes: [NODES]\n    resources:\n      tank: {type: zpool, pool: tank}\n"
+    wiki, other = (
+        f"      {name}: {{type: zone, zone: {name}, critical: false, needs: [tank]}}\n" for name in ("wiki", "other")
+    )
+
+    async def count_history(machine):
+        log = await read_reply(machine, {"op": "log", "lines": 1000})
+        entries = (await machine.ask(op="journal", lines=1000, **ANN))["entries"]
+        incidents = (await machine.ask(op="incidents", **ANN))["incidents"]
+        of_zone = (await machine.ask(op="zone-incidents", group="hosting", zone="wiki", **ANN))["incidents"]
+        failures = (
+            [entry for entry in found if entry["severity"] != "notice" and entry["severity"] != "info"]
+            for found in ([line["entry"] for line in log if "entry" in line], entries)
+        )
+        return [*map(len, failures), len(incidents), sum(not incident["asked"] for incident in of_zone)]
+
+    async def scene(estate):
+        n1, n2 = estate.cluster.machines
+        source = (await n1.ask(op="export"))["source"]
+
+        async def apply(text):
+            assert (await n1.ask(op="apply", source=text, stop=True))["ok"]
+            await asyncio.sleep(30)
+
+        await crash_briefly(estate, "hosting.wiki")
+        await apply(source.replace(other, ""))
+        assert all(await count_history(n1))
+        await apply(source.replace(wiki, ""))
+        await apply(source)
+        assert not any(await count_history(n1) + await count_history(n2))
+        await asyncio.sleep(200)
+        await crash_briefly(estate, "hosting.wiki")
+        assert all(await count_history(n1))
+
+    play(tmp_path, head + wiki + other, scene)

@@ -15,6 +15,7 @@ from sundog import runtime
 from sundog.atomic_files import sync_directory, write_atomically
 from sundog.config.install import PRIVATE_MODE
 from sundog.config.model import Cluster
+from sundog.daemon._clients.zone_parts import PartTimes, list_part_keys
 from sundog.message_codec import attach, restore
 
 MAX_VERSIONS = 20
@@ -74,7 +75,7 @@ def _has_type(value: object, kind: type) -> bool:
 
 
 class ConfigHistory:
-    """Keeps one JSON file for each version (version, time, change, source, files), and a second with its summary.
+    """Keeps one JSON file per version (version, time, change, source, files, part_times), and its summary.
 
     `superseded_by` returns the ledger's generation if quorum was forced without this node, and otherwise 0.
     """
@@ -84,6 +85,7 @@ class ConfigHistory:
         self._replaced_path = f"{folder}.replaced"
         self._lock = threading.RLock()
         self._superseded_by = superseded_by
+        self._opened_at = runtime.current().time()
 
     def save(self, version: int, cluster: Cluster, change: str = "") -> None:
         """Store a version, and delete the versions that are too old. Raises OSError."""
@@ -96,6 +98,7 @@ class ConfigHistory:
             os.makedirs(self._directory, 0o700, exist_ok=True)
             now = int(runtime.current().time())
             record = {"version": version, "time": now, "change": change, **texts}
+            record["part_times"] = self._date_parts(version, cluster)
             write_atomically(self._path(version), json.dumps(attach(record)).encode(), PRIVATE_MODE)
             summary = self._read_summary(version)
             if summary is None or not summary.matches_digest(cluster.digest):
@@ -103,6 +106,26 @@ class ConfigHistory:
             for number in self._version_numbers():
                 if number <= version - MAX_VERSIONS:
                     self._delete(number)
+
+    def _date_parts(self, version: int, cluster: Cluster) -> dict[str, float]:
+        """Carry the times over from the previous version. In one that this node has missed, any zone may have left."""
+        before = self.read_part_times(version - 1)
+        # The first version is stored only when it is needed, and has been active since this node started with it.
+        added_at = self._opened_at if version == 1 else runtime.current().time()
+        return {key: before.by_key.get(key, added_at) for key in list_part_keys(cluster)}
+
+    def read_part_times(self, version: int) -> PartTimes:
+        """Return since when the parts of that version have belonged to their zones. Without a record, that is now."""
+        with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
+            record = self._load(version)
+            return PartTimes(record.get("part_times", {}), record["time"])
+        return PartTimes({}, runtime.current().time())
+
+    def _load(self, version: int) -> VersionRecord:
+        self._archive_superseded()
+        with open(self._path(version), "rb") as file:
+            record: VersionRecord = restore(json.load(file))
+        return record
 
     def discard_after(self, version: int) -> None:
         """Delete the later versions. Raises OSError."""
@@ -127,9 +150,7 @@ class ConfigHistory:
     def get(self, version: int) -> Optional[VersionRecord]:
         """Return the record of a version, or None if it is missing or damaged. Another node may have a good copy."""
         with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
-            self._archive_superseded()
-            with open(self._path(version), "rb") as file:
-                record = restore(json.load(file))
+            record = self._load(version)
             return {key: record[key] for key in ("version", "time", "change", "source", "files")}
         return None
 

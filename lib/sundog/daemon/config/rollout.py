@@ -29,6 +29,7 @@ from sundog.core.ledger._release import Release
 from sundog.core.ledger.ledger import STOPPING, Ledger
 from sundog.core.messages.effects import FetchConfig
 from sundog.core.messages.events import Configured, Event, RolloutFailed
+from sundog.daemon._clients.zone_parts import PartTimes
 from sundog.daemon._moved_fields import MovedField
 from sundog.daemon.config import change_validation, retries
 from sundog.daemon.config.bundle_store_and_transfer import (
@@ -247,6 +248,13 @@ class ConfigRollout:
     def _superseded_by(self) -> int:
         forced = self.ledger().forced
         return forced.generation if forced is not None and self.name not in forced.survivors else 0
+
+    async def read_part_times(self) -> PartTimes:
+        """Return since when the parts of the active configuration have belonged to their zones."""
+        with contextlib.suppress(SundogError):
+            await self.save_to_history()
+        times: PartTimes = await in_thread(self.loop, partial(self.history.read_part_times, self.version or 0))
+        return times
 
     async def save_to_history(self) -> None:
         """Add the active configuration to the history, which lacks the one that the node started with.

@@ -8,7 +8,6 @@ from typing import Callable, Optional, TypeVar
 from sundog import platforms, runtime
 from sundog.control.rights import derive_rights, list_zone_authorisations
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
-from sundog.daemon._clients.zone_parts import list_visible_parts
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.operations._zone_edits import find_zone
 from sundog.daemon.operations.history import check_range
@@ -95,7 +94,7 @@ async def list_incidents(call: ClientCall, group: str, zone: str, lines: int) ->
         "sundog.incident._zone_view:read_incidents",
         folder=os.path.dirname(daemon.journal.path),
         group=group,
-        parts=sorted(list_visible_parts(definition, [zone])),
+        part_times=(await daemon.rollout.read_part_times()).date_visible_parts(definition, [zone]),
         lines=lines,
     )
     return {"ok": True, **incidents}

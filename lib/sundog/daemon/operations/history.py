@@ -15,7 +15,7 @@ from sundog.incident.downtime_totals import compute_percent
 from sundog.incident.journal_entries import MAX_LINES, EntryFilter
 from sundog.journal.writer import Entry
 from sundog.messages import msg
-from sundog.part_records import view_entry
+from sundog.part_records import predates_parts
 
 #: The limit on the entries of all nodes that the coordinator merges for one reply.
 MAX_MERGED_ENTRIES = 30000
@@ -70,8 +70,8 @@ async def read_journal(
         )
     has_zones = not zones.keys().isdisjoint(searched)
     reply = await _gather_entries(call, MAX_LINES if has_zones and lines else lines, choice, after, here, cursors)
-    if has_zones and "entries" in reply:  # the entries of the neighbours must not count
-        own = [entry for entry in reply["entries"] if view_entry(entry, zones)]
+    if has_zones and "entries" in reply:  # the entries of neighbours and former tenants must not count
+        own = [entry for entry in reply["entries"] if not predates_parts(entry, rights.part_times)]
         reply.update(entries=own[-lines:], truncated=len(own) > lines)
     if advice:
         # The first call imports the catalogue of codes, and a hung disk must not block the event loop.
@@ -100,7 +100,7 @@ async def read_incidents(call: SharedCall, lines: int, id: str, group: str, plan
             group=group,
             planned=planned,
             visible=None if rights.read else sorted(rights.groups),
-            zones={name: sorted(parts) for name, parts in rights.parts_by_group.items()},
+            zones=rights.part_times,
             problems=call.daemon.status().get("problems", []),
         ),
     }
