@@ -75,7 +75,7 @@ class Operation(ABC):
 
     def begin_stop(self) -> tuple[Unit, ...]:
         """Begin the stop, and return the units to stop first."""
-        self.step = StopStep(self._units, self.epoch, self.scope, self.must_finish, self._leaving)
+        self.step = StopStep(self._units, self.epoch, self.scope, self.must_finish, self._leaving, (self._resource,))
         return self.step.layers.first_layer()
 
     def begin_return(self, stop_failure: str) -> list[GroupAction]:
@@ -360,7 +360,8 @@ class SwitchOff(Operation):
         super().__init__(units, epoch, tuple(unit for unit in units.names if unit in affected))
         self.is_detached = True
         self._polled_at = 0.0
-        self.step = StopStep(units, epoch, self.scope, must_finish=False, leaving=self.scope)
+        subjects = [unit.resource for unit in self.scope]
+        self.step = StopStep(units, epoch, self.scope, must_finish=False, leaving=self.scope, subjects=subjects)
         # Nothing starts elsewhere, so a unit that has stopped or never started needs no direct stop yet.
         codes = units.outcomes.leftover_codes
         for unit in self.scope:

@@ -103,7 +103,7 @@ class StartStep:
             if not self._is_request_seen and units.start_requests.enabling == {units.group.unit}:
                 self._is_request_seen = True  # an operator has disabled the group's unit before the first poll
                 return units.report_disable()
-            states = units.describe_not_in_state(RUNNING)
+            states = units.describe_not_in_state(RUNNING, (self._restarted,))
             return StartResult(
                 False, msg("stuck for {seconds:g} s: {states}", seconds=host_speed.scale(STUCK_S), states=states)
             )

@@ -120,20 +120,28 @@ class GroupUnits:
         name = self.names.get(unit, msg("the group instance"))
         return msg("{name}: {error}", name=name, error=error) if error else self.wording.describe_failed(name, unit)
 
-    def describe_not_in_state(self, state: UnitState) -> str:
-        """Describe the units that are not in `state`."""
-        return join(
-            ", ",
-            (
-                msg(
-                    "{name} {state}",
-                    name=self.names.get(unit, msg("the group")),
-                    state=progress.describe_unit_state(status.state.label),
-                )
-                for unit, status in self.states.items()
-                if status.state != state
-            ),
+    def describe_not_in_state(self, state: UnitState, subjects: Collection[str]) -> str:
+        """Describe the units that are not in `state`, for the result of an operation on the resources `subjects`.
+
+        The administrators of their zones read that result, so it names no resource outside those zones.
+        """
+        zones = {resource.zone_name for resource in self.group.resources if resource.name in subjects} - {""}
+        names = {
+            resource.unit(self.group.name): resource.name
+            if zones <= {resource.zone_name}
+            else msg("a resource outside its zone")
+            for resource in self.group.resources
+        }
+        descriptions = (
+            msg(
+                "{name} {state}",
+                name=names.get(unit, msg("the group")),
+                state=progress.describe_unit_state(status.state.label),
+            )
+            for unit, status in self.states.items()
+            if status.state != state
         )
+        return join(", ", dict.fromkeys(descriptions))
 
     def describe_overdue_stop(self, now: float) -> str:
         """Describe a stop method that has run longer than any normal stop, or return ""."""

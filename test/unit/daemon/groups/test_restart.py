@@ -1,16 +1,18 @@
 """Resource restarts in an online group, and aborted stops: both stop, start again, and report one result."""
 
 from dataclasses import replace
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 
+from sundog.config.model import Group, Resource
 from sundog.core.messages.events import Activated, Deactivated, GroupFailed, OperatorDisabled, Restarted
 from sundog.daemon.groups._stop.layered_stop import MAX_REPEATED_ORDERS
 from sundog.daemon.groups._stop.stop_ladder import ForcedStop
 from sundog.daemon.groups.state_machine import ACTIVE, HELD, GroupStateMachine
 from sundog.daemon.groups.state_machine_types import DirectStop, Disable, Enable
 from sundog.daemon.groups.unit_states import STUCK_S
+from unit.daemon.fake_manager import parse_status
 from unit.daemon.groups.test_state_machine import (
     COMMAND,
     DATA,
@@ -243,6 +245,33 @@ def test_overdue_stop_fails_and_names_the_resource(track: GroupStateMachine) -> 
     assert track.handle_poll(640, states("online*", "disabled", "disabled")) == [
         Deactivated("web", 3, False, "data: data is being exported, and has not finished after 630 s")
     ]
+
+
+class ZoneParams(NamedTuple):
+    zone: str
+
+
+@pytest.mark.parametrize(
+    ("stuck", "rival_needs"), [("start", ()), ("start", ("wiki",)), ("stop", ()), ("stop", ("wiki",))]
+)
+def test_stuck_restart_of_a_zone_names_no_neighbour(stuck: str, rival_needs: tuple[str, ...]) -> None:
+    zones = (
+        Resource("wiki", "zone", (), ZoneParams("wiki")),
+        Resource("rival", "zone", rival_needs, ZoneParams("rival")),
+    )
+    group = Group("web", ("n1",), zones)
+    units = (*(zone.unit("web") for zone in zones), GROUP)
+    track = GroupStateMachine(group, SMF_WORDING)
+    track.adopt(dict.fromkeys(units, parse_status("online")))
+    track.restart(3, "wiki")
+    words = ("online", "online", "online")
+    if stuck == "start":
+        words = ("disabled", "disabled" if rival_needs else "offline", "offline")
+    found: list[Any] = []
+    for second in range(int(STUCK_S) * (MAX_REPEATED_ORDERS + 3)):
+        found += track.handle_poll(second, dict(zip(units, map(parse_status, words))))
+    result = next(event for event in found if isinstance(event, Restarted))
+    assert not result.ok and "wiki" in result.reason and "rival" not in result.reason
 
 
 def test_stop_that_smf_does_not_carry_out_fails(track: GroupStateMachine) -> None:

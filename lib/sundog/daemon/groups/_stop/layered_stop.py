@@ -13,7 +13,7 @@ A stop cannot finish before a start, or the stop of an earlier restart, has ende
 serving until then.
 """
 
-from typing import NamedTuple, Optional, Union
+from typing import Collection, NamedTuple, Optional, Union
 
 from sundog._interfaces.resource_type import load_type_or_defaults
 from sundog._old_keywords import accepts_old_keywords
@@ -54,11 +54,13 @@ class LayeredStop:
         outcomes: MethodOutcomes,
         scope: tuple[Unit, ...],
         ladder: Optional[StopLadder] = None,
+        subjects: Collection[str] = (),
     ) -> None:
         self._units = units
         self._ladder = ladder or StopLadder(units, 0, (), must_finish=False)
         self._outcomes = outcomes
         self._scope = scope
+        self._subjects = subjects  # the resources under whose names a failure is reported
         group = units.group
         self._dependents: dict[Unit, list[Unit]] = {unit: [] for unit in scope}
         unit_of = {name: unit for unit, name in units.names.items()}
@@ -224,7 +226,7 @@ class LayeredStop:
                 msg(
                     "{manager_name} does not stop the group: {states}",
                     manager_name=units.wording.manager_name,
-                    states=units.describe_not_in_state(STOPPED),
+                    states=units.describe_not_in_state(STOPPED, self._subjects),
                 ),
                 final=True,
             )

@@ -1,6 +1,6 @@
 """The step of an operation that stops units: in layers, and where that fails directly or by force. Pure."""
 
-from typing import Optional, Union
+from typing import Collection, Optional, Union
 
 from sundog.daemon.groups._partial_group import PartialGroup
 from sundog.daemon.groups._stop.layered_stop import LayeredStop, Leftovers, StopResult
@@ -13,10 +13,16 @@ StopProgress = Union[StopResult, list[GroupAction]]
 
 
 class StopStep:
-    """Stops the units in `scope`, which includes all their dependents. The other arguments are as in `StopLadder`."""
+    """Stops the units in `scope`, which includes all their dependents. See also `StopLadder` and `LayeredStop`."""
 
     def __init__(
-        self, units: PartialGroup, epoch: int, scope: tuple[Unit, ...], must_finish: bool, leaving: tuple[Unit, ...]
+        self,
+        units: PartialGroup,
+        epoch: int,
+        scope: tuple[Unit, ...],
+        must_finish: bool,
+        leaving: tuple[Unit, ...],
+        subjects: Collection[str],
     ) -> None:
         self._units = units
         self._epoch = epoch
@@ -24,7 +30,7 @@ class StopStep:
         outcomes = units.outcomes
         units.begin_order(scope, outcomes.leftovers())
         self.ladder = StopLadder(units, epoch, scope, must_finish, leaving)
-        self.layers = LayeredStop(units, outcomes, scope, self.ladder)
+        self.layers = LayeredStop(units, outcomes, scope, self.ladder, subjects)
         off = units.on_request.off | units.on_request.resuming  # an operator may have started these by hand
         for unit in units.names:
             # A failed start may be unreported: starts are retried, and this daemon may have been restarted since.
