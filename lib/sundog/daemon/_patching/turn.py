@@ -117,6 +117,7 @@ class Turn:
         self._checked_at = -math.inf
         self._failed_since = math.inf  # of an application that this node's drain has moved
         self._starting_at = -math.inf  # when a start was last under way in such an application's group
+        self._was_starting = False  # at the last poll
         self._moved_groups = {
             name
             for name, entry in daemon.node.ledger.groups.items()
@@ -417,8 +418,10 @@ class Turn:
         harmed = self._list_harmed(status)
         now = runtime.current().monotonic()
         self._failed_since = min(self._failed_since, now) if harmed else math.inf
-        if any(_STARTING in status["groups"][name]["resources"].values() for name in harmed):
+        is_starting = any(_STARTING in status["groups"][name]["resources"].values() for name in harmed)
+        if is_starting and self._was_starting:  # a retry that fails at once is no reason to wait longer
             self._starting_at = now
+        self._was_starting = is_starting
         idle_since = max(self._failed_since, self._starting_at)
         if now >= min(idle_since + _RECOVERY_S, self._failed_since + _MAX_RECOVERY_S):
             raise SundogError(join("; ", harmed.values()), msg("see 'sundog log' and 'sundog preflight'"))
