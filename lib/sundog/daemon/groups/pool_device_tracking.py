@@ -19,6 +19,7 @@ from sundog.daemon.groups.progress import describe_exclusive
 from sundog.daemon.tasks import SharedCheck, in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.health.problem import Problem
+from sundog.health.unrecorded_pools import describe_unrecorded_pool
 from sundog.messages import msg
 from sundog.resource.parts._pool.pool_device_survey import DeviceSurvey, PoolSurveyor, survey_pools
 from sundog.solaris.storage import pool_disk_cache
@@ -258,15 +259,6 @@ class PoolDeviceRecorder:
             self._log("POOL-UNRECORDED", "warning", pool.warning, pool.group)
 
     def list_problems(self, node: str) -> Iterator[Problem]:
-        """Yield a problem for each pool whose devices cannot be recorded. Earlier releases do not know its code."""
-        is_known = supports(self._ledger().format, Feature.LOST_HALVES)
         for pool in self._pools.values():
             if pool.warning:
-                remedy = msg(
-                    "check that 'zpool status {pool}' responds on {node}; if the ledger has no room, move groups to "
-                    "another cluster",
-                    pool=pool.name,
-                    node=node,
-                )
-                problem = Problem("pool-unrecorded", pool.name, node, pool.warning, remedy, pool.group)
-                yield problem if is_known else problem._replace(code="check-warning", group=None)
+                yield describe_unrecorded_pool(pool.group, pool.name, node, pool.warning, self._ledger())
