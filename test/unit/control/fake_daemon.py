@@ -49,7 +49,8 @@ class FakeDaemon:
         self.journal = AuditedJournal(str(folder / f"{name}.var" / "journal"), lambda text: None)
         self.host_services = SimpleNamespace(catch_up=lambda: asyncio.sleep(0))
         self.group_runner = SimpleNamespace(pass_on_commands=lambda group: asyncio.sleep(0))
-        self.now = {**status(web=group(), payroll=group()), "node": name, "arbiter": {}}
+        serving = {**group(), "service": {"state": "serving", "resource": ""}}
+        self.now = {**status(web=serving, payroll=serving), "node": name, "arbiter": {}}
         self.cluster = SimpleNamespace(
             groups={
                 one: SimpleNamespace(resources=(), rules=Rules(), pool_group="", pool_users=())
