@@ -304,7 +304,7 @@ def _attach_reports(run: OpenedRun, daemon: Daemon) -> None:
     identifier = HostIdentifier(daemon)
     local_report = LocalReportBuilder(daemon, space, daemon.readiness.warnings, lambda: identifier.machine)
     if not daemon.cluster.single:
-        daemon.start_task(identifier.identify())
+        daemon.start_task(identifier.identify(run.begun))
         daemon.start_task(report_panic(daemon, run.host.has_panicked))
     daemon.health_aggregator = HealthAggregator(daemon, local_report, daemon.internal_errors)
     daemon.health_exchange = HealthExchange(
