@@ -65,8 +65,9 @@ def load_file(session: Session, file: str) -> tuple[Cluster, Optional[int]]:
     from sundog.resource import parameters
 
     reading = validate_file(file, parameters(), asks_host=True)
-    if reading.cluster is None and (active := _fetch_active(session)) and active.unconfirmed_shares:
-        reading = validate_file(file, parameters(), asks_host=True, active=active)
+    lenient = validate_file(file, parameters(), in_force=True).cluster if reading.cluster is None else None
+    if lenient is not None and lenient.unconfirmed_shares:
+        reading = validate_file(file, parameters(), asks_host=True, active=_fetch_active(session))
     if reading.cluster is None:
         session.facts["problems"] = [problem.plain() for problem in reading.problems]
         raise ConfigError(reading.problems)
