@@ -186,7 +186,7 @@ def list_released_names(library):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", [release for release in COMMITS if release > 1])
+@pytest.mark.parametrize("release", range(2, 8))  # the types of 0.7.0 have the present names
 def test_types_of_a_release_work_as_those_of_a_third_party(release, library_of):
     """These types import only public names, so their files can be added to the present library."""
     program = """
