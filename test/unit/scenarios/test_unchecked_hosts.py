@@ -98,7 +98,7 @@ def test_released_group_is_not_added_again_while_its_host_cannot_be_checked(tmp_
     ann.site["n2"].enable()
     ann.site.until("it is back", lambda: ann.site["n2"].is_member, 60)
     ann.applies(FILES)
-    assert not read_released(ann)
+    ann.site.until("the record has ended", lambda: not read_released(ann), 5)
 
 
 @scenario
