@@ -183,6 +183,9 @@ def crash_leaves_nothing_after_boot(operator: Operator) -> Steps:
         operator.until("the failed stop is reported", is_stop_owed)
         operator.sundog(f"resource confirm-stop {operator.resource} --node n1 --yes")
     operator.await_ready("n1")
+    if subject.keys["type"] == "zfs-replica":
+        # The former source mounts its own copy for a moment, so that ZFS replays the writes that it then keeps aside.
+        operator.cluster.take_double_runs(operator.group)
     operator.until("no stop is owed", lambda: not is_stop_owed())
     operator.expect_one_copy("n2", "after the boot of the crashed host")
     assert operator.find_traces("n2") == traces, "the boot of the crashed host has disturbed the new owner"
@@ -328,6 +331,9 @@ def copy_on_silent_host_is_not_doubled(operator: Operator) -> Steps:
     operator.expect_nothing("n1", "while n2 cannot be asked")
     yield enable_coordinators
     operator.expect_one_copy("n2", "after the return of n2")
+    if all(stray["adoptable"] for stray in operator.status()["strays"]):
+        operator.attempt(f"group online {operator.group} {operator.timeout_option}")
+        assert operator.await_healthy() == "n2", "the group has started beside its stray"
 
 
 def try_online_on(operator: Operator, node: str) -> bool:

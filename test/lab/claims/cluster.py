@@ -86,7 +86,14 @@ class Cluster(Site, Hosts):
 
     def cut_power(self, node: str) -> None:
         self._boots = {other: pid for other, pid in self._boots.items() if other != node}
-        self.lab.kill(node)
+        # A real share table is in the kernel. The lab's is a file, which the observer would see until init removes it.
+        directory = os.open(f"/proc/{self.lab.pid(node)}/root/etc/dfs", os.O_RDONLY)
+        try:
+            self.lab.kill(node)
+            with suppress(FileNotFoundError):
+                os.unlink("sharetab", dir_fd=directory)
+        finally:
+            os.close(directory)
 
     def disable_coordinator(self, node: str) -> None:
         self._disabled.add(node)
