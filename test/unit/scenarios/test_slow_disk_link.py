@@ -125,7 +125,7 @@ def test_a_pair_has_more_room_and_a_failed_disk_has_only_its_own_problem(tmp_pat
         codes = await list_codes(cluster)
         assert codes and CODE not in codes
 
-    link = "  san: {type: disk, device: /dev/rdsk/c0t5d0s6}\n"
+    link = "  san: {type: disk, device: /dev/rdsk/c0t5d0s6}\nno_tie_breaker: accept\n"
     play(tmp_path, build_nodes(2, DISK if is_quorum_disk else link, timeout_s=10), scene)
 
 
