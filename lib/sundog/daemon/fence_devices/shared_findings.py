@@ -45,22 +45,28 @@ class SharedFindings:
         return bool(self._queues) and not self._is_sending and supports(self.ledger().format, Feature.FENCE_RECORDS)
 
     async def send(self) -> None:
-        """Send the oldest change of each member that the ledger does not show yet."""
+        """Send the changes of each member in their order, each as soon as the ledger shows the one before it."""
         if self._request is None or not self.can_send:
             return
         self._is_sending = True
         try:
-            for node, queue in list(self._queues.items()):
-                stored = self.read_stored(node)
-                while queue and stored == stored.with_change(queue[0].before, queue[0].after):
-                    del queue[0]
-                if not queue:
-                    del self._queues[node]
-                elif node in self.ledger().members:
+            for node in list(self._queues):
+                sent = None
+                while (change := self._find_unstored(node)) and change is not sent and node in self.ledger().members:
+                    sent = change
                     with contextlib.suppress(NotPermitted):  # there is no leader just now
-                        await self._request(queue[0])
+                        await self._request(change)
         finally:
             self._is_sending = False
+
+    def _find_unstored(self, node: str) -> Optional[RecordFenceFindings]:
+        """Drop the changes that the ledger shows, and return the oldest of the others."""
+        queue, stored = self._queues[node], self.read_stored(node)
+        while queue and stored == stored.with_change(queue[0].before, queue[0].after):
+            del queue[0]
+        if not queue:
+            del self._queues[node]
+        return queue[0] if queue else None
 
     def read_stored(self, node: str) -> FenceRecord:
         return self.ledger().fence_records.get(node, FenceRecord())
