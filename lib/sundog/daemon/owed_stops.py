@@ -168,7 +168,7 @@ class OwedStops:
         if not daemon.node.has_newest_ledger or entry.wanted != ONLINE or daemon.name not in group.nodes:
             return False
         if entry.state == OFFLINE:
-            return entry.target in (None, daemon.name) and entry.cause.code not in codes.WITHOUT_NODE
+            return entry.cause.code not in codes.WITHOUT_NODE
         return entry.state == STOPPING and entry.target == daemon.name
 
     def _is_left_to_operator(self, record: StartRecord) -> bool:
