@@ -53,24 +53,12 @@ def test_fault_inside_a_zone_costs_a_patch_run_only_that_zone(tmp_path):
     play(tmp_path, scene)
 
 
-def test_fault_inside_a_zone_holds_up_no_failback(tmp_path):
+@pytest.mark.parametrize("place", ["n1", EVERYWHERE])
+def test_failback_that_a_fresh_finding_has_aborted_follows_the_repair(tmp_path, place):
     async def scene(estate):
         await asyncio.sleep(30)
         await estate.run("node drain n1 --reason work")
-        estate.plant(EVERYWHERE, *SHOP)
-        serving = estate.list_serving()
-        await estate.run("node resume n1")
-        await estate.cluster.until(lambda: estate.find_owner("hosting") == "n1", 60)
-        await estate.cluster.until(lambda: serving - estate.list_serving() == {SHOP}, 20)
-
-    play(tmp_path, scene, "three nodes", "automatic")
-
-
-def test_failback_that_a_fresh_finding_has_aborted_follows_the_repair(tmp_path):
-    async def scene(estate):
-        await asyncio.sleep(30)
-        await estate.run("node drain n1 --reason work")
-        estate.plant("n1", *SHOP)
+        estate.plant(place, *SHOP)
         await estate.run("node resume n1")
         await asyncio.sleep(60)
         assert sum("GROUP-KEPT" in line for line in estate.cluster.trace) == 1

@@ -1,7 +1,7 @@
 """One seeded run of the judge of defects. Each episode plants defects, and then does planned work or cuts the power.
 
 * No planned action without an override ends with fewer serving applications, and a refused one has stopped nothing.
-  Only a drain, a patch run and a failback may cost a zone, and only one whose defect is on every node.
+  Only a drain and a patch run may cost a zone, and only one whose defect is on every node.
 * A refusal names the application and the repair. An action that would cost nothing is not refused.
 * A failover goes to a node that can run the most applications, and a shutdown always ends.
 """
@@ -192,7 +192,7 @@ class DefectSequence:
         await self._estate.run("group move hosting --node n1")  # a group that an operator has moved away stays there
         await self._estate.run("node drain n1 --reason work")
         self._plant(["n1", EVERYWHERE], ["hosting"])
-        serving = self._estate.list_serving() - self._list_doomed()
+        serving = self._estate.list_serving()
         await self._estate.run("node resume n1")
         await asyncio.sleep(2 * _CHECKED_S)
         self._expect_serving(serving, "the failback")

@@ -73,8 +73,7 @@ def choose_home(group: Group, nodes: constraints.NodeConditions, ledger: Ledger,
     """Return the best of these preferred nodes that can take the group now, or None."""
     if not homes:
         return None
-    nodes = replace(constraints.assume_switchover(nodes), is_unattended=True)
-    return next(ranking.find_able_nodes(group, nodes, ledger, homes), None)
+    return next(ranking.find_able_nodes(group, constraints.assume_switchover(nodes), ledger, homes), None)
 
 
 def _is_placed_by_operator(group: Group, ledger: Ledger) -> bool:

@@ -541,8 +541,7 @@ def _is_unready(view: LeaderView, ledger: Ledger, name: str, target: Optional[st
     entries = {tied_name: ledger.groups.get(tied_name, NEW_ENTRY) for tied_name in tied}
     moving = [tied_name for tied_name, entry in entries.items() if entry.state != OFFLINE and entry.owner == owner]
     of_target = peer.beat.unfit
-    is_unattended = any(constraints.is_unattended_move(entries[tied_name], ledger) for tied_name in moving)
-    nodes = replace(node_availability(view, ledger), is_unattended=is_unattended)
+    nodes = node_availability(view, ledger)
     # The owner's reports about the other groups may be still to come.
     stopping = [tied_name for tied_name in moving if entries[tied_name].state == STOPPING]
     aborted = ledger.with_groups({tied_name: replace(entries[tied_name], state=ONLINE) for tied_name in stopping})

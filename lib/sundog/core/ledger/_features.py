@@ -122,7 +122,7 @@ class Feature:
     LOST_HALVES = 9  # the record of a pool says whether it has a mirror, and whether a start has given up a half
     ENCRYPTION = 9  # frames, and the blocks on witnesses and in ZooKeeper, are encrypted
     SHARE_ACCESS = 9  # the configuration says `access: all` for each share and target without an access list
-    ZONE_FAULTS = 9  # a drain or a failback goes on despite a fault inside a zone that is not critical
+    ZONE_FAULTS = 9  # a drain goes on despite a fault inside a zone that is not critical
     CLUSTER_RIGHTS = 9  # the ledger records the rights of users, and each node applies them to its host
     RELEASE_HOSTS = 9  # the ledger keeps the host on which a released resource runs
     CONSENT = 9  # a risk that cluster.yaml does not accept is a problem in health, and Sundog does not take it

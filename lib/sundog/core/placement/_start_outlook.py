@@ -58,7 +58,7 @@ def list_outages(
 def split_outages(
     group: Group, of_node: StartFacts, of_owner: StartFacts
 ) -> tuple[dict[str, Outlook], dict[str, Outlook]]:
-    """Return the outages that hold up a drain or a failback, and the zones that only their own faults take down.
+    """Return the outages that hold up a drain, and the zones that only their own faults take down.
 
     A zone's administrator can cause a fault that fails on every node, and must not block the work on the hosts with
     it. It holds up nothing if the zone is not critical, and no other application needs the failing resource.

@@ -60,7 +60,7 @@ class NodeConditions:
     relayed: tuple[str, ...] = ()  # the nodes that the leader hears, or last heard, only through a quorum device
     failing_copies: tuple[tuple[str, str], ...] = ()  # each running group with a node that no final round would reach
     accepts_outage: bool = False  # an operator lets planned work stop an application that would not start again
-    is_unattended: bool = False  # the move is a failback, or part of a drain
+    is_drain: bool = False  # the move is part of a drain that the ledger does not have yet
 
     def __post_init__(self) -> None:
         # A program for an earlier release passes the encoded entries.
@@ -97,7 +97,7 @@ def assume_down(nodes: NodeConditions, reasons: Mapping[str, str]) -> NodeCondit
 
 def assume_drained(nodes: NodeConditions, node: str) -> NodeConditions:
     drained = nodes.drained if node in nodes.down else (*nodes.drained, node)
-    return replace(assume_down(nodes, {node: msg("it is drained")}), drained=drained, is_unattended=True)
+    return replace(assume_down(nodes, {node: msg("it is drained")}), drained=drained, is_drain=True)
 
 
 def assume_available(nodes: NodeConditions, names: Container[Optional[str]]) -> NodeConditions:
@@ -166,21 +166,19 @@ def outage_objection(group: Group, node: str, nodes: NodeConditions, ledger: Led
         return None
     if nodes.accepts_outage or is_outage_accepted(entry, ledger):
         return None
-    is_unattended = nodes.is_unattended or is_unattended_move(entry, ledger)
-    return _start_outlook.describe_outages(list_obstacles(group, of_node, of_owner, ledger, is_unattended)) or None
+    is_drain = nodes.is_drain or has_drained_owner(entry, ledger)
+    return _start_outlook.describe_outages(list_obstacles(group, of_node, of_owner, ledger, is_drain)) or None
 
 
-def is_unattended_move(entry: GroupEntry, ledger: Ledger) -> bool:
-    """Return whether the group leaves a drained node, or is stopping for a failback."""
-    is_failback = entry.state == STOPPING and entry.cause.code == codes.FAILBACK
-    return is_failback or find_drain(ledger.maintenance, entry.owner or "") is not None
+def has_drained_owner(entry: GroupEntry, ledger: Ledger) -> bool:
+    return find_drain(ledger.maintenance, entry.owner or "") is not None
 
 
 def list_obstacles(
-    group: Group, of_node: StartFacts, of_owner: StartFacts, ledger: Ledger, is_unattended: bool
+    group: Group, of_node: StartFacts, of_owner: StartFacts, ledger: Ledger, is_drain: bool
 ) -> dict[str, _start_outlook.Outlook]:
     """Return the outages that prevent a planned move. An earlier release would abort the stop for any outage."""
-    if is_unattended and supports(ledger.format, Feature.ZONE_FAULTS):
+    if is_drain and supports(ledger.format, Feature.ZONE_FAULTS):
         return _start_outlook.split_outages(group, of_node, of_owner)[0]
     return _start_outlook.list_outages(group, of_node, of_owner)
 

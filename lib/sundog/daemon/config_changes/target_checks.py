@@ -224,8 +224,8 @@ class TargetChecker:
         of_owner = self._daemon.readiness.of_owner.find_start_facts(name)
         ledger = self._daemon.node.ledger
         of_node = readiness.collect_facts(of_target, node=target)
-        is_unattended = constraints.is_unattended_move(moving, ledger)
-        outages = constraints.list_obstacles(group, of_node, of_owner, ledger, is_unattended)
+        is_drain = constraints.has_drained_owner(moving, ledger)
+        outages = constraints.list_obstacles(group, of_node, of_owner, ledger, is_drain)
         return _start_outlook.describe_outages(outages)
 
     async def _ask(self, node: str, is_requested: bool, names: list[str]) -> Findings:
