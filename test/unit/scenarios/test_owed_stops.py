@@ -79,8 +79,8 @@ def test_crashed_host_runs_its_stop_once(play, kind):
     async def scene(cluster, n1, n2, job):
         await crash(cluster, n1)
         n1.boot()
-        await cluster.until(lambda: "OWED-STOP-DONE" in n1.codes(), 20)
-        assert not job.is_on_disk
+        await cluster.until(lambda: not job.is_on_disk, 20)
+        await cluster.until(lambda: "OWED-STOP-DONE" in n1.codes(), 1)
         n1.reset()
         await asyncio.sleep(50)
         assert list_methods(job) == ["start", "stop"] and list_methods(n2.resource("web", "job")) == ["start"]
