@@ -1,7 +1,6 @@
 """`sundog key`: rotates the cluster key while groups run, and derives the key of a witness."""
 
 import os
-from pathlib import Path
 from typing import Sequence
 
 import click
@@ -9,10 +8,9 @@ import click
 from sundog import polling, runtime
 from sundog._cautions import costing_a_vote
 from sundog.atomic_files import write_atomically
-from sundog.cli.local.config_file import examine_text
+from sundog.cli.local.config_file import load_from_disk
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
-from sundog.config.install import DIRECTORY, write_synced
-from sundog.config.load import read_text_file, require_valid
+from sundog.config.install import write_synced
 from sundog.config.model import Cluster, DiskHolder, DiskLink, WitnessHolder
 from sundog.config.sections import heartbeat_links
 from sundog.control.client import NoDaemon
@@ -71,7 +69,7 @@ def change(session: Session, file: str, away: tuple[str, ...]) -> None:
       (umask 077; openssl rand -base64 32 > /root/new-key)     # once, then copied to every node
       sundog key change /root/new-key
     """
-    cluster = load_configuration()
+    cluster = load_from_disk()
     if cluster.single:
         raise ConfigProblem(
             msg("this host is in single mode, so it shares its key with no other node"), msg("see docs/single.md")
@@ -125,11 +123,6 @@ def change(session: Session, file: str, away: tuple[str, ...]) -> None:
     else:
         name = "over"
     session.print_result(STEP_MESSAGES[name].format(node=here, file=file), {"ok": True, "step": name})
-
-
-def load_configuration() -> Cluster:
-    path = Path(DIRECTORY) / "cluster.yaml"
-    return require_valid(examine_text(read_text_file(path), str(path), in_force=True))
 
 
 def find_blockers(cluster: Cluster, here: str, own: ClusterKey, new: ClusterKey, away: tuple[str, ...]) -> list[str]:
@@ -257,7 +250,7 @@ def witness(session: Session, name: str, file: str) -> None:
     Example:
       sundog key witness w1 /root/w1-key
     """
-    key = load_key(load_configuration().key_file)
+    key = load_key(load_from_disk().key_file)
     if os.path.lexists(file):
         raise ConfigProblem(msg("{file} already exists", file=file), msg("name a new file"))
     try:

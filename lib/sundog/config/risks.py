@@ -17,7 +17,7 @@ from sundog.messages import msg
 
 
 class HostFacts(NamedTuple):
-    """What is known about the nodes' hosts, and cannot be read from the configuration."""
+    """The facts about the nodes' hosts that the configuration does not show."""
 
     mirrored_pools: frozenset[str] = frozenset()
     traits: Mapping[str, tuple[str, ...]] = {}  # by node, as in config/lease_doubts.py

@@ -21,13 +21,13 @@ def check(top: ParsedSection, files: Mapping[str, str], report: ProblemCollector
     values = list(resource_values(top))
     described = zone_files(values, dict(files))
     foreign = {zone for zone, (file, text) in described.items() if not file.has_visible_smf(text)}
+    groups_with_zones = {value.group for value in values if value.word.exclusive == "zone"}
     for group, spec in top.record("groups").records():
-        has_zone = any(value.group == group and value.word.exclusive == "zone" for value in values)
         for resource, params in spec.record("resources").records():
             if not any(params.value(key) for key in _PROGRAM_KEYS):
                 continue
             name = f"{group}.{resource}"
-            _check_zlogin(name, params, files, has_zone, report)
+            _check_zlogin(name, params, files, group in groups_with_zones, report)
             if params.value("zone"):
                 _check_in_zone(name, params, foreign, report)
 

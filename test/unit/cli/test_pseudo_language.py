@@ -266,7 +266,6 @@ def operate(tmp_path, monkeypatch):
     # A command that does not run as root asks the coordinator, and leaves the files of the real host alone.
     monkeypatch.setattr(os, "geteuid", lambda: user_id or int(os.environ.get("LC_ALL") == PSEUDO))
     monkeypatch.setattr("sundog.cli.local.config_file.DIRECTORY", str(tmp_path / "n2/etc"))
-    monkeypatch.setattr("sundog.cli.key.DIRECTORY", str(tmp_path / "n2/etc"))
     monkeypatch.setattr(os, "uname", partial(os.uname_result, (os.uname()[0], "n2", *os.uname()[2:])))
     monkeypatch.chdir(tmp_path)
 

@@ -1,4 +1,4 @@
-"""What `sundog init` and `sundog join` add to their output on a virtual machine."""
+"""The advice that `sundog init` and `sundog join` print on a virtual machine."""
 
 from dataclasses import asdict
 from typing import Any, Optional

@@ -130,7 +130,7 @@ def test_boot_replaces_only_a_key_file_from_before_the_rotation(tmp_path, found,
 @pytest.fixture
 def sundog(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Any:
     """Return a function that runs `sundog key` on n1, without a coordinator, and returns exit status and output."""
-    monkeypatch.setattr("sundog.cli.key.DIRECTORY", str(tmp_path))
+    monkeypatch.setattr("sundog.cli.local.config_file.DIRECTORY", str(tmp_path))
     monkeypatch.setattr("os.uname", lambda: SimpleNamespace(nodename="n1.shop.example"))
     (tmp_path / "cluster.yaml").write_text(TEXT.format(key=tmp_path / "key"))
     for name, key in (("key", OLD), ("new", NEW)):
