@@ -1,6 +1,5 @@
 """Creates the components of a coordinator, and connects them with each other. main.py starts them."""
 
-import asyncio
 import functools
 import os
 from concurrent.futures import Executor
@@ -102,7 +101,6 @@ class OpenedRun(Protocol):
     device_registry: QuorumDeviceRegistry
     manager_pool: Executor
     slow_pool: Executor
-    begun: asyncio.Event  # set once the groups that run on this node are adopted
 
 
 def attach_components(
@@ -174,7 +172,7 @@ def attach_components(
         link_states=lambda peer: daemon.node.link_states(loop.time(), peer),
         list_forwarders=lan.list_forwarders,
         list_added_endpoints=lan.list_added_endpoints,
-        on_failures_changed=functools.partial(_layout_failures_changed, run, daemon),
+        on_failures_changed=functools.partial(_layout_failures_changed, daemon),
         on_groups_changed=daemon.readiness.recheck_groups,
         serve_request=PeerRelay(control_path, daemon.peers).serve,
     )
@@ -304,7 +302,7 @@ def _attach_reports(run: OpenedRun, daemon: Daemon) -> None:
     identifier = HostIdentifier(daemon)
     local_report = LocalReportBuilder(daemon, space, daemon.readiness.warnings, lambda: identifier.machine)
     if not daemon.cluster.single:
-        daemon.start_task(identifier.identify(run.begun))
+        daemon.start_task(identifier.identify())
         daemon.start_task(report_panic(daemon, run.host.has_panicked))
     daemon.health_aggregator = HealthAggregator(daemon, local_report, daemon.internal_errors)
     daemon.health_exchange = HealthExchange(
@@ -361,11 +359,8 @@ def _attach_strays(run: OpenedRun, daemon: Daemon) -> None:
     daemon.releases = Releases(daemon, run.host, run.paths.run, run.paths.var)
 
 
-def _layout_failures_changed(run: OpenedRun, daemon: Daemon) -> None:
-    if run.begun.is_set():
-        daemon.readiness.report()
-    else:
-        daemon.loop.call_soon(daemon.readiness.report)  # the core must first learn what runs here
+def _layout_failures_changed(daemon: Daemon) -> None:
+    daemon.readiness.report()
     daemon.layout_reports.notify_local_change()
     daemon.control.notify_watchers()
 

@@ -286,8 +286,7 @@ class Daemon(LocalNode):
         self.start_task(self.reservations.check_periodically())
         self.start_task(self.fencer.watch())
         self._unknown_groups.start()
-        self.submit(events.Adopted(adopted, self.deadline.inherited))
-        self.submit(events.Tick())
+        self.event_loop.start(events.Adopted(adopted, self.deadline.inherited))
 
     async def close(self) -> None:
         await super().close()

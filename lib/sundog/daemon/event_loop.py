@@ -50,7 +50,7 @@ class StepListener(Protocol):
 
 
 class EventLoop:
-    """Steps the core. `listener` must be set before the first event."""
+    """Steps the core. `listener` must be set before `start`."""
 
     listener: StepListener
 
@@ -70,19 +70,26 @@ class EventLoop:
         self._clocks = ClockJumpDetector(cluster.timing.guard_s, cluster.timing.timeout_s)
         self._late_logged_at = float("-inf")
         self._queue: deque[events.Event] = deque()
+        self._is_started = False
         self._is_processing = False
         self._closed = False
         self._tick: Optional[asyncio.TimerHandle] = None
 
+    def start(self, adopted: events.Adopted) -> None:
+        """Run the core's first step, which tells it the groups that run here, and then those of earlier events."""
+        self._is_started = True
+        self._queue.appendleft(adopted)
+        self.submit(events.Tick())
+
     def submit(self, *new_events: events.Event) -> None:
         """Submit events to the core, in order.
 
-        Events that arise while effects are carried out are queued behind them.
+        Events that arise while effects are carried out are queued behind them. Those before `start` wait for it.
         """
         if self._closed:
             return
         self._queue.extend(new_events)
-        if self._is_processing:
+        if self._is_processing or not self._is_started:
             return
         # The flag stays set if a step fails: the daemon cannot continue from half a step's effects, and ends.
         self._is_processing = True

@@ -29,12 +29,11 @@ class HostIdentifier:
         self._daemon = daemon
         self.machine: Optional[VirtualMachine] = None
 
-    async def identify(self, begun: asyncio.Event) -> None:
+    async def identify(self) -> None:
         """Ask until the host answers. The start of the coordinator cannot wait for that, because a lease is running."""
         while True:
             with suppress(SundogError, OSError, MemoryError):
                 self.machine = await in_thread(self._daemon.loop, lambda: detect_virtual_machine(run))
                 break
             await asyncio.sleep(_RETRY_S)
-        await begun.wait()  # the first event starts the core, which must know the groups that run here
         self._daemon.submit(HostIdentified(list_traits(lease_doubts.GUEST) if self.machine else list_traits()))

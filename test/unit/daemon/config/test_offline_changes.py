@@ -136,11 +136,12 @@ def test_offline_change_does_not_overwrite_a_later_change(tmp_path):
     run_cluster(tmp_path, THREE, scene)
 
 
-@pytest.mark.parametrize("shape", SOLE)
-def test_only_node_keeps_its_change_and_can_roll_it_back(tmp_path, shape):
+@pytest.mark.parametrize(("shape", "has_panicked"), [("single", False), ("one node", False), ("one node", True)])
+def test_only_node_keeps_its_change_and_can_roll_it_back(tmp_path, shape, has_panicked):
     async def scene(cluster):
         machine = cluster["n1"]
         await disable(cluster, machine)
+        machine.has_crash_dump = has_panicked  # its report is ready before the groups are adopted
         new = cluster.source.replace(*APP)
         assert (await apply(machine, new)).status == 0
         machine.enable()
