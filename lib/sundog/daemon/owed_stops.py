@@ -24,12 +24,18 @@ from sundog.daemon.groups._stop.stop_ladder import has_processes
 from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.host_operations import HostOperations
 from sundog.daemon.strays.local_scan import StrayScanner
-from sundog.daemon.tasks import in_thread
+from sundog.daemon.tasks import in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.health.owed_stop_problems import describe_owed_stop
 from sundog.health.problem import Problem
 from sundog.messages import msg
-from sundog.resource._start_marker import StartRecord, drop_own_records, list_owed_stops
+from sundog.resource._start_marker import (
+    StartRecord,
+    drop_own_records,
+    list_owed_stops,
+    list_waiting_records,
+    store_waiting_records,
+)
 from sundog.resource.parts.exec_shell import program_name
 from sundog.units import FAILED, RUNNING
 
@@ -42,6 +48,7 @@ _PAUSES_S = (60.0, 600.0)
 _OVERDUE_S = 90.0
 #: A start method waits 15 s for a reply, and then asks again.
 _BEFORE_START_S = 5.0
+_STORE_INTERVAL_S = 60.0
 
 
 class OwedStopContext(Coordinator, Protocol):
@@ -87,6 +94,7 @@ class OwedStops:
 
     async def run(self) -> None:
         daemon = self._daemon
+        daemon.start_task(self._store_waiting_records())
         await self._adopt_markers()
         if self._stops:
             await polling.wait_until_async(lambda: daemon.node.has_newest_ledger, _JOIN_WAIT_S, _POLL_S)
@@ -96,6 +104,14 @@ class OwedStops:
             for stop in self._stops:
                 if daemon.loop.time() >= stop.due_at and not self._has_copy(stop.record):
                     self._begin(stop)
+
+    async def _store_waiting_records(self) -> None:
+        """No event announces that a full disk has space again."""
+        while True:
+            await sleep_aligned(_STORE_INTERVAL_S)
+            if list_waiting_records():
+                with contextlib.suppress(SundogError):
+                    await in_thread(self._daemon.loop, store_waiting_records)
 
     async def _adopt_markers(self) -> None:
         """Mark the resources that an earlier release has started in this boot."""

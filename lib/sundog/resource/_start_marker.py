@@ -3,11 +3,14 @@
 Sundog cannot see what an operator's start has set up, so only the success of the resource's own stop, or an operator's
 confirmation, removes the marker. A marker has two parts:
 
-* Empty files in /var/run outlast a restart of the coordinator, and end with the host's boot. A resource that has them
+* Files in /var/run outlast a restart of the coordinator, and end with the host's boot. A resource that has them
   never counts as stopped (resource/_callers/observation.py).
 * A record in /var/sundog has the resource's parameters, and outlasts a crash. A record without its file in /var/run is
   from an earlier boot, so the host still owes that stop (daemon/owed_stops.py). A start that sets up the same things
   takes the record over.
+
+A full disk must not keep a group down. The record is then written with space from the coordinator's reserve. If that
+fails too, it waits in its file in /var/run until the disk has space again.
 
 A resource in a zone gets no record, because what it has set up moves with the zone.
 """
@@ -26,12 +29,15 @@ from sundog.method_args import format_param
 from sundog.resource._unit_name import split_unit_name
 from sundog.system.lock import exclusive_lock, is_locked
 from sundog.system.log import log
+from sundog.system.reserve_files import ReserveFiles, read_size
 
 DIRECTORY = f"{RUN}/{PRIVATE}/starts"
 RECORD_DIRECTORY = "/var/sundog/starts"
 _RECORD_SUFFIX = ".json"
 #: These keys do not change what a start sets up.
 _OTHER_KEYS = ("stop", "probe", "drill", "timeout", "stop_timeout", "depth", "validate")
+#: A record leaves this many pieces of the reserve to the vote file, without which the host is reset.
+_SPARED_PIECES = 2
 
 
 class StartRecord(NamedTuple):
@@ -74,6 +80,20 @@ def list_owed_stops() -> list[StartRecord]:
         with contextlib.suppress(OSError, ValueError, TypeError), open(_locate_record(name), encoding="utf-8") as file:
             records.append(StartRecord(**json.load(file)))
     return [record for record in records if record.is_owed()]
+
+
+def list_waiting_records() -> list[str]:
+    """Return the names of the records for which the disk had no space. This reads only /var/run."""
+    return [name for name in _list_records(DIRECTORY) if read_size(_locate_flag(name))]
+
+
+def store_waiting_records() -> None:
+    for name in list_waiting_records():
+        with contextlib.suppress(OSError), open(_locate_flag(name), "rb") as file:
+            if data := file.read():
+                _store_record(name, data)
+        if not os.path.exists(_locate_flag(name)):  # the resource has stopped meanwhile
+            _remove_record(name)
 
 
 def drop_own_records(label: str, kept: str = "") -> None:
@@ -169,15 +189,27 @@ class StartMarker:
 
 
 def _write_record(record: StartRecord) -> None:
-    """A full disk, which is a problem in the cluster's health, does not keep a group down."""
+    data = json.dumps(record._asdict()).encode()
+    reserve = ReserveFiles(
+        os.path.dirname(RECORD_DIRECTORY), lambda path: log(f"sundog: the disk is full, so {path} was released")
+    )
     try:
-        is_new = not os.path.isdir(RECORD_DIRECTORY)
-        make_directory(RECORD_DIRECTORY, 0o700)
-        if is_new:
-            sync_directory(os.path.dirname(RECORD_DIRECTORY))
-        write_atomically(_locate_record(record.file_name), json.dumps(record._asdict()).encode())
+        reserve.write(lambda: _store_record(record.file_name, data), _SPARED_PIECES)
     except OSError as error:
-        log(f"sundog: a crash would leave {record.label} without its stop: {error}")
+        log(f"sundog: until the disk has space, a crash would leave {record.label} without its stop: {error}")
+        with contextlib.suppress(OSError):
+            write_atomically(_locate_flag(record.file_name), data, sync=False)
+
+
+def _store_record(name: str, data: bytes) -> None:
+    """Raises OSError."""
+    is_new = not os.path.isdir(RECORD_DIRECTORY)
+    make_directory(RECORD_DIRECTORY, 0o700)
+    if is_new:
+        sync_directory(os.path.dirname(RECORD_DIRECTORY))
+    write_atomically(_locate_record(name), data)
+    with contextlib.suppress(FileNotFoundError):
+        os.truncate(_locate_flag(name), 0)  # no older text of the record waits there
 
 
 def _remove_record(name: str) -> None:

@@ -7,6 +7,7 @@ import os
 import pytest
 
 from sundog.daemon._vote_file import disk_space_reserve
+from sundog.system import reserve_files
 
 
 def contents(folder):
@@ -46,6 +47,6 @@ def test_newest_piece_is_released_first(tmp_path, filled, monkeypatch):
         if (tmp_path / "reserve.4").exists():
             raise OSError(errno.ENOSPC, "No space left on device")
 
-    monkeypatch.setattr(disk_space_reserve, "_PAUSE_S", 0)
+    monkeypatch.setattr(reserve_files, "_PAUSE_S", 0)
     filled.write(attempt)
     assert sorted(contents(tmp_path)) == ["reserve.1", "reserve.2", "reserve.3"]

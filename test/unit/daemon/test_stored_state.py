@@ -291,7 +291,7 @@ def test_start_on_a_full_disk_releases_reserved_space_and_is_counted(tmp_path, m
         os, "pwrite", lambda *what: raise_disk_full() if len(list(tmp_path.glob("reserve.*"))) > 2 else pwrite(*what)
     )
     monkeypatch.setattr("sundog.daemon._vote_file.boot_identity.write_atomically", raise_disk_full)
-    monkeypatch.setattr("sundog.daemon._vote_file.disk_space_reserve._PAUSE_S", 0)
+    monkeypatch.setattr("sundog.system.reserve_files._PAUSE_S", 0)
     store = VoteStore(str(tmp_path / "ledger"))
     after = load_stored_state(store, *counts)
     assert after.incarnation > before and not after.distrust and load_record(tmp_path / "ledger") == after

@@ -1,6 +1,7 @@
 """A host that has crashed runs the stops that it still owes, and harms no copy that should run."""
 
 import asyncio
+import errno
 import os
 import shutil
 
@@ -8,6 +9,7 @@ import pytest
 
 from sundog import resource
 from sundog.core.cause import codes
+from sundog.resource import _start_marker
 from virtual.cluster import run_cluster
 from virtual.resources import ZoneWithoutFile
 from virtual.shapes import DISK, build_nodes
@@ -281,8 +283,36 @@ def test_stop_waits_for_the_end_of_a_suspension(play):
 def test_released_resource_gets_no_stop_after_a_boot(play):
     async def scene(cluster, n1, n2, job):
         assert (await n1.sundog("group", "remove", "web", "--keep-running", "--yes")).status == 0
+        assert not await find_problem(n1)
         n1.reset()
         await asyncio.sleep(40)
         assert list_methods(job) == ["start"]
 
     play(scene, describe("service"))
+
+
+@pytest.mark.parametrize("space", ["from the reserve", "freed later"])
+def test_start_on_a_full_disk_owes_its_stop_after_a_crash(play, monkeypatch, space):
+    async def scene(cluster, n1, n2, job):
+        other = n2.resource("web", "job")
+        reserve = n2.run.store.reserve
+        reserve.fill()
+        pieces = [f"{n2.paths.var}/reserve.{number}" for number in range(1, 5)]
+        write = _start_marker.write_atomically
+
+        def write_if_space(path, *arguments, **keywords):
+            if path.startswith(n2.paths.var) and (space == "freed later" or all(map(os.path.exists, pieces))):
+                raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
+            write(path, *arguments, **keywords)
+
+        with monkeypatch.context() as patch:
+            patch.setattr(_start_marker, "write_atomically", write_if_space)
+            assert (await n1.sundog("group", "move", "web")).status == 0
+        assert sum(map(os.path.exists, pieces)) >= 2, "the vote file needs the rest"
+        await asyncio.sleep(65 if space == "freed later" else 0)
+        n2.power_off()
+        await cluster.until(lambda: cluster.is_online("web", "n1"), 60)
+        n2.boot()
+        await cluster.until(lambda: not other.is_on_disk, 20)
+
+    play(scene, describe())

@@ -27,6 +27,7 @@ resource/parts/_followers.py:_read_record                     Sundog's own run-t
 resource/parts/exec_environment.py:complete_variables
 resource/_start_marker.py:follow_zone_boot
 resource/_start_marker.py:list_owed_stops
+resource/_start_marker.py:store_waiting_records
 resource/parts/exec_environment.py:read_placeholder_pid
 resource/parts/exec_environment.py:read_zone_id
 resource/parts/iscsi/access.py:secret_problems             the operator's secret

@@ -16,10 +16,10 @@ from sundog.config.install import temp_path, write_synced
 from sundog.core.ledger import incarnation
 from sundog.core.messages.effects import VoteState
 from sundog.core.vote.voters import AFTER_LOSS_SUFFIX
-from sundog.daemon._vote_file.disk_space_reserve import DISK_FULL_ERRNOS
 from sundog.daemon._vote_file.vote_store import VoteStore
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import msg
+from sundog.system.reserve_files import DISK_FULL_ERRNOS
 
 
 def load_boot_id(path: str) -> str:
