@@ -1,7 +1,7 @@
 """Validates the resources of type zfs-replica, and builds each group's `ReplicaSpec`.
 
-The keys in `SETTINGS` say how the dataset is copied, not what runs. Like `watch`, they are kept apart from the
-resource's parameters, so that they can change while the group is online.
+The keys in `SETTINGS`, and the nested key `standbys`, say how the dataset is copied, not what runs. Like `watch`, they
+are kept apart from the resource's parameters, so that they can change while the group is online.
 """
 
 from dataclasses import replace
@@ -29,7 +29,7 @@ from sundog.config.topology_checks import Topology
 from sundog.config.validation_errors import ERROR, WARNING, SourcePosition
 from sundog.messages import msg
 
-SETTINGS = ("every", "max_loss", "link", "limit", "standbys")
+SETTINGS = ("every", "max_loss", "link", "limit")
 
 
 class ConfiguredReplica(NamedTuple):
