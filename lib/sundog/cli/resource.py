@@ -142,7 +142,7 @@ def _confirm(session: Session, plan: str) -> None:
     "--node",
     metavar="NODE",
     shell_complete=completion.complete_nodes,
-    help="Confirm the stop that this node owes after a crash.",
+    help="Confirm the stop that this node owes.",
 )
 @click.option("-y", "--yes", is_flag=True, help="Do not ask for confirmation.")
 @json_option
@@ -158,7 +158,7 @@ def confirm_stop(session: Session, resource: str, node: Optional[str], yes: bool
     While the resource is retried, each start may set up again what you have removed. The command then suspends it for
     an hour, and asks you to check again.
 
-    For the problem stop-owed, check the node that has crashed instead, and name it with --node.
+    For the problem stop-owed, check the node that owes the stop instead, and name it with --node.
 
     \b
     Examples:
@@ -167,9 +167,11 @@ def confirm_stop(session: Session, resource: str, node: Optional[str], yes: bool
       sundog resource confirm-stop shop.app --yes --json
     """
     group, _, name = resource.partition(".")
-    if not (name and (node or _stop_confirmation.find_owing_node(session, resource))):  # it may have been removed
+    if not name:
         group, name = recovery_suspension.resolve_active_name(session, "resource", resource)
     node = node or _stop_confirmation.find_owing_node(session, f"{group}.{name}")
+    if not node and "." in resource:  # only a resource whose stop is owed may have been removed
+        group, name = recovery_suspension.resolve_active_name(session, "resource", resource)
     with resource_table.explain_older_coordinator("sundog upgrade"):
         if node:
             text = _stop_confirmation.confirm_owed_stop(session, group, name, node, yes)

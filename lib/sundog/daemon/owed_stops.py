@@ -4,6 +4,9 @@ The end of a boot ends processes, mounts and addresses, but not a file or a cron
 An owed stop never runs beside a copy that it could harm. If the same resource starts here again, that start takes the
 marker over, and no stop runs. If the resource was changed or removed meanwhile, its old stop runs before any start that
 may be its successor. A stop that fails is a problem in the cluster's health, and nothing waits for it.
+
+A resource that has never started may leave the configuration although its stop has failed. That stop is owed too, and
+is reported at once. It runs only after the next boot, because an operator may now be trying the resource by hand.
 """
 
 import asyncio
@@ -31,6 +34,7 @@ from sundog.health.problem import Problem
 from sundog.messages import msg
 from sundog.resource._start_marker import (
     StartRecord,
+    abandon_own_record,
     drop_own_records,
     list_owed_stops,
     list_waiting_records,
@@ -85,12 +89,20 @@ class OwedStops:
         return [stop for stop in self._stops if stop.record.label == label and stop.record.is_owed()]
 
     def follow_configuration(self, old: Cluster) -> None:
-        """Forget the starts of the resources that have left the cluster, because a released one keeps running."""
+        """Owe the stops of the resources that have left the cluster without proof. A released one keeps running."""
         groups = self._daemon.cluster.groups
+        release = self._daemon.node.ledger.release
         for name, group in old.groups.items():
+            released = release.groups[name].resources if release is not None and name in release.groups else ()
             for resource in group.resources:
-                if name not in groups or groups[name].find_resource(resource.name) is None:
-                    drop_own_records(f"{name}.{resource.name}")
+                label = f"{name}.{resource.name}"
+                if name in groups and groups[name].find_resource(resource.name) is not None:
+                    continue
+                if resource.name in released or resource.only_processes:
+                    drop_own_records(label)
+                elif abandon_own_record(label):
+                    known = [stop.record for stop in self._stops]
+                    self._stops += [_OwedStop(record) for record in list_owed_stops() if record not in known]
 
     async def run(self) -> None:
         daemon = self._daemon
@@ -199,7 +211,9 @@ class OwedStops:
     def _begin(self, stop: _OwedStop) -> None:
         daemon = self._daemon
         record = stop.record
-        if stop.task or daemon.is_shutting_down or not record.is_owed() or self._is_left_to_operator(record):
+        if stop.task or daemon.is_shutting_down or not record.is_owed() or record.is_abandoned():
+            return
+        if self._is_left_to_operator(record):
             return
         group = daemon.cluster.groups.get(record.group)
         resource = group.find_resource(record.resource) if group else None
@@ -238,9 +252,12 @@ class OwedStops:
         for stop in by_label.values():
             record = stop.record
             is_returning = self._has_copy(record) and _is_same_start(record, *next(self._list_successors(record)))
-            if is_returning or not (stop.error or is_overdue):
+            if record.is_abandoned():
+                reason = None
+            elif (stop.error or is_overdue) and not is_returning:
+                reason = stop.error or self._explain_delay(stop)
+            else:
                 continue
-            reason = stop.error or self._explain_delay(stop)
             has_group = record.group in daemon.cluster.groups
             yield describe_owed_stop(record.group, record.resource, daemon.name, reason, daemon.node.ledger, has_group)
 

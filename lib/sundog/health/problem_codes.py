@@ -161,7 +161,10 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "stale-mirror": ProblemType(WARNING, "pool", 15, "a device of a redundant pool has missed recent writes"),
     "stray-resource": ProblemType(WARNING, "group", 15, "a resource is active on a node without a permit"),
     "stop-owed": ProblemType(
-        WARNING, "resource", 60, "after a crash, a node could not run the stop of a resource that it had started"
+        WARNING,
+        "resource",
+        60,
+        "a node could not stop a resource that it had started before a crash or before the resource's removal",
     ),
     "group-cost-host": ProblemType(
         WARNING,

@@ -9,6 +9,9 @@ confirmation, removes the marker. A marker has two parts:
   from an earlier boot, so the host still owes that stop (daemon/owed_stops.py). A start that sets up the same things
   takes the record over.
 
+If a resource leaves the configuration with its marker, its record is *abandoned*, and that stop is owed at once. Any
+start of a resource with the same name in the same boot takes such a record over, as after a change of its keys.
+
 A full disk must not keep a group down. The record is then written with space from the coordinator's reserve. If that
 fails too, it waits in its file in /var/run until the disk has space again.
 
@@ -65,21 +68,38 @@ class StartRecord(NamedTuple):
         return f"{self.label}.{zlib.crc32(json.dumps([self.type, start]).encode()):08x}{_RECORD_SUFFIX}"
 
     def is_owed(self) -> bool:
-        return os.path.exists(_locate_record(self.file_name)) and not os.path.exists(_locate_flag(self.file_name))
+        is_of_this_boot = os.path.exists(_locate_flag(self.file_name))
+        return self.is_abandoned() if is_of_this_boot else os.path.exists(_locate_record(self.file_name))
+
+    def is_abandoned(self) -> bool:
+        return all(os.path.exists(_locate_flag(name)) for name in (self.file_name, f"{self.label}.abandoned"))
 
     def settle(self) -> None:
         """Remove the record of an owed stop, unless a start has taken it over."""
-        if self.is_owed():
+        if self.is_abandoned():
+            _remove_marker(self.label)
+        elif self.is_owed():
             _remove_record(self.file_name)
 
 
 def list_owed_stops() -> list[StartRecord]:
-    """Return the records of the starts in earlier boots that no stop has undone."""
+    """Return the abandoned records, and those of the starts in earlier boots that no stop has undone."""
+    paths = {name: _locate_record(name) for name in _list_records(RECORD_DIRECTORY)}
+    paths.update({name: _locate_flag(name) for name in list_waiting_records()})
     records = []
-    for name in sorted(_list_records(RECORD_DIRECTORY)):
-        with contextlib.suppress(OSError, ValueError, TypeError), open(_locate_record(name), encoding="utf-8") as file:
+    for name in sorted(paths):
+        with contextlib.suppress(OSError, ValueError, TypeError), open(paths[name], encoding="utf-8") as file:
             records.append(StartRecord(**json.load(file)))
     return [record for record in records if record.is_owed()]
+
+
+def abandon_own_record(label: str) -> bool:
+    """Note that the resource GROUP.NAME has left the configuration. Return whether it has a record of this boot."""
+    if not any(name.startswith(f"{label}.") for name in _list_records(DIRECTORY)):
+        return False
+    with contextlib.suppress(OSError):  # the stop is then owed only after the next boot
+        _create_flag(_locate_flag(f"{label}.abandoned"))
+    return True
 
 
 def list_waiting_records() -> list[str]:
@@ -102,6 +122,7 @@ def drop_own_records(label: str, kept: str = "") -> None:
         if name.startswith(f"{label}.") and name != kept:
             _remove_record(name)
             _unlink(_locate_flag(name))
+    _unlink(_locate_flag(f"{label}.abandoned"))
 
 
 class StartMarker:
@@ -158,7 +179,7 @@ class StartMarker:
         try:
             make_directory(DIRECTORY, 0o700)
             for path in paths:
-                os.close(os.open(path, os.O_WRONLY | os.O_CREAT, 0o600))
+                _create_flag(path)
         except OSError as error:
             raise SundogError(
                 msg("cannot write {path}: {error}", path=self._path, error=strerror(error)), f"df -h {RUN}"
@@ -179,13 +200,21 @@ class StartMarker:
             write_atomically(path, str(zone_id).encode(), sync=False)
 
     def remove(self) -> None:
-        drop_own_records(self._label)
-        _unlink(self._path)
+        _remove_marker(self._label)
 
     def _describe(self, params: Any) -> Optional[StartRecord]:
         if not self._resource or getattr(params, "zone", None):
             return None
         return StartRecord.describe(self._group, self._resource, self._type, params)
+
+
+def _remove_marker(label: str) -> None:
+    drop_own_records(label)
+    _unlink(_locate_flag(f"{label}.started"))
+
+
+def _create_flag(path: str) -> None:
+    os.close(os.open(path, os.O_WRONLY | os.O_CREAT, 0o600))
 
 
 def _write_record(record: StartRecord) -> None:

@@ -1,6 +1,7 @@
 """A change to a running group needs the proof of a stop for what leaves the group, and for nothing else."""
 
 import asyncio
+import os
 
 import pytest
 
@@ -96,5 +97,52 @@ def test_stop_command_that_hangs_can_be_replaced_and_the_proof_stays_due(play):
         break_stop(cluster, "app", HANGS)
         assert await apply(APP.replace("app stop", "app halt")) == 0
         assert (await cluster["n1"].sundog("group", "move", "web")).status == 1
+
+    play(scene)
+
+
+async def list_owed(machine):
+    await asyncio.sleep(10)
+    problems = (await machine.status())["problems"]
+    return [(problem["subject"]["name"], problem["node"]) for problem in problems if problem["code"] == "stop-owed"]
+
+
+@pytest.mark.parametrize("end", ["confirmation", "corrected start", "same start", "boot"])
+def test_removed_resource_that_has_neither_started_nor_stopped_owes_its_stop(play, end):
+    async def scene(cluster, apply):
+        n1, n2 = cluster["n1"], cluster["n2"]
+        added = n1.resource("web", "next")
+        added.start_error = added.stop_error = "status 1"
+        assert await apply(APP + NEXT, "--rollback") == 1
+        assert await list_owed(n2) == [("web.next", "n1")]
+        runs = len(added.runs)
+        n1.kill()
+        await asyncio.sleep(10)
+        assert await list_owed(n2) == [("web.next", "n1")]
+        added.start_error = added.stop_error = ""
+        if end == "confirmation":
+            assert (await n2.sundog("group", "offline", "web")).status == 0
+            assert await list_owed(n2) and len(added.runs) == runs, "an operator may be trying it by hand"
+            assert (await n2.sundog("resource", "confirm-stop", "web.next", "--yes")).status == 0
+            assert not [name for name in os.listdir(f"{n1.paths.run}/starts") if name.endswith((".started", ".json"))]
+        elif end == "boot":
+            n1.reset()
+            await cluster.until(lambda: not added.is_on_disk, 90)
+            n1.resets.clear()
+        else:
+            assert await apply(APP + (NEXT if end == "same start" else NEXT.replace("next,", "next -v,"))) == 0
+        assert not await list_owed(n2)
+
+    play(scene)
+
+
+@pytest.mark.parametrize(("stop_error", "keys"), [("", ""), ("status 1", ", only_processes: true")])
+def test_rollback_of_a_failed_start_that_leaves_nothing_owes_no_stop(play, stop_error, keys):
+    async def scene(cluster, apply):
+        added = cluster["n1"].resource("web", "next")
+        added.start_error = "status 1"
+        added.stop_error = stop_error
+        assert await apply(APP + NEXT.replace("3s", f"3s{keys}"), "--rollback") == 1
+        assert not await list_owed(cluster["n2"])
 
     play(scene)

@@ -77,7 +77,7 @@ def find_owing_node(session: Session, label: str) -> str:
 
 
 def confirm_owed_stop(session: Session, group: str, name: str, node: str, yes: bool) -> str:
-    """Confirm the stop that the node owes after a crash, and return a summary. Raises Failed, Refused."""
+    """Confirm the stop that the node owes, and return a summary. Raises Failed, Refused."""
     label = f"{group}.{name}"
 
     def ask(dry_run: bool = False) -> StopConfirmationReply:
