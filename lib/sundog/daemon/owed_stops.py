@@ -89,23 +89,34 @@ class OwedStops:
         return [stop for stop in self._stops if stop.record.label == label and stop.record.is_owed()]
 
     def follow_configuration(self, old: Cluster) -> None:
-        """Owe the stops of the resources that have left the cluster without proof. A released one keeps running."""
-        groups = self._daemon.cluster.groups
-        release = self._daemon.node.ledger.release
+        """Owe the stops of the resources that have left the cluster without proof."""
+        self._forget_released()
         for name, group in old.groups.items():
-            released = release.groups[name].resources if release is not None and name in release.groups else ()
             for resource in group.resources:
                 label = f"{name}.{resource.name}"
-                if name in groups and groups[name].find_resource(resource.name) is not None:
+                if self._is_configured(name, resource.name):
                     continue
-                if resource.name in released or resource.only_processes:
+                if resource.only_processes:
                     drop_own_records(label)
                 elif abandon_own_record(label):
                     known = [stop.record for stop in self._stops]
                     self._stops += [_OwedStop(record) for record in list_owed_stops() if record not in known]
 
+    def _forget_released(self) -> None:
+        """Forget the starts of the resources that have left the cluster, and keep running."""
+        release = self._daemon.node.ledger.release
+        for group, part in release.groups.items() if release else ():
+            for name in part.resources:
+                if not self._is_configured(group, name):
+                    drop_own_records(f"{group}.{name}")
+
+    def _is_configured(self, group: str, resource: str) -> bool:
+        groups = self._daemon.cluster.groups
+        return group in groups and groups[group].find_resource(resource) is not None
+
     async def run(self) -> None:
         daemon = self._daemon
+        self._forget_released()  # an earlier coordinator may have ended just after it had installed the configuration
         daemon.start_task(self._store_waiting_records())
         await self._adopt_markers()
         if self._stops:

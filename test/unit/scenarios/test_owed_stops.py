@@ -280,6 +280,23 @@ def test_stop_waits_for_the_end_of_a_suspension(play):
     play(scene, describe())
 
 
+def test_released_resource_gets_no_stop_although_the_coordinator_ends_during_the_release(play, monkeypatch):
+    async def scene(cluster, n1, n2, job):
+        with monkeypatch.context() as patch:  # the new configuration is installed, but not yet active
+            patch.setattr(n1.run.daemon.rollout, "submit", lambda event: None)
+            removal = asyncio.ensure_future(n2.sundog("group", "remove", "web", "--keep-running", "--yes"))
+            await cluster.until(lambda: "web" not in n1.run.daemon.rollout.cluster.groups)
+            n1.kill()
+        await removal
+        await asyncio.sleep(10)
+        assert "RELEASED" in n1.codes()
+        n1.reset()
+        await asyncio.sleep(40)
+        assert list_methods(job) == ["start"] and not await find_problem(n2)
+
+    play(scene, describe("service"))
+
+
 def test_released_resource_gets_no_stop_after_a_boot(play):
     async def scene(cluster, n1, n2, job):
         assert (await n1.sundog("group", "remove", "web", "--keep-running", "--yes")).status == 0
