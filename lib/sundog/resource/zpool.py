@@ -90,10 +90,10 @@ def identity_key(params: Params) -> str:
 
 
 def make_device_check(host: Host, params: Params, known: Mapping[str, str]) -> Optional["StaleDeviceCheck"]:
-    """Return the check for stale devices, or None if the ledger records no current devices
-    (core/ledger/pool_devices.py).
+    """Return the check for stale devices, or None if the pool has neither a record nor a lost owner
+    (core/group/pool_device_records.py).
     """
-    if f"current {identity_key(params)}" not in known:
+    if f"current {identity_key(params)}" not in known and f"owner lost {identity_key(params)}" not in known:
         return None
     # imported late, so that a pool without redundancy starts sooner
     from sundog.resource.parts._pool.pool_stale_check import StaleDeviceCheck

@@ -6,7 +6,7 @@ check and the start method decide with the product's core/group/stale_pool_devic
 D1: No pool is imported from a half that lacks acknowledged writes, unless an operator has accepted that half or the
 window described in docs/safety.md is open. The window is measured independently of the product. It opens when a half
 drops out, and closes once the owner's coordinator has run with a lease for one check and `_WINDOW` timeouts.
-After the loss of an owner, the window excuses only a pool without a record, or whose other half has been resilvered.
+After the loss of an owner, the window excuses only a pool whose other half has been resilvered.
 """
 
 from typing import TYPE_CHECKING, Optional
@@ -69,7 +69,7 @@ class Mirror:
     def _label(self, half: Half) -> DeviceLabel:
         return DeviceLabel(half.name, self.pool, "1", half.guid, 0, self._tree, frozenset({(1, 0)}), 0)
 
-    def judge(self, current: Tags, written: Tags) -> stale_pool_devices.ImportVerdict:
+    def judge(self, current: Tags, written: Optional[Tags]) -> stale_pool_devices.ImportVerdict:
         labels = [self._label(half) for half in self.halves if half.is_up]
         return stale_pool_devices.judge_import(current, labels, written)
 
@@ -101,7 +101,7 @@ class Mirror:
         entry = self.world.entry(group)
         record = entry.devices.get(self.thing, PoolDevices(()))
         current = record.current
-        verdict = self.judge(current, record.written if entry.force else ())
+        verdict = self.judge(current, record.written if entry.force else None)
         if not verdict.behind:
             return None
         for half in self.halves:
@@ -117,14 +117,14 @@ class Mirror:
         written = device_tags.written_tags(known, self.thing)
         may_lose_half = device_tags.lost_half_key(self.thing) in known
 
-        def needs_consent(tags: Tags, written: Tags) -> bool:
+        def needs_consent(tags: Tags, written: Optional[Tags]) -> bool:
             verdict = self.judge(tags, written)
             return bool(verdict.stale or (verdict.unconfirmed and not may_lose_half))
 
         accepted = device_tags.accepted_tags(known, self.thing)
         if not any(half.is_up for half in self.halves):
             return "no such pool available"
-        is_accepted = accepted and not needs_consent(accepted, accepted if written else ())
+        is_accepted = accepted and not needs_consent(accepted, None if written is None else accepted)
         if needs_consent(device_tags.current_tags(known, self.thing), written) and not is_accepted:
             self.world.mirrors.refusals += 1
             return "the devices may lack writes"
@@ -144,10 +144,8 @@ class Mirror:
         """Import from a stale half, whose contents are the pool from now on."""
         half = next(half for half in self.halves if half.is_up)
         has_key = any(resource.lost_half == "accept" for resource in self.world.cluster.groups[group].resources)
-        is_other_recorded = f"current {self.thing}" in permit.identities and not any(
-            other.was_dropped for other in self.halves if other is not half
-        )
-        if (half.is_known_stale or (permit.force and is_other_recorded and not has_key)) and not half.is_accepted:
+        is_other_awaited = not any(other.was_dropped for other in self.halves if other is not half)
+        if (half.is_known_stale or (permit.force and is_other_awaited and not has_key)) and not half.is_accepted:
             self.world.invariants.fail(
                 "D1", f"{machine.key} imports {self.pool} from {half.name} alone, which lacks acknowledged writes"
             )
@@ -171,8 +169,9 @@ class Mirror:
             previous, [DeviceState(self._label(half)) for half in self.serving]
         )
         self._found = machine.run, current
-        if current != previous or PoolDevices(current) != entry.devices.get(self.thing):
-            machine.handle_event(DevicesChecked(group, entry.epoch, self.thing, PoolDevices(current)))
+        record = PoolDevices(current, stale_since=0 if len(self.serving) == len(self.halves) else 1)
+        if current != previous or record != entry.devices.get(self.thing):
+            machine.handle_event(DevicesChecked(group, entry.epoch, self.thing, record))
 
     def _tick(self, machine: "Machine", group: str, imports: int) -> None:
         if imports != self._imports or self.owner is not machine:

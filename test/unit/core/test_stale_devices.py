@@ -245,3 +245,15 @@ def test_consent_to_a_missing_log_needs_format_5_and_leaves_no_record():
     starting = ledger.with_group(group.name, replace(entry, state="starting"))
     for state in ("online", "offline"):
         assert starting.with_group(group.name, replace(entry, state=state)).groups[group.name].devices == {}
+
+
+def test_consent_to_the_half_of_an_unrecorded_pool_leaves_no_record():
+    group = next(iter(large_cluster.cluster().groups.values()))
+    ledger = Ledger(groups={group.name: replace(ENTRY, state="offline", force=True, devices={})})
+    ask = AcceptDataLoss(group.name, "n2", 3, {"pool tank": tags([B])})
+    foreign = replace(ask, device_tags={"pool other": tags([B])})
+    assert not data_loss_consent.accept_data_loss(foreign, ledger, group, NodeConditions()).ok
+    entry = data_loss_consent.accept_data_loss(ask, ledger, group, NodeConditions()).ledger.groups[group.name]
+    assert device_tags.accepted_tags(pool_device_records.identities_with_devices(entry), "pool tank") == tags([B])
+    starting = ledger.with_group(group.name, replace(entry, state="starting"))
+    assert starting.with_group(group.name, replace(entry, state="offline")).groups[group.name].devices == {}

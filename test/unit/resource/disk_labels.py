@@ -34,8 +34,14 @@ def _nvlist(pairs):
 
 
 def write_label(path, guid, members, txg=10, history=0, order="<", state=1):
-    """Write the label of one device of a mirror. The uberblock of transaction group N is dated N s after 1970."""
-    tree = {"type": "mirror", "id": 0, "guid": 9, "children": [{"type": "disk", "guid": one} for one in members]}
+    """Write the label of one device of a mirror, or of a plain disk if there are no `members`.
+
+    The uberblock of transaction group N is dated N s after 1970.
+    """
+    children = [{"type": "disk", "guid": one, "path": f"/dev/dsk/c0t{one % 10}d0s0"} for one in members]
+    tree = {"type": "mirror", "id": 0, "guid": 9, "children": children}
+    if not members:
+        tree = {"type": "disk", "id": 0, "guid": guid}
     config = {
         "name": "tank",
         "state": state,

@@ -1,6 +1,7 @@
 """The owner tracks which devices of a pool are current, and a start refuses stale ones before it imports."""
 
 import os
+from dataclasses import replace
 
 import pytest
 
@@ -11,6 +12,7 @@ from sundog.core.ledger import pool_devices
 from sundog.core.ledger.device_tags import join_tags
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.core.ledger.pool_devices import PoolDevices
+from sundog.daemon.operations import accept_data_loss
 from sundog.errors import SundogError
 from sundog.kinds import Permit
 from sundog.resource import zpool
@@ -164,7 +166,8 @@ def test_accepted_half_starts_and_the_missing_half_is_removed(disks):
 
 
 def failover_permit(current, accepted=(), lost_half=""):
-    records = {"pool tank": PoolDevices(tags(*current), 0, tags(*accepted))}
+    stale_since = 0 if {A, B} <= set(current) else 1700000000
+    records = {"pool tank": PoolDevices(tags(*current), stale_since, tags(*accepted))}
     entry = GroupEntry(force=True, identities={"pool tank": str(POOL_GUID)}, devices=records)
     resource = Resource("data", "zpool", (), POOL, lost_half=lost_half)
     return Permit(7, True, "", identities_with_devices(entry, [resource]))
@@ -209,7 +212,7 @@ def test_a_dead_disk_needs_no_consent_if_the_owner_has_not_written_to_it_alone(d
 def test_a_half_that_was_catching_up_may_have_the_newest_writes_too(disks, row, may_be_newer):
     owner, _ = host(zpool_status=status(row, "c0t2d0 ONLINE 0", scan="resilver in progress since Sat"))
     survey = pool_device_survey.survey_pools(owner.run, {"tank": pool_device_survey.PoolSurveyor(owner.run, tags(B))})
-    record = PoolDevices(survey["tank"].current, catching_up=survey["tank"].catching_up)
+    record = PoolDevices(survey["tank"].current, 1700000000, catching_up=survey["tank"].catching_up)
     entry = GroupEntry(force=True, identities={"pool tank": str(POOL_GUID)}, devices={"pool tank": record})
     (disks / "c0t1d0s0").unlink()
     check = zpool.make_device_check(standby()[0], POOL, identities_with_devices(entry))
@@ -334,3 +337,78 @@ def test_only_a_log_without_any_device_needs_consent(disks, section, rows, missi
     assert pool.missing_logs == missing and "c0t3d0" not in pool.working_disks
     problems = zpool.listing_problems(POOL, [pool], str(POOL_GUID))
     assert ["--accept-loss" in problem.remedy for problem in problems] == ([True] if missing else [])
+
+
+def unrecorded_permit(accepted=(), lost_half="", guid=str(POOL_GUID), **fields):
+    """Return the permit for a pool without a record, whose owner was lost."""
+    entry = GroupEntry(
+        force=True,
+        exclusive_resources=("pool tank",),
+        identities={"pool tank": guid} if guid else {},
+        devices={"pool tank": PoolDevices((), accepted=tags(*accepted))} if accepted else {},
+    )
+    resource = Resource("data", "zpool", (), POOL, lost_half=lost_half)
+    return Permit(7, True, "", identities_with_devices(replace(entry, **fields), [resource]))
+
+
+@pytest.mark.parametrize(
+    "granted",
+    [
+        pytest.param(unrecorded_permit(), id="no record"),
+        pytest.param(unrecorded_permit(guid=""), id="lost during the first start"),
+        pytest.param(unrecorded_permit(devices={"pool tank": PoolDevices(("", join_tags([C])))}), id="new vdev"),
+        pytest.param(unrecorded_permit(devices={"pool tank": PoolDevices(tags(B))}), id="new half"),
+    ],
+)
+def test_a_missing_half_that_the_record_does_not_know_is_awaited(disks, granted):
+    (disks / "c0t1d0s0").unlink()
+    pool_disk_cache.write_links(str(POOL_GUID), ["c0t2d0s0"])
+    here, script = standby()
+    with pytest.raises(pool_stale_check.HalfMissing):
+        zpool.start(here, POOL, granted)
+    (problem,) = zpool.preflight(here, POOL, granted.known)
+    assert "--accept-loss" in problem.remedy and not changes(script)
+
+
+@pytest.mark.parametrize("consent", [{"accepted": [B]}, {"lost_half": "accept"}], ids=["command", "key"])
+def test_the_half_of_an_unrecorded_pool_can_be_given_up(disks, consent):
+    (disks / "c0t1d0s0").unlink()
+    here, script = standby()
+    zpool.start(here, POOL, unrecorded_permit(**consent))
+    assert changes(script) == [f"zpool import -o cachefile=none -f {POOL_GUID} tank", f"zpool detach tank {A}"]
+
+
+@pytest.mark.parametrize("is_mirror", [True, False])
+def test_a_whole_pool_without_a_record_is_imported_from_its_known_disks(disks, is_mirror, monkeypatch):
+    if not is_mirror:
+        (disks / "c0t1d0s0").unlink()
+        write_label(disks / "c0t2d0s0", B, ())
+    folder = pool_disk_cache.write_links(str(POOL_GUID), os.listdir(disks))
+    monkeypatch.delattr(pool_stale_check.pool_labels, "read_all_labels")
+    here, script = standby(BOTH if is_mirror else status("c0t2d0 ONLINE 0"))
+    zpool.start(here, POOL, unrecorded_permit())
+    (change,) = changes(script)
+    assert f"-d {folder} " in change
+
+
+def test_an_unrecorded_pool_without_labels_is_left_to_zfs(disks):
+    for disk in disks.iterdir():
+        disk.unlink()
+    here, script = standby(status("/pools/tank.img ONLINE 0"))
+    zpool.start(here, POOL, unrecorded_permit())
+    assert changes(script) == [f"zpool import -o cachefile=none -f {POOL_GUID} tank"]
+
+
+@pytest.mark.parametrize("fields", [{"force": False}, {"unforced": ("pool tank",)}], ids=["planned move", "added"])
+def test_an_unrecorded_pool_that_no_lost_owner_has_held_is_not_checked(fields):
+    assert zpool.make_device_check(standby()[0], POOL, unrecorded_permit(**fields).known) is None
+
+
+@pytest.mark.parametrize("is_half_missing", [True, False])
+def test_the_search_for_a_loss_finds_the_half_of_an_unrecorded_pool(disks, is_half_missing):
+    if is_half_missing:
+        (disks / "c0t1d0s0").unlink()
+    entry = GroupEntry(force=True, exclusive_resources=("pool tank",), identities={"pool tank": str(POOL_GUID)})
+    here, _ = host(zpool_import=(0, f"   pool: tank\n     id: {POOL_GUID}\n  state: DEGRADED\n", ""))
+    survey = accept_data_loss._survey_pools(here.run, entry)
+    assert survey["usable"] and [pool["tags"] for pool in survey["stale"]] == ([tags(B)] if is_half_missing else [])

@@ -89,18 +89,24 @@ def record_devices(entry: GroupEntry, report: GroupReport, ledger: Ledger) -> Gr
     return replace(entry, devices={**entry.devices, **changes}) if changes else entry
 
 
+def list_pools(entry: GroupEntry) -> set[str]:
+    """Return the identity keys of the group's pools, with or without a record."""
+    return {*entry.devices, *(key for key in entry.exclusive_resources if key.startswith("pool "))}
+
+
 def identities_with_devices(entry: GroupEntry, accepting: Iterable[Resource] = ()) -> Mapping[str, str]:
     """Return the identities and device records that start methods and preflight checks receive for the group.
 
     The key `lost_half` counts only for the pools among `accepting`.
     """
-    if not entry.devices:
+    if not (entry.devices or entry.force):
         return entry.identities
     identities = {**entry.identities, **pool_devices.to_identities(entry.devices)}
     if entry.force:
         accepted = {pool for resource in accepting if resource.lost_half == "accept" for pool in resource.holds}
-        for pool in entry.devices.keys() - set(entry.unforced):
-            identities[device_tags.lost_owner_key(pool)] = ",".join(entry.devices[pool].written)
+        for pool in list_pools(entry) - set(entry.unforced):
+            record = entry.devices.get(pool, PoolDevices(()))
+            identities[device_tags.lost_owner_key(pool)] = ",".join(record.written)
             if pool in accepted:
                 identities[device_tags.lost_half_key(pool)] = "yes"
     return identities

@@ -6,14 +6,15 @@ complaint, because only the other half has a record of them. The owner therefore
 (`judge_import`).
 
 The record follows a failure, and an owner that is cut off cannot make it at all. After an owner was lost, it may thus
-have gone on writing to any devices that were current or catching up, and that the next host does not see. If those
-cover a vdev, its visible devices are *unconfirmed*: nothing on them tells whether they lack acknowledged writes.
+have gone on writing to any devices that the next host does not see, except those that the record rules out. Without a
+record, none is ruled out. If those devices cover a vdev, its visible devices are *unconfirmed*: nothing on them tells
+whether they lack acknowledged writes.
 
 Both functions work on one top-level vdev at a time. A set of devices covers a vdev if ZFS could read all data from that
 set: one device of a mirror, or all but `parity` devices of a raidz.
 """
 
-from typing import Callable, Collection, Iterable, NamedTuple, Sequence, TypeVar
+from typing import Callable, Collection, Iterable, NamedTuple, Optional, Sequence, TypeVar
 
 from sundog.core.ledger.device_tags import Tags, device_tag, join_tags, vdev_tags
 
@@ -155,12 +156,12 @@ def is_current(label: DeviceLabel, tags: Collection[str]) -> bool:
 
 
 def judge_import(
-    current: Tags, labels: Sequence[DeviceLabel], written: Tags = (), dropped: Collection[int] = ()
+    current: Tags, labels: Sequence[DeviceLabel], written: Optional[Tags] = None, dropped: Collection[int] = ()
 ) -> ImportVerdict:
     """Judge the visible devices of one pool.
 
-    If its last owner was lost, `written` has the devices on which that owner may have ended. The pool itself has
-    `dropped` some GUIDs, which therefore do not count as missing.
+    If its last owner was lost, `written` has the devices on which that owner may have ended; in a vdev without tags,
+    that is any device. The pool itself has `dropped` some GUIDs, which therefore do not count as missing.
 
     A vdev that has too few devices, none of them stale, is left for ZFS to refuse.
     """
@@ -177,13 +178,17 @@ def judge_import(
         usable += members
         if covers(best.tree, [label.guid for label in good]):
             diverged += [label for label in others if has_diverged(label, best)]
-            missing = {guid for guid in leaf_guids(best.tree) if device_tag(guid) in vdev_tags(written, vdev)}
+            missing = set() if written is None else _possibly_written(best.tree, vdev_tags(written, vdev))
             missing.difference_update(dropped, (label.guid for label in visible))
             if covers(best.tree, missing):
                 unconfirmed += members
         else:
             stale += others
     return ImportVerdict(tuple(usable), tuple(stale), tuple(diverged), tuple(unconfirmed))
+
+
+def _possibly_written(tree: Vdev, tags: Collection[str]) -> set[int]:
+    return {guid for guid in leaf_guids(tree) if not tags or device_tag(guid) in tags}
 
 
 def is_covered(current: Tags, labels: Sequence[DeviceLabel]) -> bool:

@@ -10,6 +10,7 @@ from typing import Optional
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
+from sundog.core.group.pool_device_records import list_pools
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
@@ -29,7 +30,7 @@ def accept_data_loss(
             ledger, False, msg("there is no group {group}", group=request.group), msg("sundog status lists the groups")
         )
     entry = ledger.groups.get(request.group, NEW_ENTRY)
-    if entry.state != OFFLINE or request.epoch != entry.epoch or not request.device_tags.keys() <= entry.devices.keys():
+    if entry.state != OFFLINE or request.epoch != entry.epoch or request.device_tags.keys() - list_pools(entry):
         return RequestOutcome(
             ledger,
             False,
@@ -46,7 +47,7 @@ def accept_data_loss(
             msg("a missing log can be given up only when every node runs version 0.4.0 or later"),
             msg("import the pool by hand with 'zpool import -m', remove its log, and export it"),
         )
-    pools = {**dict.fromkeys(request.without_logs, PoolDevices(())), **entry.devices}
+    pools = {**dict.fromkeys((*request.without_logs, *request.device_tags), PoolDevices(())), **entry.devices}
     records = {
         resource: replace(
             record, accepted=request.device_tags.get(resource, ()), without_log=resource in request.without_logs

@@ -17,7 +17,8 @@ class PoolDevices:
     current: Tags
     # The time since which some device is stale, in seconds of the owner's wall clock; 0 if all devices are current.
     stale_since: int = field(default=0, metadata=formats.IN_THIRD)
-    # The devices that an operator has accepted in place of `current`, for the group's next start only.
+    # The devices that an operator has accepted in place of `current`, for the group's next start only. A pool
+    # without a record gets one for that time, with no `current`.
     accepted: Tags = field(default=(), metadata=formats.IN_THIRD)
     # An operator has given up the pool's missing logs, for the next start only. A pool without redundancy has a record
     # only during that time, with no `current`.
@@ -32,7 +33,12 @@ class PoolDevices:
 
     @property
     def written(self) -> Tags:
-        """The devices that the owner writes to."""
+        """The devices on which the owner may end; no tags if that is any device.
+
+        Only a device that is recorded as stale is ruled out. Any other may have been attached since the record.
+        """
+        if not self.stale_since:
+            return ()
         return tuple(map("".join, zip_longest(self.current, self.catching_up, fillvalue="")))
 
     @property

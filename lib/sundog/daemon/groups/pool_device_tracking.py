@@ -53,6 +53,8 @@ class WatchedPool:
         if self.is_loss_unlogged:
             self.gave_up_in = entry.epoch
             self.count = None
+            # The detach may have left no mirror. The pool still needs a record, which keeps the detached half out.
+            self.surveyor.current = recorded.current or ("",)
         self.devices: Optional[PoolDevices] = None
         self.stale: tuple[str, ...] = ()
         self.logged_stale: tuple[str, ...] = ()
@@ -96,9 +98,12 @@ class PoolDeviceRecorder:
         Nothing that needs the pool runs meanwhile, so no write is acknowledged that the record does not cover.
         """
         entry = self._entry(group)
-        keys = [f"pool {name}" for pool_unit, _, name in self._imported_pools({unit}) if pool_unit == unit]
-        # A pool whose GUID is known has been checked before. If that made no record, it has no redundancy.
-        if not keys or (not entry.devices and keys[0] in entry.identities):
+        names = [name for pool_unit, _, name in self._imported_pools({unit}) if pool_unit == unit]
+        if not names:
+            return
+        # A pool whose GUID is known has been checked before. If that made no record, it had no redundancy.
+        is_plain = not entry.devices and f"pool {names[0]}" in entry.identities
+        if is_plain and not pool_disk_cache.has_given_up(names[0], entry.epoch):
             return
         deadline = self._loop.time() + RECORD_TIMEOUT_S
         # A pool that stops may hang, so it shares no command with other pools. One that starts has just responded.

@@ -6,6 +6,7 @@ from typing import Any, Mapping
 from sundog import polling
 from sundog.config.model import Group
 from sundog.core.group import pool_device_records, stale_pool_devices
+from sundog.core.ledger import device_tags
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry
 from sundog.core.messages.requests import AcceptDataLoss
 from sundog.core.placement import manual_standbys
@@ -46,20 +47,21 @@ def _survey_pools(run: Run, entry: GroupEntry) -> Answer:
 
     `usable` says whether this host sees devices of every pool, stale or not.
     """
-    verdicts = {
-        identity_key: pool_stale_check.StaleDeviceCheck(
-            run, identity_key.removeprefix("pool "), pool_device_records.identities_with_devices(entry)
-        ).assess_all_devices()
-        for identity_key, record in entry.devices.items()
-        if record.current
-    }
+    known = pool_device_records.identities_with_devices(entry)
+    verdicts = {}
+    for key in sorted(pool_device_records.list_pools(entry)):
+        has_record = bool(device_tags.current_tags(known, key))
+        if has_record or device_tags.lost_owner_key(key) in known:
+            verdict = pool_stale_check.StaleDeviceCheck(run, key.removeprefix("pool "), known).assess_all_devices()
+            if has_record or verdict.behind:
+                verdicts[key] = verdict
     stale = [
         {
             "pool": identity_key.removeprefix("pool "),
             "devices": pool_stale_check.disk_names(verdict.behind),
             "last_written": format_utc(pool_stale_check.written_at(verdict.behind)),
             "is_unconfirmed": not verdict.stale,
-            "tags": stale_pool_devices.tags_after_accepting(entry.devices[identity_key].current, verdict),
+            "tags": stale_pool_devices.tags_after_accepting(device_tags.current_tags(known, identity_key), verdict),
         }
         for identity_key, verdict in verdicts.items()
         if verdict.behind
@@ -136,7 +138,8 @@ async def _accept_in_epoch(
     logs: dict[str, list[str]] = {}
     chosen = ""
     may_lack_log = replica_loss is None and bool(_list_pools(entry))
-    if (entry.devices or may_lack_log) and entry.state == OFFLINE:
+    may_lack_half = entry.force and bool(_list_pools(entry))
+    if (entry.devices or may_lack_half or may_lack_log) and entry.state == OFFLINE:
         automatic = tuple(manual_standbys.automatic_nodes(_require_group(daemon, group), entry))
         replies = await _ask_nodes(call, group, (node,) if node else automatic)
         chosen, stale = _choose_least_loss(replies)

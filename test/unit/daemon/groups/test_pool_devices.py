@@ -135,3 +135,18 @@ def test_nothing_is_checked_while_a_node_of_an_earlier_version_is_a_member():
         assert not owner.script.asked
 
     run_in_virtual_time(scenario())
+
+
+def test_an_unrecorded_pool_gets_a_record_when_its_start_has_detached_a_half(tmp_path, monkeypatch):
+    monkeypatch.setattr(pool_disk_cache, "CACHE_DIRECTORY", f"{tmp_path}.notes")
+    write_label(tmp_path / "c0t1d0s0", A, ())
+    pool_disk_cache.record_given_up("tank", ENTRY.epoch)
+    plain = "  pool: tank\nconfig:\n\ttank ONLINE 0 0 0\n\t  c0t1d0 ONLINE 0 0 0\n"
+
+    async def scenario():
+        owner = Owner((0, plain, ""), formats.NEWEST)
+        owner.ledger = owner.ledger.with_group("db", replace(ENTRY, devices={}, identities={"pool tank": "1"}))
+        await owner.watch.record_now("db", FMRI)
+        assert owner.events.get_nowait().devices == PoolDevices((join_tags([A]),), gave_up_in=ENTRY.epoch)
+
+    run_in_virtual_time(scenario())

@@ -55,7 +55,11 @@ class DeviceSelection(NamedTuple):
 
 
 class StaleDeviceCheck:
-    """The checks of one pool whose current devices are recorded. `known` comes from the permit or the preflight."""
+    """The checks of one pool that has a record, or has lost its owner. `known` comes from the permit or the preflight.
+
+    Most pools without a record have no redundancy. They are refused only if their labels show a missing half, and are
+    otherwise left to ZFS.
+    """
 
     def __init__(self, run: Run, pool: str, known: Mapping[str, str]) -> None:
         self._run = run
@@ -72,7 +76,7 @@ class StaleDeviceCheck:
 
     def verify_queries(self) -> list[Query]:
         """Return the queries that `verify_imported` makes if the pool uses just those disks."""
-        return [self._read_status, *self.first_queries()]
+        return [self._read_status, *(self.first_queries() if self._current else ())]
 
     def _linked_devices(self) -> list[str]:
         directory = pool_disk_cache.link_directory(self._guid)
@@ -82,7 +86,7 @@ class StaleDeviceCheck:
         return pool_status.read_pools(run, [self._pool], zpool.QUERY_TIMEOUT_S).get(self._pool)
 
     def is_complete_in(self, directory: str) -> bool:
-        """Return whether the links in a directory lead to all devices of the pool, and all of them are current."""
+        """Return whether the links in a directory lead to all devices of the pool, and none of them is stale."""
         labels = self._filter_own_labels(
             list(pool_labels.read_labels(self._run, pool_disk_cache.linked_devices(directory)).values())
         )
@@ -93,11 +97,8 @@ class StaleDeviceCheck:
             for label in labels
             for guid in stale_pool_devices.leaf_guids(label.tree)
         }
-        return (
-            visible
-            == members
-            == {(vdev, tag) for vdev in range(len(current)) for tag in device_tags.vdev_tags(current, vdev)}
-        )
+        recorded = {(vdev, tag) for vdev in range(len(current)) for tag in device_tags.vdev_tags(current, vdev)}
+        return bool(visible) and visible == members and (visible == recorded or not current)
 
     def assess_all_devices(self) -> ImportVerdict:
         """Compare all devices of this host with the record, ignoring any accepted loss. Raises CommandFailed."""
@@ -114,7 +115,7 @@ class StaleDeviceCheck:
         """Raises PoolStale, HalfMissing. A device that has appeared since an operator's consent needs another."""
         if not self.needs_consent(verdict):
             return
-        written = self._accepted if self._written else ()
+        written = None if self._written is None else self._accepted
         accepted = stale_pool_devices.judge_import(self._accepted, verdict.usable, written, dropped)
         if not self._accepted or accepted.diverged or self.needs_consent(accepted):
             raise self._stale_error(verdict, with_age) if verdict.stale else self._missing_half_error(verdict)
@@ -140,12 +141,14 @@ class StaleDeviceCheck:
                     "disconnect that device, or erase it with 'zpool labelclear -f', and the group starts automatically"
                 ),
             )
-        return DeviceSelection(assessment.usable, len(assessment.usable) < len(labels), bool(assessment.stale))
+        # Only a record tells which of two histories is the pool's.
+        has_outsiders = bool(self._current) and len(assessment.usable) < len(labels)
+        return DeviceSelection(assessment.usable, has_outsiders, bool(assessment.stale))
 
     def import_pool(self, force: bool, timeout_s: float, mounts: bool = True, without_log: bool = False) -> None:
         """Import from the selected devices. Raises OSError, and the errors of `select` and `zpool.import_pool`."""
         selection = self.select_devices(with_age=True)
-        if self._guid and not selection.labels:
+        if self._guid and self._current and not selection.labels:
             raise zpool.not_found_error(self._pool)
         directory = selection.search_directory()
         # A stale half has also missed the export, so its label still names the host on which it was lost.
@@ -192,9 +195,11 @@ class StaleDeviceCheck:
         status = self._read_status(self._run)
         rows = status.devices if status else ()
         working = [row.name for row in rows if row.state in zpool.WORKING_STATES]
+        if not self._current and len(working) == len(rows):
+            return self._judge(()), []
         by_name = pool_labels.read_labels(self._run, working)
         labels = self._filter_own_labels(list(by_name.values()))
-        closed = [row.name for row in rows if row.state in ("OFFLINE", "FAULTED") and self._written]
+        closed = [row.name for row in rows if row.state in ("OFFLINE", "FAULTED") and self._written is not None]
         dropped = [label.guid for label in pool_labels.read_labels(self._run, closed).values()]
         verdict = self._judge(labels, dropped)
         unread = [name for name in working if name not in by_name]
@@ -211,14 +216,16 @@ class StaleDeviceCheck:
         return verdict, dropped
 
     def _filter_own_labels(self, labels: Sequence[DeviceLabel]) -> list[DeviceLabel]:
-        """Return the labels of this pool. Without a GUID, as after `sundog group accept`, match them by the record."""
+        """Return the labels of this pool. Without a GUID, as after `sundog group accept`, match them by the record.
+
+        Without a record either, the name decides. ZFS imports no pool by a name that several have.
+        """
         if self._guid:
             return [label for label in labels if label.pool_guid == self._guid]
-        return [
-            label
-            for label in labels
-            if label.pool == self._pool and stale_pool_devices.belongs_to_pool(label, self._current)
-        ]
+        named = [label for label in labels if label.pool == self._pool]
+        if not self._current:
+            return named if len({label.pool_guid for label in named}) == 1 else []
+        return [label for label in named if stale_pool_devices.belongs_to_pool(label, self._current)]
 
     def _missing_half_error(self, assessment: ImportVerdict) -> HalfMissing:
         return HalfMissing(
