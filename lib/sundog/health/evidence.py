@@ -79,6 +79,7 @@ class NodeReport(NamedTuple):
     unchecked_groups: tuple[str, ...] = ()  # they run here, and not all risks to their next start are known
     slow_disks: Mapping[str, SlowDisk] = {}  # by quorum disk or disk link
     device_refusals: Mapping[str, str] = {}  # by quorum device: why it has refused the last exchange
+    awaited_devices: Mapping[str, str] = {}  # by group: the lack of a device that may have the newest writes of a pool
 
 
 class ClusterView(NamedTuple):

@@ -72,6 +72,7 @@ def read_report(plain: Mapping[str, Any]) -> NodeReport:
         },
         unchecked_groups=tuple(map(str, plain.get("unchecked_groups", ()))),
         device_refusals=_texts(plain.get("device_refusals", {})),
+        awaited_devices=_texts(plain.get("awaited_devices", {})),
         slow_disks={
             str(disk): SlowDisk(float(row[0]), int(row[1])) for disk, row in plain.get("slow_disks", {}).items()
         },

@@ -76,6 +76,8 @@ def add_next_step(root: Problem, consequences: Sequence[Problem], evidence: Evid
     """Return the root cause with its next step, if it has one."""
     if root.site is not None and root.site["takeover"] == ABANDONED:
         return root  # the site lacks quorum on purpose
+    if remedy := _advise_on_awaited_device(root, evidence):
+        return root._replace(remedy=remedy)
     step = _choose_takeover(root, evidence) or _choose_release([root, *consequences], evidence, votes)
     step = step or _choose_group_step(root, consequences, evidence) or choose_routine_step(root)
     advice = _advise_start(root, evidence)
@@ -235,11 +237,21 @@ def _needs_accepted_loss(group: Group, entry: GroupEntry, evidence: Evidence) ->
     return any(node in survivors for node in manual_standbys.automatic_nodes(group, entry))
 
 
-def _may_await_half(group: Group, entry: GroupEntry) -> bool:
-    """Return whether the start of a mirrored pool has failed since the loss of its owner."""
-    failed = filter(None, (group.find_resource(failure.resource) for failure in entry.failures))
-    pools = (pool for resource in failed for pool in resource.holds if pool in entry.devices)
-    return entry.force and any(entry.devices[pool].can_split for pool in pools)
+def _advise_on_awaited_device(root: Problem, evidence: Evidence) -> str:
+    """Say which half of a mirror a group waits for. It then starts by itself, and clearing its failures is useless."""
+    entry = evidence.ledger.groups.get(root.group or "", NEW_ENTRY)
+    if root.code not in ("group-down", "group-recovering") or entry.cause.code not in (codes.NO_NODE, codes.RETRIED):
+        return ""
+    for node, report in sorted(evidence.reports.items()):
+        if evidence.is_up(node) and root.name in report.awaited_devices:
+            return msg(
+                "on {node}, {problem}; reconnect the missing half, and the group starts by itself; to give up its "
+                "writes instead, run 'sundog group online {group} --accept-loss'",
+                node=node,
+                problem=report.awaited_devices[root.name],
+                group=root.name,
+            )
+    return ""
 
 
 def _advise_on_storage(root: Problem, evidence: Evidence) -> str:
@@ -271,12 +283,6 @@ def _advise_start(root: Problem, evidence: Evidence) -> str:
         # Without a node, the command compares the copies, and names a manual standby only if that has the newest.
         return msg(
             "to give up any newer writes on the nodes that are down, run 'sundog group online {group} --accept-loss'",
-            group=root.name,
-        )
-    if _may_await_half(group, entry):
-        return msg(
-            "if a half of a mirror has vanished together with the owner, reconnect it; to give up its last writes "
-            "instead, run 'sundog group online {group} --accept-loss'",
             group=root.name,
         )
     if entry.replica and not entry.replica.source:

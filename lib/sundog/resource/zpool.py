@@ -647,7 +647,10 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
             # A listing would show the pool as a former device remembers it.
             return [*problems, *_check_all_mountpoints(host, params, known)]
     except ConfigProblem as refused:
-        return [*problems, CodedProblem("storage-unusable", refused.what, refused.remedy)]
+        from sundog.resource.parts._pool.pool_stale_check import WritesMissing
+
+        code = "mirror-half-missing" if isinstance(refused, WritesMissing) else "storage-unusable"
+        return [*problems, CodedProblem(code, refused.what, refused.remedy)]
     try:
         listed = zpool.list_importable(host.run)
     except CommandFailed as failed:

@@ -194,6 +194,8 @@ def test_a_half_that_vanishes_with_the_owner_is_given_up_only_with_consent_and_n
             untouched = site.digest(B)
             site.until("the start is refused", lambda: "lacks a half" in site.entry(first).get("why", ""))
             site.until("health names the command", lambda: "--accept-loss" in site.sundog(first, "health").stdout)
+            site.until("health names the device", lambda: f"({A})" in site.sundog(first, "health").stdout)
+            assert "group clear" not in site.sundog(first, "health").stdout
             assert site.digest(B) == untouched
             accepted = site.sundog(first, "group online tcp --accept-loss")
             assert accepted.returncode == 0 and "stale" not in accepted.stdout, accepted.stdout + accepted.stderr

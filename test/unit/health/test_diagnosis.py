@@ -11,6 +11,7 @@ from sundog.core.group.service_verdict import Verdict
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger, Member
 from sundog.health.assessment import assess_health
 from sundog.health.evidence import ClusterView, Evidence, FenceTest, NodeReport
+from sundog.health.evidence_codec import read_report, write_report
 from sundog.health.problem import Problem, overall_health
 from sundog.resource import parameters
 
@@ -162,3 +163,14 @@ def test_only_a_mail_server_at_the_silent_site_fails_with_it(is_routed, server, 
 def test_a_node_that_loses_its_ipv4_and_ipv6_networks_has_one_fault(node, network, is_root):
     roots = list_roots(build(lost_networks=(("n2", "192.0.2.0/24"), (node, network))))
     assert (f"network-lost {network}" in roots) == is_root and "network-lost 192.0.2.0/24" in roots
+
+
+@pytest.mark.parametrize("code", [codes.NO_NODE, codes.RETRIED])
+def test_a_group_that_awaits_a_device_gets_no_advice_to_clear_it(code):
+    lack = "pool tank lacks a half of a mirror (c0t1d0s0)"
+    state = "offline" if code == codes.NO_NODE else "starting"
+    evidence = build(db=entry(state, code, failed=["app"]), reports={"n2": {"awaited_devices": {"db": lack}}})
+    (root,) = (one for one in assess_health(evidence) if one.group == "db" and not one.caused_by)
+    assert root.next_step is None and "group clear" not in root.remedy
+    assert lack in root.remedy and "sundog group online db --accept-loss" in root.remedy
+    assert read_report(write_report(evidence.reports["n2"])).awaited_devices == {"db": lack}

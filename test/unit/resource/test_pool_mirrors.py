@@ -182,9 +182,10 @@ def standby(pool_status=ONLY_B, listed=AWAY):
 def test_nothing_is_written_while_a_half_that_has_vanished_with_the_owner_is_missing(disks, lost_half):
     (disks / "c0t1d0s0").unlink()
     here, script = standby()
-    with pytest.raises(pool_stale_check.HalfMissing, match="newer writes than c0t2d0s0"):
+    with pytest.raises(pool_stale_check.HalfMissing, match=r"\(c0t1d0s0\) that may have newer writes than c0t2d0s0"):
         zpool.start(here, POOL, failover_permit([A, B], lost_half=lost_half))
     (problem,) = zpool.preflight(here, POOL, failover_permit([A, B]).known)
+    assert problem.code == "mirror-half-missing"
     assert "--accept-loss" in problem.remedy and not changes(script)
 
 

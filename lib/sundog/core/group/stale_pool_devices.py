@@ -42,6 +42,7 @@ class DeviceLabel(NamedTuple):
     tree: Vdev
     uberblocks: frozenset[Uberblock]
     written_at: int  # seconds since 1970
+    names: tuple[tuple[int, str], ...] = ()  # the GUIDs of `tree`, with their names on the host that wrote the label
 
     @property
     def head(self) -> Uberblock:

@@ -64,6 +64,7 @@ PREFLIGHT_INTERVAL_S = 30.0
 _FIRST_PREFLIGHT_DELAY_S = 1.0
 _IDENTITY_POLL_S = 1.0
 _REPORT_INTERVAL_S = 2.0
+_HALF_MISSING = "mirror-half-missing"
 
 FindingsByGroup = dict[str, list[Finding]]
 
@@ -94,6 +95,7 @@ class Readiness:
         self.handed_over = False  # the coordinator is shutting down, so no group may be assigned to this node
         self.of_owner = OwnerReadiness(daemon, host)
         self.zone_edits = ZoneEditWatch(daemon, host)
+        self.awaited_devices: dict[str, str] = {}  # as in NodeReport, from each group's last preflight or recheck
         self._standby = StandbyWarnings(daemon.log)
         self._checking_since: list[float] = []  # for each periodic check that has not ended
         self._progressed_at = self.loop.time()
@@ -139,6 +141,8 @@ class Readiness:
         # An old finding must not keep down a group that needs a node now.
         before = self._online
         self._online = {name for name, entry in self.daemon.node.ledger.groups.items() if entry.state == ONLINE}
+        for name in self._online - before:
+            self.awaited_devices.pop(name, None)
         self._follow_host_services(before - self._online)
         stopped = self._stopped
         self._stopped = {
@@ -169,9 +173,18 @@ class Readiness:
         self, cluster: Cluster, resources: Mapping[str, Sequence[Resource]], known: Identities
     ) -> set[str]:
         checks = [GroupCheck(cluster.groups[name], AFTER_FAILURE, known[name], resources[name]) for name in resources]
-        failing = set(describe_obstacles(self.host.check_readiness(cluster, self.name, checks)))
+        found = self.host.check_readiness(cluster, self.name, checks)
+        self.loop.call_soon_threadsafe(self._record_awaited_devices, checks, found)
+        failing = set(describe_obstacles(found))
         cut_off = filter(self.daemon.network_watch.is_cut_off, resources)
         return failing.union(cut_off, resources.keys() & self.daemon.rollout.layout_errors.keys())
+
+    def _record_awaited_devices(self, checks: Sequence[GroupCheck], found: Mapping[str, Sequence[Finding]]) -> None:
+        for name in (check.group.name for check in checks):
+            self.awaited_devices.pop(name, None)
+            for finding in found.get(name, ()):
+                if finding.code == _HALF_MISSING and name not in self._online:
+                    self.awaited_devices.setdefault(name, finding.text)
 
     def _bad_monitors(self) -> tuple[str, ...]:
         """Return the names of the failing host monitors and of the failing probes of `protection`."""
@@ -280,6 +293,7 @@ class Readiness:
 
         found = await self.loop.run_in_executor(self.slow_pool, run)
         self._progressed_at = self.loop.time()
+        self._record_awaited_devices(checks, found)
         await self.daemon.secret_replicator.check_files()
         for group in (check.group for check in checks):
             secrets = node_findings.find_lost_secrets(self.daemon.secret_replicator, group, cluster.files)

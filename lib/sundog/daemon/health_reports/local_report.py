@@ -1,6 +1,7 @@
 """Builds this node's health report from its core, its host probes, its daemons and its health checks."""
 
 from dataclasses import replace
+from itertools import islice
 from typing import Callable, Iterator, Mapping, Optional, Protocol
 
 from sundog import platforms
@@ -141,6 +142,10 @@ class LocalReportBuilder:
                 for name, error in daemon.quorum_devices.list_errors().items()
                 if isinstance(error, QuorumDeviceRefused) and name not in report.reached
             },
+            awaited_devices={
+                group: clean(text, _MAX_MESSAGE_CHARS)
+                for group, text in islice(daemon.readiness.awaited_devices.items(), self._share)
+            },
             drill_results=dict(daemon.drills.stored.results),
             running_drill=daemon.drills.running.group if daemon.drills.running else "",
         )
@@ -164,9 +169,14 @@ class LocalReportBuilder:
             **({"alertd": daemon.alerting.summary()["age_s"]} if daemon.cluster.alerts else {}),
         }
 
+    @property
+    def _share(self) -> int:
+        """The number of problems that this node may report."""
+        return MAX_PROBLEMS // len(self._daemon.cluster.nodes)
+
     def _limit_problems(self, problems: list[Problem]) -> tuple[Problem, ...]:
         """Keep the worst problems, as many as this node's share, and make their texts safe."""
-        share = MAX_PROBLEMS // len(self._daemon.cluster.nodes)
+        share = self._share
         kept = sort_worst_first(problems)
         if len(kept) > share:
             kept[share:] = [

@@ -78,6 +78,12 @@ def vdev_tree(vdev: Pairs) -> list[Any]:
     return [vdev["guid"], [vdev_tree(child) for child in vdev.get("children", ())], vdev.get("nparity", 0)]
 
 
+def list_device_names(vdev: Pairs) -> list[list[Any]]:
+    """Return the GUID of each device of a vdev, with its name on the host that wrote the label."""
+    own = [[vdev["guid"], str(vdev["path"]).rpartition("/")[2]]] if "path" in vdev else []
+    return own + [pair for child in vdev.get("children", ()) for pair in list_device_names(child)]
+
+
 def parse_config(label: bytes) -> Optional[Pairs]:
     """Return the configuration in a label, or None unless it is from a data or log device of an importable pool."""
     if len(label) < LABEL_SIZE or label[CONFIG_OFFSET] != XDR:
@@ -93,6 +99,7 @@ def parse_config(label: bytes) -> Optional[Pairs]:
             "txg": pairs["txg"],
             "vdev": pairs["vdev_tree"]["id"],
             "tree": vdev_tree(pairs["vdev_tree"]),
+            "names": list_device_names(pairs["vdev_tree"]),
             "pool_vdevs": [
                 vdev
                 for vdev in range(min(pairs.get("vdev_children", 0), MAX_VDEVS))

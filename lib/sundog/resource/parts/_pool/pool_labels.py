@@ -77,6 +77,7 @@ def _parse(output: str) -> tuple[DeviceLabel, ...]:
                     _parse_vdev(record["tree"]),
                     frozenset(map(tuple, record["uberblocks"])),
                     record["written_at"],
+                    tuple(map(tuple, record.get("names", ()))),
                 )
                 for record in records
             ),

@@ -24,11 +24,15 @@ from sundog.system.run import Run
 _MAX_LISTED = 3  # devices in a message
 
 
-class PoolStale(ConfigProblem):
+class WritesMissing(ConfigProblem):
+    """An import needs devices that this host does not see, or an operator's consent."""
+
+
+class PoolStale(WritesMissing):
     """The devices that this host sees lack writes that the pool has acknowledged."""
 
 
-class HalfMissing(ConfigProblem):
+class HalfMissing(WritesMissing):
     """Devices have vanished together with the pool's owner, which may have written to them alone."""
 
 
@@ -230,8 +234,9 @@ class StaleDeviceCheck:
     def _missing_half_error(self, assessment: ImportVerdict) -> HalfMissing:
         return HalfMissing(
             msg(
-                "pool {pool} lacks a half of a mirror that may have newer writes than {disk_names}",
+                "pool {pool} lacks a half of a mirror ({missing}) that may have newer writes than {disk_names}",
                 pool=self._pool,
+                missing=format_missing_names(assessment),
                 disk_names=format_disk_names(assessment.unconfirmed),
             ),
             msg(
@@ -269,6 +274,13 @@ def disk_names(labels: Sequence[DeviceLabel]) -> list[str]:
 
 def format_disk_names(labels: Sequence[DeviceLabel]) -> str:
     return abbreviate_names(disk_names(labels), _MAX_LISTED)
+
+
+def format_missing_names(verdict: ImportVerdict) -> str:
+    """Name the missing devices as the pool's last host did, or else by their GUIDs."""
+    names = {guid: name for label in verdict.behind for guid, name in label.names}
+    missing = [names.get(guid) or str(guid) for guid in stale_pool_devices.abandoned_guids(verdict)]
+    return abbreviate_names(missing, _MAX_LISTED)
 
 
 def written_at(labels: Sequence[DeviceLabel]) -> int:
