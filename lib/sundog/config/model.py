@@ -459,7 +459,7 @@ class ReplicaSpec:
     standbys: tuple[str, ...] = ()  # the names of the entries of that key
     # By source and standby: the routes that differ from the settings above.
     routes: Mapping[tuple[str, str], ReplicaRoute] = field(default_factory=dict)
-    lacks_max_loss: bool = False  # the bound of some standby is 0 only because the user has not chosen one
+    lacks_max_loss: bool = False  # the bound of some standby is 0 without the user having chosen that
 
     @cached_property
     def default_route(self) -> ReplicaRoute:

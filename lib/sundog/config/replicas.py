@@ -88,10 +88,15 @@ def with_routes(group: Group, top: ParsedSection) -> Group:
     keys = section.record("resources").record(spec.resource)
     resolver = RouteResolver(top, section, keys)
     pairs = [(source, node) for source in ("", *top.record("nodes")) for node in group.nodes if node != source]
-    routes = {pair: route for pair in pairs if (route := resolver.resolve(*pair)) != spec.default_route}
-    lacks_max_loss = any(
-        resolver.find("max_loss", source, node) is None for source, node in pairs if source in group.nodes
-    )
+    routes = {pair: resolver.resolve(*pair) for pair in pairs}
+    own_pairs = [(source, node) for source, node in pairs if source in group.nodes]
+    lacks_max_loss = any(resolver.find("max_loss", *pair) is None for pair in own_pairs)
+    if ping_tie_breaker.is_configured(top.record("quorum")):
+        # A stored configuration may still have a bound, which ping targets cannot guarantee.
+        lacks_max_loss = lacks_max_loss or any(routes[pair].max_loss_s for pair in own_pairs)
+        routes = {pair: replace(route, max_loss_s=0.0) for pair, route in routes.items()}
+        spec = replace(spec, max_loss_s=0.0)
+    routes = {pair: route for pair, route in routes.items() if route != spec.default_route}
     spec = replace(spec, standbys=tuple(keys.record("standbys")), routes=routes, lacks_max_loss=lacks_max_loss)
     return replace(group, replica=spec)
 
@@ -345,15 +350,14 @@ def _check_max_loss(
             remedy,
         )
     if any(route.max_loss_s for route in routes.values()) and ping_tie_breaker.is_configured(top.record("quorum")):
-        report.say(
+        report.refuse(
             replica.mark,
             msg(
-                "max_loss of {replica} is not guaranteed with 'arbiter: ping': in a split brain both nodes "
-                "write to their own copies",
+                "max_loss of {replica} is not guaranteed with 'arbiter: ping': a standby cannot know for how long "
+                "the owner has continued alone",
                 replica=replica.name,
             ),
-            msg("use a witness under quorum.holders"),
-            WARNING,
+            msg("use a quorum disk or a witness instead; or, if the group should wait, write 'max_loss: 0s'"),
         )
 
 

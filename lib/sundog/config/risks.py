@@ -182,6 +182,21 @@ def _find_replicas_without_max_loss(cluster: Cluster) -> Iterator[UnacceptedRisk
         spec = group.replica
         if spec is None or not spec.lacks_max_loss:
             continue
+        if cluster.arbiter is not None:
+            yield UnacceptedRisk(
+                "max-loss-unset",
+                name,
+                msg(
+                    "group {group} does not fail over by itself when its owner fails: ping targets cannot limit the "
+                    "loss of writes",
+                    group=name,
+                ),
+                ("groups", name, "resources", spec.resource),
+                "",
+                msg("use a quorum disk or a witness instead; or, if the group should wait, write 'max_loss: 0s'"),
+                name,
+            )
+            continue
         every_s = max(route.every_s for route in (spec.default_route, *spec.routes.values()) if not route.max_loss_s)
         yield UnacceptedRisk(
             "max-loss-unset",

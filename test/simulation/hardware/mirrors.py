@@ -240,7 +240,11 @@ class Mirrors:
         """Reopen the window after a forced quorum if only the lost side knew a pool's devices, as the command warns."""
         for mirror in self._by_pool.values():
             known, kept = (
-                [entry.devices[mirror.thing] for entry in ledger.groups.values() if mirror.thing in entry.devices]
+                [
+                    entry.devices[mirror.thing].current
+                    for entry in ledger.groups.values()
+                    if mirror.thing in entry.devices
+                ]
                 for ledger in (newest, first)
             )
             for half in mirror.halves if known != kept else ():

@@ -117,11 +117,11 @@ def test_the_limits_on_groups_and_nodes_are_enforced():
     assert any(f"the limit is {MAX_REPLICA_NODES}" in problem.text for problem in problems)
 
 
-def test_a_ping_tie_breaker_voids_the_bound():
+def test_a_bound_is_refused_with_ping_targets():
     head = NODES + "quorum: {arbiter: ping, targets: [10.0.0.254]}\n"
     head += "fence: {n1: [{type: manual}], n2: [{type: manual}]}\n"
     cluster, problems = read(config(BOUNDED, head=head))
-    assert cluster is not None and any("not guaranteed" in problem.text for problem in problems)
+    assert cluster is None and any("not guaranteed" in problem.text for problem in problems)
     assert not any("not guaranteed" in one.text for one in read(config(f"{SHOP}, max_loss: 0s", head=head)).problems)
 
 

@@ -155,7 +155,7 @@ def test_ufs_of_a_solaris_host_waits_for_the_operator(tmp_path, monkeypatch):
     run_on_guests(tmp_path, build_source(data=UFS) + "unfenced_vms: accept\n", scene, are_guests=False)
 
 
-@pytest.mark.parametrize("data", [POOL, UFS, "{type: zfs-replica, dataset: local/web, max_loss: 30s}"])
+@pytest.mark.parametrize("data", [POOL, UFS])
 def test_stored_configuration_with_ping_targets_starts_no_second_copy_in_a_split(tmp_path, data):
     source = build_source(PING, data).replace("      ip: {type: floating-ip, address: 192.0.2.100/24}\n", "")
 

@@ -16,6 +16,7 @@ from sundog.core.ledger import forced_quorum_generations, formats
 from sundog.core.ledger._features import Feature, supports
 from sundog.core.ledger.forced_quorum_generations import ForcedQuorum
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
+from sundog.core.ledger.pool_devices import mark_outdated
 from sundog.core.ledger.timeouts import Timeouts
 from sundog.core.messages.effects import FormerVote
 from sundog.core.messages.frames import Block
@@ -182,8 +183,8 @@ def _with_known_configuration(ledger: Ledger, survivors: Sequence[Survivor]) -> 
 def _with_forced_imports(cluster: Cluster, ledger: Ledger, survivors: Mapping[str, Survivor]) -> Ledger:
     """Allow forced pool imports.
 
-    The lost side may have started any group since, so any pool may carry a lost node's hostid, and any replica may be
-    outdated.
+    The lost side may have started any group since, so any pool may carry a lost node's hostid, and any replica or
+    record of devices may be outdated.
     """
     entries: dict[str, GroupEntry] = {}
     for name in sorted(
@@ -196,7 +197,7 @@ def _with_forced_imports(cluster: Cluster, ledger: Ledger, survivors: Mapping[st
             and entry.is_assigned_to(owner.node, owner.boot_id)
             and ledger.is_detached(owner.node, owner.boot_id)
         )
-        entry = entry if runs_on else replace(entry, force=True)
+        entry = entry if runs_on else replace(entry, force=True, devices=mark_outdated(entry.devices))
         entries[name] = forgotten_copies.after_forced_quorum(entry, runs_on, ledger.members)
     return forgotten_copies.without_removed_replicas(ledger.with_groups(entries))
 

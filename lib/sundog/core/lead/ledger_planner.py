@@ -34,6 +34,7 @@ from sundog.core.lead import (
     forced_quorum,
     forgotten_copies,
     maintenance,
+    missed_changes,
     node_removal,
     operator_requests,
     replica_positions,
@@ -156,6 +157,7 @@ def make_plan(
         nodes = node_availability(view, draft.ledger)
     if draft.confirmed:
         fencing.plan_fencing(view, draft)
+    missed_changes.distrust_records(view, draft, ledger)
     draft.ledger = config_change_probation.update_probations(ledger, draft.ledger)
     is_agreed = present.agreed and not away and draft.ledger.config_version == before.config_version
     draft.ledger = _resource_stops.prune_stop_records(view.cluster, draft.ledger, is_agreed)

@@ -30,6 +30,8 @@ class PoolDevices:
     gave_up_in: int = field(default=0, metadata=formats.IN_NINTH)
     # The devices that take writes, but are not current yet. One may be complete before the ledger learns of that.
     catching_up: Tags = field(default=(), metadata=formats.IN_NINTH)
+    # Another leader may have had a later record, so a stale device may be current again. The next owner ends this.
+    may_be_outdated: bool = field(default=False, metadata=formats.IN_NINTH)
 
     @property
     def written(self) -> Tags:
@@ -37,7 +39,7 @@ class PoolDevices:
 
         Only a device that is recorded as stale is ruled out. Any other may have been attached since the record.
         """
-        if not self.stale_since:
+        if not self.stale_since or self.may_be_outdated:
             return ()
         return tuple(map("".join, zip_longest(self.current, self.catching_up, fillvalue="")))
 
@@ -49,6 +51,11 @@ class PoolDevices:
 def without_accepted(records: Mapping[str, PoolDevices]) -> dict[str, PoolDevices]:
     """Return the records without the losses that an operator has accepted."""
     return {pool: replace(record, accepted=(), without_log=False) for pool, record in records.items() if record.current}
+
+
+def mark_outdated(records: Mapping[str, PoolDevices]) -> dict[str, PoolDevices]:
+    """Return the records of a ledger that may lack its latest changes. They rule out no stale device any more."""
+    return {pool: replace(record, may_be_outdated=bool(record.stale_since)) for pool, record in records.items()}
 
 
 def list_mirrored(records: Mapping[str, PoolDevices]) -> list[str]:

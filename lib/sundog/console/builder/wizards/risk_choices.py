@@ -38,7 +38,7 @@ def ask_about_risks(
         if risk.group not in (None, group):
             continue
         field, _, accepting = risk.line.partition(": ")
-        if risk.code in _WAITING_VALUES:
+        if risk.line and risk.code in _WAITING_VALUES:
             plan["choices"][field] = [_WAITING_VALUES[risk.code], accepting]
             answer = given.get(field, "")
             plan["values"][field] = answer if answer in plan["choices"][field] else ""
