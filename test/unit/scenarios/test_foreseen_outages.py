@@ -394,6 +394,25 @@ def test_patch_run_moves_a_group_back_if_a_zone_does_not_come_up(tmp_path, start
     play(tmp_path, scene)
 
 
+@pytest.mark.parametrize("resource_start", ["", "doubtful", "fails-here"])
+def test_finding_that_does_not_doom_a_zone_is_no_consent_to_its_loss_in_a_patch_run(tmp_path, resource_start):
+    async def scene(estate):
+        def find_defects(node, check):
+            if (node, check.group.name) == ("n1", "hosting") and "check_start" in check.hooks and len(check.hooks) > 1:
+                yield Finding("file-missing", "shop", WARNING, "a warning")._replace(resource_start=resource_start)
+
+        estate._find_defects = find_defects
+        estate.cluster["n2"].resource(*SHOP).start_error = "a fault that no check finds"
+        await asyncio.sleep(60)
+        problems = (await estate.cluster["n1"].status())["problems"]
+        assert "next-start-at-risk" in [problem["code"] for problem in problems]
+        await estate.patch()
+        await asyncio.sleep(30)
+        assert estate.find_patch_run().state == "failed" and SHOP in estate.list_serving()
+
+    play(tmp_path, scene)
+
+
 @pytest.mark.parametrize("update_s, is_mixed", [(140, False), (1, True)], ids=["slow update", "mixed versions"])
 def test_patch_run_moves_no_zone_back_that_its_attach_has_updated(tmp_path, monkeypatch, update_s, is_mixed):
     """The older host learns of the update only when the zone runs."""

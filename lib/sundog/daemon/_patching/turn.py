@@ -28,6 +28,7 @@ from sundog.core.ledger._patch_run import PatchRun
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.core.ledger.maintenance import find_drain, find_suspension, suspended_parts
 from sundog.core.placement._start_outlook import find_sole_zone
+from sundog.daemon._readiness.standby_readiness import Readiness
 from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups._phases import ACTIVE
@@ -65,6 +66,7 @@ _MAX_ATTEMPTS = 3
 class TurnContext(Coordinator, Protocol):
     group_runner: GroupRunner
     is_shutting_down: bool
+    readiness: Readiness
 
 
 class Interrupted(Exception):
@@ -330,19 +332,18 @@ class Turn:
         """Return the baseline without the services that have recovered, so that their next failure stops the run."""
         if self._run.accepts_outage:
             return dict(self._run.baseline)  # it also has the services that a later drain will cost
-        status = self._control.status()
-        ranks = rank_troubled_services(status)
+        ranks = rank_troubled_services(self._control.status())
         best = {name: max(rank, ranks.get(name, SERVING)) for name, rank in self._run.baseline.items()}
-        best.update(dict.fromkeys(self._list_zones_at_risk(status), DOWN))
+        best.update(dict.fromkeys(self._list_broken_zones(), DOWN))
         return {name: rank for name, rank in best.items() if rank < SERVING}
 
-    def _list_zones_at_risk(self, status: ClusterStatus) -> Iterator[str]:
-        """Yield the non-critical zones that a fault inside may keep from starting. No drain waits for their repair."""
-        for problem in status.get("problems", ()):
-            group = self._daemon.cluster.groups.get(problem["group"] or "")
-            if problem["code"] == "next-start-at-risk" and group is not None:
-                zone = find_sole_zone(group, problem["subject"]["name"].partition(".")[2])
-                if zone and supports(self._daemon.node.ledger.format, Feature.ZONE_FAULTS):
+    def _list_broken_zones(self) -> Iterator[str]:
+        """Yield this node's non-critical zones that would start on no node. No drain waits for their repair."""
+        if not supports(self._daemon.node.ledger.format, Feature.ZONE_FAULTS):
+            return
+        for group in filter(self._is_owner, self._daemon.cluster.groups.values()):
+            for resource in self._daemon.readiness.of_owner.find_start_facts(group.name).fails_everywhere:
+                if zone := find_sole_zone(group, resource):
                     yield f"{group.name}.{zone}" if group.applications else group.name
 
     def _was_down(self, group: str, resource: str = "") -> bool:
