@@ -1,5 +1,6 @@
 """Tells whether a journal entry or a cause is about some resources and monitors of a group, and no others."""
 
+from datetime import datetime
 from typing import Any, Mapping, Optional
 
 _PART_FIELDS = ("resource", "monitor", "application")
@@ -19,6 +20,11 @@ def is_only_about(fields: Mapping[str, Any], parts: frozenset[str]) -> bool:
 def list_parts_at(time: str, part_times: Mapping[str, str]) -> frozenset[str]:
     """Return the parts that existed at the time of an entry. Until then, their names may have been those of others."""
     return frozenset(part for part, since in part_times.items() if since <= time)
+
+
+def is_part_older(part: str, wall_s: float, part_times: Mapping[str, str]) -> bool:
+    """Return whether the part is known to have existed at that time, in seconds since 1970."""
+    return part in part_times and datetime.fromisoformat(part_times[part].replace("Z", "+00:00")).timestamp() <= wall_s
 
 
 def predates_parts(entry: Mapping[str, Any], part_times: Mapping[str, Mapping[str, str]]) -> bool:

@@ -347,7 +347,7 @@ def filter_reply(rights: Rights, name: str, reply: Answer, group: str = "") -> O
         return None
     zones = rights.parts_by_group
     if name in zone_view.GROUP_VIEWS and group in zones:
-        return zone_view.GROUP_VIEWS[name](reply, zones, group)
+        return zone_view.GROUP_VIEWS[name](reply, zones[group], rights.part_times.get(group, {}))
     if name in _STATUS_FILTERS:
         return _STATUS_FILTERS[name](reply, rights)
     if name not in _GROUP_FILTERS:
@@ -367,7 +367,7 @@ def filter_status(rights: Rights, status: Answer) -> Answer:
     for name in zones.keys() & status["groups"].keys():  # a coordinator of 0.7.0 reports no `parts`
         facts = status["groups"][name].get("zones", {})
         zones[name] |= {resource for resource in facts if (name, facts[resource]["zone"]) in rights.zones}
-    status = zone_view.view_status(status, zones)
+    status = zone_view.view_status(status, zones, rights.part_times)
     return {
         **{key: status[key] for key in _PUBLIC_STATUS_KEYS if key in status},
         "nodes": {

@@ -9,10 +9,12 @@ from typing import Any, Callable, Mapping, Optional
 
 from sundog.json_types import Answer
 from sundog.messages import msg
-from sundog.part_records import is_only_about, view_entry
+from sundog.part_records import is_only_about, is_part_older, view_entry
 
 #: By group, the resources and monitors that belong to the user's zones alone. Other groups are not changed here.
 ZoneParts = Mapping[str, frozenset[str]]
+#: By group, since when each of those parts has belonged to its zone.
+PartTimesByGroup = Mapping[str, Mapping[str, str]]
 
 _PLACEMENT_KEYS = ("state", "owner", "since_s", "since", "earlier", "doing")
 _SERVICE_KEYS = ("state", "label", "code", "planned", "since", "since_s", "resumed", "resumed_s", "last_known")
@@ -29,10 +31,11 @@ def _select(rows: Mapping[str, Any], parts: frozenset[str]) -> Answer:
     return {name: row for name, row in rows.items() if name in parts}
 
 
-def view_status(status: Answer, zones: ZoneParts) -> Answer:
+def view_status(status: Answer, zones: ZoneParts, part_times: PartTimesByGroup) -> Answer:
     """Return the status with the view of each of these groups. Its health is left to the caller."""
     groups = {
-        name: _view_group(group, zones[name]) if name in zones else group for name, group in status["groups"].items()
+        name: _view_group(group, zones[name], part_times.get(name, {})) if name in zones else group
+        for name, group in status["groups"].items()
     }
     failures = [failure for failure in status.get("layout_failures", ()) if failure["group"] not in zones]
     view = {**status, "groups": groups, "layout_failures": failures}
@@ -42,11 +45,12 @@ def view_status(status: Answer, zones: ZoneParts) -> Answer:
     return view
 
 
-def _view_group(group: Answer, parts: frozenset[str]) -> Answer:
+def _view_group(group: Answer, parts: frozenset[str], part_times: Mapping[str, str]) -> Answer:
     stops = _view_stops(group.get("stopped_resources", {}), parts)
     applications = {
         name: {
-            **_copy(application, ("type", "node", "availability")),
+            **_copy(application, ("type", "node")),
+            "availability": _view_recent_figures(name, application.get("availability"), part_times),
             **_view_service(application, parts, _is_reason_shared(application, group, parts)),
             "resources": [resource for resource in application["resources"] if resource in parts],
         }
@@ -71,6 +75,11 @@ def _view_group(group: Answer, parts: frozenset[str]) -> Answer:
     view["serving"] = None if state in ("unverified", "unknown") else state == "serving"
     view["why"] = view.get("service", {}).get("reason", "")
     return view
+
+
+def _view_recent_figures(name: str, figures: Optional[Answer], part_times: Mapping[str, str]) -> Optional[Answer]:
+    """Figures that may include an earlier zone of that name are left out. The operation `availability` cuts them."""
+    return figures if figures and is_part_older(name, figures["since"], part_times) else None
 
 
 def _view_placement(group: Answer, parts: frozenset[str]) -> Answer:
@@ -145,9 +154,8 @@ def _view_standbys(standbys: Answer) -> Answer:
     return {"ready": standbys["ready"], "not_ready": dict.fromkeys(standbys["not_ready"], _NOT_READY)}
 
 
-def _view_explanation(reply: Answer, zones: ZoneParts, group: str) -> Answer:
+def _view_explanation(reply: Answer, parts: frozenset[str], part_times: Mapping[str, str]) -> Answer:
     whole = reply["explain"]
-    parts = zones[group]
     codes = whole.get("verdict_codes", {})
     view = {
         **_view_placement(whole, parts),
@@ -165,11 +173,11 @@ def _view_explanation(reply: Answer, zones: ZoneParts, group: str) -> Answer:
     return {"ok": True, "explain": view}
 
 
-def _view_instances(reply: Answer, zones: ZoneParts, group: str) -> Answer:
+def _view_instances(reply: Answer, parts: frozenset[str], part_times: Mapping[str, str]) -> Answer:
     instances = {
         node: {
-            "resources": _select(row["resources"], zones[group]),
-            "ill": _select(row["ill"], zones[group]),
+            "resources": _select(row["resources"], parts),
+            "ill": _select(row["ill"], parts),
             "explanation": "",
         }
         for node, row in reply["instances"].items()
@@ -177,8 +185,10 @@ def _view_instances(reply: Answer, zones: ZoneParts, group: str) -> Answer:
     return {**reply, "instances": instances}
 
 
-def _view_method_logs(reply: Answer, zones: ZoneParts, group: str) -> Answer:
-    return {**reply, "logs": [log for log in reply["logs"] if log["resource"] in zones[group]]}
+def _view_method_logs(reply: Answer, parts: frozenset[str], part_times: Mapping[str, str]) -> Answer:
+    """Keep the logs of these parts. A host also keeps the log of an earlier resource with the same name."""
+    logs = [log for log in reply["logs"] if is_part_older(log["resource"], log.get("logged_at", 0), part_times)]
+    return {**reply, "logs": logs}
 
 
 def _view_resources(reply: Answer, zones: ZoneParts) -> Answer:
@@ -232,8 +242,8 @@ def _view_journal(reply: Answer, zones: ZoneParts) -> Answer:
     return {**reply, "entries": list(filter(None, (view_entry(entry, zones) for entry in reply["entries"])))}
 
 
-#: The operations about one group that need a view. The last argument is that group.
-GROUP_VIEWS: dict[str, Callable[[Answer, ZoneParts, str], Answer]] = {
+#: The operations about one group that need a view. They get the user's parts of it, and their times.
+GROUP_VIEWS: dict[str, Callable[[Answer, frozenset[str], Mapping[str, str]], Answer]] = {
     "explain": _view_explanation,
     "instances": _view_instances,
     "method-logs": _view_method_logs,

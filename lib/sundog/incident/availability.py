@@ -1,7 +1,7 @@
 """Computes the availability of each group over a period, and its downtime on each day."""
 
 import time
-from typing import Iterable, Optional, Sequence
+from typing import Iterable, Mapping, Optional, Sequence
 
 from sundog import runtime
 from sundog.incident import downtime_totals
@@ -14,11 +14,16 @@ from sundog.incident.recent_history import read_recent_history
 from sundog.json_types import Plain
 
 
-def read_availability(folder: str, groups: Sequence[str], days: int = PERIOD_DAYS) -> Plain:
-    """Return the figures of these groups from the history in a directory. Raises ConfigProblem."""
+def read_availability(
+    folder: str, groups: Sequence[str], days: int = PERIOD_DAYS, not_before: Mapping[str, float] = {}
+) -> Plain:
+    """Return the figures of these groups from the history in a directory. Raises ConfigProblem.
+
+    The figures of a group in `not_before` omit every outage that has begun before that time.
+    """
     now = runtime.current().time()
     recent = read_recent_history(folder, with_totals=True)
-    figures = tally_outages(groups, (), (), now, recent.sum_up(now), days)
+    figures = tally_outages(groups, (), (), now, recent.sum_up(now), days, not_before)
     return {"groups": figures, **describe_completeness(folder, recent.records, recent.records.skipped)}
 
 
@@ -29,12 +34,18 @@ def tally_outages(
     now: float,
     earlier: Optional[Checkpoint] = None,
     days: int = PERIOD_DAYS,
+    not_before: Mapping[str, float] = {},
 ) -> dict[str, Plain]:
     """Return the figures of each group, for the last `days` or as many as the history covers."""
     earlier = earlier or Checkpoint()
     first_seen = downtime_totals.find_first_seen(earlier.first_seen, history)
     totals = downtime_totals.add_outages(earlier.totals, outages, now)
-    return {name: _tally_group(totals.get(name, []), first_seen.get(name, now), now, days) for name in groups}
+    figures = {}
+    for name in groups:
+        earliest = not_before.get(name, 0.0)
+        spans = [span for span in totals.get(name, []) if span.began_at >= earliest]
+        figures[name] = _tally_group(spans, max(first_seen.get(name, now), earliest), now, days)
+    return figures
 
 
 def _tally_group(spans: list[Span], first_seen_at: float, now: float, days: int) -> Plain:

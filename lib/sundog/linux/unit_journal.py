@@ -123,9 +123,10 @@ def _parse_runs(entries: Iterable[JournalEntry]) -> Iterator[tuple[FailedRun, st
 
 
 def _build_run(method: str, entry: JournalEntry, output: list[str]) -> FailedRun:
-    logged_at = time.localtime(int(entry.get("__REALTIME_TIMESTAMP", 0)) / 1e6)
+    logged_at = int(entry.get("__REALTIME_TIMESTAMP", 0)) / 1e6
+    logged = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(logged_at))
     result = _read_message(entry).partition(".service: ")[2] or _read_message(entry)
-    return FailedRun(method, time.strftime("%Y-%m-%d %H:%M:%S", logged_at), result, "\n".join(output))
+    return FailedRun(method, logged, result, "\n".join(output), logged_at)
 
 
 def _read_message(entry: JournalEntry) -> str:

@@ -87,13 +87,15 @@ class StartRecord(NamedTuple):
 class FailedRun(NamedTuple):
     """One failed run of "start", "stop" or PROCESS.
 
-    `time` and `result` are the service manager's words, and `output` is not sanitised.
+    `time` and `result` are the service manager's words, and `output` is not sanitised. `logged_at` is that time in
+    seconds since 1970, or 0.
     """
 
     method: str
     time: str
     result: str
     output: str
+    logged_at: float = 0.0
 
 
 class UnitLog(NamedTuple):

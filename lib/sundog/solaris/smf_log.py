@@ -9,8 +9,10 @@ import io
 import os
 import re
 from contextlib import suppress
+from time import localtime, mktime
 from typing import Iterator, Optional
 
+from sundog import runtime
 from sundog.platforms.service_manager import PROCESS, FailedRun
 from sundog.system._untrusted_files import read_end
 
@@ -28,6 +30,7 @@ _DISABLE = 101
 _STARTD_LINE = re.compile(
     r"\[ (?P<time>(?:\d{4} )?[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d) (?P<message>.{0,1100}?) \]\n", re.DOTALL
 )
+_MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
 _EXECUTING = re.compile(r"Executing (\w+) method")
 _ENDED = re.compile(r'Method "(\w+)" (?:exited with status (\d+)|failed )')
 _KANA = re.compile("[\u3041-\u30ff]")
@@ -92,7 +95,21 @@ def find_failed_runs(log: str) -> list[FailedRun]:
             continue  # The coordinator has refused another attempt, and the earlier failure is the cause.
         else:
             failed[run.method] = run
-    return list(failed.values())
+    return [run._replace(logged_at=_parse_time(run.time)) for run in failed.values()]
+
+
+def _parse_time(text: str) -> float:
+    """Return a local time of svc.startd in seconds since 1970, or 0. Without a year, it is the latest that has passed."""
+    now = runtime.current().time()
+    *written_year, month, day, clock = text.split()
+    this_year = localtime(now).tm_year
+    for year in map(int, written_year) if written_year else (this_year, this_year - 1):
+        with suppress(ValueError, OverflowError):
+            hour, minute, second = map(int, clock.split(":"))
+            logged_at = mktime((year, _MONTHS.index(month) + 1, int(day), hour, minute, second, 0, 0, -1))
+            if logged_at <= now:
+                return logged_at
+    return 0.0
 
 
 def find_latest_output(log: str) -> str:

@@ -1,7 +1,10 @@
 """The log lines of failed methods, and the settings of a resource: what is shown, and what never is."""
 
+from datetime import datetime
+
 import pytest
 
+from sundog import runtime
 from sundog.config.fields import Command
 from sundog.config.model import Group, Resource
 from sundog.daemon.operations import method_logs
@@ -35,6 +38,22 @@ def test_only_the_last_failed_run_is_found_even_without_a_final_newline(time):
     log = run("start", "first\n", 1, time) + run("start", "second", 1, time) + run("stop", "cleaned\n", 0, time)
     assert failures(log) == [("start", "second")]
     assert smf_log.find_failed_runs(log)[0].time == time
+
+
+@pytest.mark.parametrize(
+    "time, expected",
+    [
+        ("Jan  2 11:00:00", (2027, 1, 2, 11)),
+        ("Dec 31 23:00:00", (2026, 12, 31, 23)),
+        ("2025 Jan  2 11:00:00", (2025, 1, 2, 11)),
+        ("2028 Jan  2 11:00:00", None),
+        ("Abc  2 11:00:00", None),
+    ],
+)
+def test_a_failed_run_is_never_dated_into_the_future(monkeypatch, time, expected):
+    monkeypatch.setattr(type(runtime.current()), "time", lambda self: datetime(2027, 1, 2, 12).timestamp())
+    [failed] = smf_log.find_failed_runs(run("start", "", 1, time))
+    assert failed.logged_at == (datetime(*expected).timestamp() if expected else 0)
 
 
 def test_a_later_success_makes_up_for_a_failure():

@@ -2,13 +2,19 @@
 
 import asyncio
 import json
+import time
 from itertools import product
+from unittest.mock import patch
 
 import pytest
 
+from sundog import runtime
 from sundog.control.operation_table import OPERATIONS, REQUIRED
 from sundog.control.rights import Rights, filter_status
 from sundog.daemon._clients import caller_rights
+from sundog.daemon.config.history import ConfigHistory
+from sundog.platforms.service_manager import UnitLog
+from sundog.solaris.smf_log import find_failed_runs
 from unit.scenarios.test_application_states import crash_briefly
 from virtual.containment.estate import play
 from virtual.containment.sequence import NO_ANSWER, NO_START
@@ -268,3 +274,61 @@ def test_she_sees_nothing_of_an_earlier_zone_with_the_name_of_hers(tmp_path):
         assert all(await count_history(n1))
 
     play(tmp_path, head + wiki + other, scene)
+
+
+@pytest.mark.parametrize("neighbours", [["other"], []], ids=["with a neighbour", "alone"])
+def test_she_sees_neither_the_downtime_nor_the_failed_start_of_an_earlier_zone(tmp_path, neighbours):
+    head = "groups:\n  hosting:\n    nodes: [NODES]\n    resources:\n      tank: {type: zpool, pool: tank}\n"
+    wiki, *others = (
+        f"      {name}: {{type: zone, zone: {name}, critical: false, needs: [tank]}}\n"
+        for name in ("wiki", *neighbours)
+    )
+
+    async def list_downtimes(machine, **user):
+        rights = Rights.from_plain((await machine.ask(op="rights", **user))["rights"])
+        statuses = (await machine.ask(op="status", **user))["status"], filter_status(rights, await machine.status())
+        rows = [status["groups"]["hosting"].get("applications", {}).get("wiki", {}) for status in statuses]
+        figures = [
+            *(await machine.ask(op="availability", **user))["groups"],
+            *(row.get("availability") for row in rows),
+        ]
+        return [row["unplanned_s"] for row in filter(None, figures)]
+
+    async def scene(estate):
+        n1, n2 = estate.cluster.machines
+        source = (await n1.ask(op="export"))["source"]
+
+        async def fail():
+            await crash_briefly(estate, "hosting.wiki")
+            log = f'[ {time.strftime("%b %e %T", time.localtime(runtime.current().time()))} Method "start" failed . ]\n'
+            n1.smf.read_log = lambda unit: UnitLog("log", find_failed_runs(log))
+            await asyncio.sleep(200)
+
+        async def list_logs(**user):
+            return [log["resource"] for log in (await n2.ask(op="method-logs", group="hosting", **user))["logs"]]
+
+        await fail()
+        downtimes = await list_downtimes(n2, **ANN)
+        assert all(downtimes) and len(downtimes) == (2 if neighbours else 1)
+        assert await list_logs(**ANN) == ["wiki"]
+        for text in (source.replace(wiki, ""), source):
+            assert (await n1.ask(op="apply", source=text, stop=True))["ok"]
+            await asyncio.sleep(100)
+        assert not any(await list_downtimes(n1, **ANN) + await list_downtimes(n2, **ANN))
+        assert await list_logs(**ANN) == []
+        assert all(await list_downtimes(n2)) and "wiki" in await list_logs()
+        await fail()
+        assert (await list_downtimes(n2, **ANN))[0] and await list_logs(**ANN) == ["wiki"]
+
+    play(tmp_path, head + wiki + "".join(others), scene)
+
+
+def test_her_requests_do_not_read_the_stored_configuration_again(tmp_path):
+    async def scene(estate):
+        n1 = estate.cluster["n1"]
+        await n1.ask(op="status", **ANN)
+        with patch.object(ConfigHistory, "_load", side_effect=OSError) as load:
+            assert (await n1.ask(op="status", **ANN))["ok"]
+        assert not load.called
+
+    play(tmp_path, GROUPS, scene)

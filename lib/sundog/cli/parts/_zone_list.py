@@ -42,13 +42,18 @@ class ZoneRow(TypedDict):
 
 
 def fetch_rows(session: Session, status: ClusterStatus, zones: Sequence[ProtectedZone]) -> list[ZoneRow]:
-    """Return the rows by name. The only zone of a group has the availability of that group, which the status lacks."""
+    """Return the rows by name. The status lacks the availability of a group's only zone, and may withhold another's."""
     rows = build_rows(status, sorted(zones))
-    alone = {row["group"]: row for row in rows if "applications" not in status["groups"][row["group"]]}
+    lacking = [row for row in rows if row["availability"] is None]
     with suppress(Refused):
-        for figures in session.control.ask(op="availability")["groups"] if alone else ():
-            if figures["group"] in alone:
-                alone[figures["group"]]["availability"] = figures
+        groups = session.control.ask(op="availability")["groups"] if lacking else []
+        by_group = {figures["group"]: figures for figures in groups}
+        for row in lacking:
+            figures = by_group.get(row["group"])
+            if figures is not None and "applications" in status["groups"][row["group"]]:
+                row["availability"] = figures.get("applications", {}).get(row["resource"])
+            else:
+                row["availability"] = figures
     return rows
 
 

@@ -122,6 +122,7 @@ class ConfigRollout:
         self.history = ConfigHistory(
             os.path.join(os.path.dirname(shelf.directory), "configurations"), self._superseded_by
         )
+        self._part_times: dict[tuple[Optional[int], str], PartTimes] = {}  # by the last version and its digest
         # A manual edit of links or timing is a repair, so the configuration that it replaces must not come back.
         named = ledger().config_digest
         version = ledger().config_version
@@ -251,9 +252,16 @@ class ConfigRollout:
 
     async def read_part_times(self) -> PartTimes:
         """Return since when the parts of the active configuration have belonged to their zones."""
+        key = (self.version, self.cluster.digest)
+        if key in self._part_times:
+            return self._part_times[key]
+        is_stored = False
         with contextlib.suppress(SundogError):
             await self.save_to_history()
-        times: PartTimes = await in_thread(self.loop, partial(self.history.read_part_times, self.version or 0))
+            is_stored = key[0] is not None
+        times: PartTimes = await in_thread(self.loop, partial(self.history.read_part_times, key[0] or 0))
+        if is_stored:
+            self._part_times = {key: times}
         return times
 
     async def save_to_history(self) -> None:

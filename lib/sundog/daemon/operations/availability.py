@@ -5,6 +5,7 @@ from typing import Mapping, Sequence
 
 from sundog import runtime
 from sundog._old_keywords import accepts_old_keywords
+from sundog.control.rights import Rights
 from sundog.daemon.operations import Answer, ClientCall, SharedCall
 from sundog.daemon.operations.history import check_range
 from sundog.daemon.status import forecast_inputs
@@ -12,6 +13,7 @@ from sundog.errors import NotPermitted
 from sundog.health.redundancy import read_faults
 from sundog.incident._application_records import name_subject
 from sundog.incident.downtime_totals import KEPT_DAYS, PERIOD_DAYS
+from sundog.incident.journal_order import parse_entry_time
 from sundog.messages import msg
 
 
@@ -44,6 +46,7 @@ async def read_figures(
         + removed
         + [name_subject(group, name) for group, names in applications.items() for name in names],
         days=days,
+        not_before=_date_subjects(call.caller.rights),
     )
     # The figures of a group that the history does not know begin now.
     removed = [name for name in removed if past["groups"][name]["since"] < asked_at]
@@ -61,6 +64,15 @@ async def read_figures(
         "skipped": past["skipped"],
         "incomplete_since": past.get("incomplete_since"),
     }
+
+
+def _date_subjects(rights: Rights) -> dict[str, float]:
+    """Return from when on the administrator of a zone sees the figures of its group and of its applications."""
+    dates = {}
+    for group, times in () if rights.read else rights.part_times.items():
+        parts = {name_subject(group, part): parse_entry_time(time) for part, time in times.items()}
+        dates.update({**parts, group: min(parts.values(), default=runtime.current().time())})
+    return dates
 
 
 async def report_standby_readiness(call: ClientCall, groups: Sequence[str] = ()) -> Answer:

@@ -6,6 +6,7 @@ import glob
 from functools import partial
 from typing import Collection, Iterable, Iterator, Sequence
 
+from sundog import runtime
 from sundog._interfaces.resource_type import load_type_or_defaults
 from sundog.config.fields import Command
 from sundog.config.install import DIRECTORY
@@ -133,7 +134,8 @@ def read_logs(
         if wants_output:
             source, output = manager.read_output(service or manager.name_of(unit))
             if any(line.strip() and not line.startswith("sundog: ") for line in output.splitlines()):
-                found.append((resource, source, FailedRun(OUTPUT, "", "", output)))
+                logged_at = max((run.logged_at for run in log.failed_runs), default=runtime.current().time())
+                found.append((resource, source, FailedRun(OUTPUT, "", "", output, logged_at)))
         found += [(resource, log.source, run) for run in log.failed_runs]
     secrets = {resource.name: _find_secrets(group, resource) for resource, _, _ in found}
     return [
@@ -142,6 +144,7 @@ def read_logs(
             "resource": resource.name,
             "method": run.method,
             "logged": run.time,
+            "logged_at": run.logged_at,
             "result": shorten(printable(remove(run.result, secrets[resource.name])), MAX_LINE_LENGTH),
             "lines": _last_lines(run.output, secrets[resource.name]),
             "file": path,

@@ -39,13 +39,14 @@ export function explanation(cluster, zone) {
 
 const actions = (cluster, { group, resource, zone }) => h("div.tools", resourceButtons(cluster, group, resource, zone));
 
-/** One request serves all zones that are alone in their groups. */
+/** One request serves all zones whose figures the status lacks. */
 function withAvailability(cluster, all) {
-  const isNeeded = all.some(({ application }) => !application);
+  const isNeeded = all.some(({ application }) => !application?.availability);
   const reply = isNeeded && query(cluster, "availability", {}, { revision: "zones" });
   const ofGroups = new Map((reply?.groups ?? []).map((figures) => [figures.group, figures]));
-  return all.map((zone) =>
-    ({ ...zone, figures: zone.application ? zone.application.availability : ofGroups.get(zone.group) }));
+  const find = ({ application, group, resource }) =>
+    (application ? application.availability ?? ofGroups.get(group)?.applications?.[resource] : ofGroups.get(group));
+  return all.map((zone) => ({ ...zone, figures: find(zone) }));
 }
 
 function columns(cluster, all) {
