@@ -99,7 +99,7 @@ def find_failed_runs(log: str) -> list[FailedRun]:
 
 
 def _parse_time(text: str) -> float:
-    """Return a local time of svc.startd in seconds since 1970, or 0. Without a year, it is the latest that has passed."""
+    """Return a local time of svc.startd in seconds since 1970, or 0. One without a year is within the last year."""
     now = runtime.current().time()
     *written_year, month, day, clock = text.split()
     this_year = localtime(now).tm_year

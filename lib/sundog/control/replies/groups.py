@@ -307,7 +307,7 @@ class MethodLog(TypedDict):
         "application's own log, without `logged` and `result`.",
     ]
     logged: Annotated[str, "The time of the failure, as SMF wrote it in the node's time zone."]
-    logged_at: NotRequired[Annotated[float, "That time in seconds since 1970; 0 if it is unknown."]]
+    logged_at: NotRequired[Annotated[float, "Only in `method-logs`: that time in seconds since 1970, or 0."]]
     result: Annotated[str, "SMF's message on how the run ended."]
     lines: Annotated[list[str], "The last 20 lines of its output, without control characters and known secrets."]
     file: Annotated[str, "The complete log on that node."]

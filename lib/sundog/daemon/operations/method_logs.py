@@ -108,6 +108,8 @@ async def collect_output(daemon: Daemon, groups: Iterable[str]) -> dict[str, lis
     async def collect(group: str) -> None:
         with contextlib.suppress(asyncio.TimeoutError, ValueError, SundogError):
             reply = await wait_for(_gather_logs(daemon, group, False), _CHANGE_TIMEOUT_S)
+            for log in reply["logs"]:
+                log.pop("logged_at", None)  # the incident has the same logs without it
             if reply["logs"]:
                 output[group] = reply["logs"][:_MAX_LOGS_PER_GROUP]
 
