@@ -72,7 +72,8 @@ async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) 
     return {
         "ok": True,
         "epoch": permit.epoch,
-        "force": permit.force,
+        # A single host needs no force for its own pools, and has no proof that any other host is off.
+        "force": permit.force and not daemon.cluster.single,
         "why": permit.reason,
         "known": dict(permit.identities),
         **({} if permit.replica is None else {"replica": dataclasses.asdict(permit.replica) | upgrade_terms}),
