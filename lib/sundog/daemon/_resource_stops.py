@@ -195,6 +195,7 @@ class ResourceStops:
         """Check each resource by itself, because a zone can make the check of a resource in it hang."""
         daemon = self._daemon
         due_at: dict[Unit, float] = {}
+        checked_in: dict[Unit, Optional[UnitStatus]] = {}  # the state of each unit at its last check
 
         async def check(unit: Unit, next_at: float) -> None:
             await self._record_halt(unit)
@@ -204,9 +205,12 @@ class ResourceStops:
             await sleep_aligned(host_speed.scale(_HALT_CHECK_INTERVAL_S))
             now = daemon.loop.time()
             for unit, resource in self._list_recordable(daemon.group_runner.active()).items():
-                if now >= due_at.get(unit, now):
+                status = daemon.group_runner.snapshots.latest[unit.group].states.get(unit)
+                has_changed = status != checked_in.get(unit) and due_at.get(unit) != math.inf
+                if has_changed or now >= due_at.get(unit, now):
                     due_at[unit] = math.inf
-                    # An operator's probe runs no more often than for the health check.
+                    checked_in[unit] = status
+                    # While the unit keeps its state, an operator's probe runs no more often than for the health check.
                     daemon.start_task(check(unit, now + (resource.watch.every_s if probe_command(resource) else 0)))
         self._is_watching = False
 

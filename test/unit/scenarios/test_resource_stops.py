@@ -487,3 +487,16 @@ def test_start_with_svcadm_does_not_outlast_a_reboot(tmp_path):
         await cluster.until(lambda: cluster.is_online("web"), 60)
 
     play(tmp_path, scene)
+
+
+def test_end_of_a_suspended_server_is_recorded_before_its_next_probe(tmp_path):
+    async def scene(cluster, n1, n2):
+        await run(n1, "resource suspend web.relay --for 1h --reason restore")
+        await sleep(3)
+        n1.smf.end_processes("web", "relay")
+        await sleep(3)
+        n1.power_off()
+        await cluster.until(lambda: cluster.is_online("web", "n2"), 60)
+        assert list_active(n2) == ["data", "mail", "shop"]
+
+    play(tmp_path, scene, SOURCE.replace("needs: [mail]", "probe: /opt/relay probe, watch: {every: 1m}, needs: [mail]"))
