@@ -94,6 +94,8 @@ def _host_files(cluster: Cluster, host: Host, omitted: dict[str, str]) -> list[H
                 raise Omitted(msg("it is not on this host's own storage"))
             if path in optional and not os.path.lexists(path):
                 continue
+            if path == included_files.CONSOLE_TOKENS:
+                raise Omitted(msg("a restore would bring back revoked tokens; create the tokens again afterwards"))
             # Skip the system's own programs silently. A script in a system directory may be the operator's, so it is
             # reported.
             if kind == SCRIPT and included_files.is_system(path) and not (_first_bytes(path) or b"").startswith(b"#!"):

@@ -16,8 +16,10 @@ from sundog.secret.credential_files import credential_files, walk_settings
 CONSOLE_SETTINGS = f"{DIRECTORY}/console.yaml"
 #: The console's self-signed certificate and its key, which are valid for only one host name.
 CONSOLE_CERTIFICATE = (f"{DIRECTORY}/console/certificate.pem", f"{DIRECTORY}/console/key.pem")
+#: A backup cannot know which of these tokens are revoked later. Those of 0.7.0 and earlier have the file.
+CONSOLE_TOKENS = "/var/sundog-console/tokens.json"
 #: The tokens and clusters that users have added in the console. Its own account can write to their directory.
-CONSOLE_STATE = ("/var/sundog-console/tokens.json", "/var/sundog-console/clusters.json")
+CONSOLE_STATE = (CONSOLE_TOKENS, "/var/sundog-console/clusters.json")
 
 #: Paths that belong to the operating system or to Sundog itself, or that do not survive a reboot.
 _SYSTEM = tuple(

@@ -171,15 +171,13 @@ def _plan_files(plan: RestorePlan, has_key: bool) -> None:
         for entry in contents.host_files
         if not (entry.kind == KEY and has_key) and (same_host or entry.path not in included_files.CONSOLE_CERTIFICATE)
     ]
-    # Tokens belong to one console. Those that it still has are newer, and an old file would undo revocations.
+    # These records belong to one console, and those that it still has are newer.
     skipped = [path for path in included_files.CONSOLE_STATE if not same_host or os.path.lexists(path)]
     files = [entry for entry in files if entry.path not in skipped]
-    if any(entry.path in included_files.CONSOLE_STATE for entry in files):
+    if any(entry.path == included_files.CONSOLE_TOKENS for entry in files):
+        files = [entry for entry in files if entry.path != included_files.CONSOLE_TOKENS]
         plan.warnings.append(
-            msg(
-                "the console gets the tokens of the backup, including any that were revoked since; restart the "
-                "console, and review them"
-            )
+            msg("the console's tokens are not restored, because some may have been revoked; create them again")
         )
     if not same_host and included_files.CONSOLE_SETTINGS in contents.paths(CONSOLE):
         plan.warnings.append(

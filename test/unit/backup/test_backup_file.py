@@ -101,7 +101,7 @@ def tokens(tmp_path, monkeypatch):
     return file
 
 
-def test_console_tokens_are_restored_only_to_their_host_if_it_has_lost_them(tokens, gathered, tmp_path):
+def test_console_records_are_restored_only_to_their_host_if_it_has_lost_them(tokens, gathered, tmp_path):
     def is_restored(held):
         backup = reopen(tmp_path, sealed(held))
         plan = restore.RestorePlan(backup, "n1", backup.cluster)
@@ -114,6 +114,21 @@ def test_console_tokens_are_restored_only_to_their_host_if_it_has_lost_them(toke
     assert not is_restored(gathered)
     tokens.unlink()
     assert is_restored(gathered) and not is_restored(replace(gathered, host="another"))
+
+
+def test_backup_says_that_it_omits_the_tokens(tokens, monkeypatch, request):
+    monkeypatch.setattr(included_files, "CONSOLE_TOKENS", str(tokens))
+    gathered = request.getfixturevalue("gathered")
+    assert str(tokens) in gathered.omitted and not gathered.summary()["contents"]["console"]
+
+
+def test_restore_revives_no_token_of_an_earlier_releases_backup(tokens, gathered, tmp_path, monkeypatch):
+    monkeypatch.setattr(included_files, "CONSOLE_TOKENS", str(tokens))
+    tokens.unlink()
+    backup = reopen(tmp_path, sealed(gathered))
+    plan = restore.RestorePlan(backup, "n1", backup.cluster)
+    restore._plan_files(plan, True)
+    assert str(tokens) not in [file.path for file in plan.files] and len(plan.warnings) == 1
 
 
 def test_release_that_knows_no_console_tokens_accepts_a_backup_with_them(tokens, gathered, tmp_path, monkeypatch):
