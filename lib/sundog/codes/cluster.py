@@ -100,12 +100,12 @@ CLUSTER: dict[str, JournalCode] = {
         msg("check that 'netstat -rn' and 'ping' work on the node"),
     ),
     "CONFIG-VERSION": JournalCode(10, NOTICE, "leader", "a new version of the configuration is active"),
-    "CONFIG-IN-CLEAR": JournalCode(
-        11,
+    "CONFIG-NOT-SENT": JournalCode(
+        995,
         WARNING,
         "the node",
-        "the node could not create a certificate with openssl, so it sends the configuration to other "
-        "nodes unencrypted, and accepts none of their requests, such as a forwarded command",
+        "the node could not create a certificate with openssl, so it sends the configuration to no other "
+        "node, and accepts none of their requests, such as a forwarded command",
         msg("install openssl, and restart the node's coordinator"),
     ),
     "CLIENTS-FULL": JournalCode(

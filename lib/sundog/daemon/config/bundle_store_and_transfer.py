@@ -215,7 +215,7 @@ class BundleServer:
             digest, stream = await self._limiter.authenticate(peer_address(writer), self._read_request(reader, writer))
             if digest == REQUEST and stream is not None and self.requests is not None:
                 await self._serve_requests(stream)
-            else:
+            elif await self.can_encrypt():
                 await self._send_bundle(digest, stream.write if stream else _cleartext_writer(writer))
         except asyncio.CancelledError:
             pass  # The daemon is exiting. Some Python versions would report a cancelled client as an error.
@@ -258,6 +258,10 @@ class BundleServer:
             raise FetchFailed(msg("the client has a different cluster key"))
         return digest
 
+    async def can_encrypt(self) -> bool:
+        """Return whether this node has a certificate. Without one, it sends no bundle."""
+        return await asyncio.shield(self._certificate_future()) is not None
+
     def _certificate_future(self) -> "asyncio.Future[Optional[TemporaryCertificate]]":
         if self._certificate is None:
             self._certificate = asyncio.ensure_future(self._create_certificate())
@@ -269,10 +273,10 @@ class BundleServer:
             return created
         except (SundogError, OSError) as error:
             self.log(
-                "CONFIG-IN-CLEAR",
+                "CONFIG-NOT-SENT",
                 "warning",
                 msg(
-                    "this node sends the configuration to other nodes unencrypted until its coordinator "
+                    "this node cannot encrypt the configuration, and sends it to no other node until its coordinator "
                     "restarts: {error}",
                     error=error,
                 ),

@@ -177,11 +177,12 @@ def test_first_release_nodes_can_serve_and_fetch(tmp_path):
     asyncio.run(asyncio.wait_for(scene(), 20))
 
 
-def test_node_without_openssl_warns_of_unencrypted_transfer(tmp_path, monkeypatch):
+def test_node_without_openssl_sends_no_configuration(tmp_path, monkeypatch):
     monkeypatch.setattr("sundog.net.tcp.certificate._OPENSSL", ("/nowhere/openssl",))
     LOGGED.clear()
-    assert fetch_from_server(tmp_path, BUNDLE.digest) == BUNDLE
-    assert LOGGED[0][0] == "CONFIG-IN-CLEAR" and "pkg install openssl" in LOGGED[0][2]
+    with pytest.raises(FetchFailed):
+        fetch_from_server(tmp_path, BUNDLE.digest)
+    assert LOGGED[0][0] == "CONFIG-NOT-SENT" and "pkg install openssl" in LOGGED[0][2]
 
 
 def test_missing_bundle_is_reported(tmp_path):
