@@ -285,13 +285,17 @@ class ConfigRollout:
     def validate_change(self, change: ConfigDiff, new: Cluster) -> None:
         change_validation.validate_change(self.name, self.cluster, new, change, self.ledger(), self.link_states)
 
-    async def prepare(self, new: Cluster) -> Bundle:
-        """Pack `new` for `propose`, and save the active configuration in the history. Raises SundogError."""
+    async def check_can_send(self, new: Cluster) -> None:
+        """Raise SundogError if the other nodes could not fetch `new` from this one."""
         if len(new.nodes) > 1 and not await self.server.can_encrypt():
             raise SundogError(
                 msg("{node} cannot encrypt the configuration for the other nodes", node=self.name),
                 msg("run the command on another node, and see 'sundog log --advice --code CONFIG-NOT-SENT'"),
             )
+
+    async def prepare(self, new: Cluster) -> Bundle:
+        """Pack `new` for `propose`, and save the active configuration in the history. Raises SundogError."""
+        await self.check_can_send(new)
         bundle = Bundle(new.source, new.files)
         if bundle.is_large:
             await in_thread(self.loop, bundle.packed)  # on the event loop it would delay heartbeats

@@ -142,6 +142,7 @@ class ConfigChange:
         shown = daemon.rollout.visible_change(self.plan.new, self.plan.diff)
         release = Release(daemon.name, self.plan.old.digest, self.plan.new.digest, self._is_rollback, self._released)
         try:
+            await daemon.rollout.check_can_send(self.plan.new)
             await self._check_owners_are_current()
             await self._check_no_blockers()
             self.adopted = await find_adopted(daemon, self.plan)
