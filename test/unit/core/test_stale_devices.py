@@ -6,7 +6,7 @@ import pytest
 
 from sundog.core.group import exclusive_resources, pool_device_records, stale_pool_devices
 from sundog.core.group.stale_pool_devices import DeviceLabel, DeviceState, Vdev
-from sundog.core.lead import data_loss_consent
+from sundog.core.lead import data_loss_consent, forced_quorum
 from sundog.core.ledger import device_tags, formats, pool_devices
 from sundog.core.ledger.device_tags import join_tags
 from sundog.core.ledger.ledger import GroupEntry, Ledger
@@ -257,3 +257,14 @@ def test_consent_to_the_half_of_an_unrecorded_pool_leaves_no_record():
     assert device_tags.accepted_tags(pool_device_records.identities_with_devices(entry), "pool tank") == tags([B])
     starting = ledger.with_group(group.name, replace(entry, state="starting"))
     assert starting.with_group(group.name, replace(entry, state="offline")).groups[group.name].devices == {}
+
+
+@pytest.mark.parametrize("ledger_format", [formats.EIGHTH, formats.NINTH])
+def test_a_forced_quorum_marks_a_record_only_if_every_node_can_read_the_mark(ledger_format):
+    cluster = large_cluster.cluster()
+    name = next(iter(cluster.groups))
+    entry = GroupEntry(devices={"pool tank": PoolDevices(tags([B]), 1700000000)})
+    old = Ledger(format=ledger_format, config_digest=cluster.digest, groups={name: entry})
+    survivor = forced_quorum.Survivor("n1", "boot", 1, "", cluster.digest, 10.0, 0, old, None, "", 60.0, 0.0, {}, {})
+    record = forced_quorum.build_first_ledger(cluster, [survivor], 10**15, "root").groups[name].devices["pool tank"]
+    assert record.may_be_outdated == (ledger_format == formats.NINTH)

@@ -197,7 +197,8 @@ def _with_forced_imports(cluster: Cluster, ledger: Ledger, survivors: Mapping[st
             and entry.is_assigned_to(owner.node, owner.boot_id)
             and ledger.is_detached(owner.node, owner.boot_id)
         )
-        entry = entry if runs_on else replace(entry, force=True, devices=mark_outdated(entry.devices))
+        devices = mark_outdated(entry.devices) if supports(ledger.format, Feature.LOST_HALVES) else entry.devices
+        entry = entry if runs_on else replace(entry, force=True, devices=devices)
         entries[name] = forgotten_copies.after_forced_quorum(entry, runs_on, ledger.members)
     return forgotten_copies.without_removed_replicas(ledger.with_groups(entries))
 
