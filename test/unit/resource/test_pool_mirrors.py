@@ -16,7 +16,7 @@ from sundog.daemon.operations import accept_data_loss
 from sundog.errors import SundogError
 from sundog.kinds import Permit
 from sundog.resource import zpool
-from sundog.resource.parts._pool import pool_device_survey, pool_stale_check
+from sundog.resource.parts._pool import first_import_after_restore, pool_device_survey, pool_stale_check
 from sundog.solaris.storage import label_reader, pool_disk_cache, pool_status
 from sundog.solaris.storage import zpool as command
 from sundog.system.run import CommandFailed
@@ -413,3 +413,28 @@ def test_the_search_for_a_loss_finds_the_half_of_an_unrecorded_pool(disks, is_ha
     here, _ = host(zpool_import=(0, f"   pool: tank\n     id: {POOL_GUID}\n  state: DEGRADED\n", ""))
     survey = accept_data_loss._survey_pools(here.run, entry)
     assert survey["usable"] and [pool["tags"] for pool in survey["stale"]] == ([tags(B)] if is_half_missing else [])
+
+
+@pytest.mark.parametrize("is_half_missing", [True, False])
+def test_a_half_that_is_given_up_after_a_restore_is_detached(disks, is_half_missing, monkeypatch):
+    monkeypatch.setattr(first_import_after_restore, "DIRECTORY", f"{disks}.restored")
+    first_import_after_restore.mark_pending({"tank": str(POOL_GUID)})
+    assert first_import_after_restore.release(["tank"]) and not first_import_after_restore.pending_pools()
+    if is_half_missing:
+        (disks / "c0t1d0s0").unlink()
+    here, script = standby(ONLY_B if is_half_missing else BOTH)
+    zpool.start(here, POOL, Permit(1, False, ""))
+    detached = [f"zpool detach tank {A}"] if is_half_missing else []
+    assert changes(script) == ["zpool import -o cachefile=none tank", *detached]
+    assert pool_disk_cache.has_given_up("tank", 1) == is_half_missing
+
+
+def test_the_consent_after_a_restore_covers_no_later_loss(disks, monkeypatch):
+    monkeypatch.setattr(first_import_after_restore, "DIRECTORY", f"{disks}.restored")
+    first_import_after_restore.mark_pending({"tank": str(POOL_GUID)})
+    first_import_after_restore.release(["tank"])
+    (disks / "c0t1d0s0").unlink()
+    for granted in (unrecorded_permit(guid=""), unrecorded_permit()):
+        with pytest.raises(pool_stale_check.HalfMissing):
+            zpool.start(standby()[0], POOL, granted)
+    assert not os.listdir(f"{disks}.restored")

@@ -2,14 +2,15 @@
 
 A restored cluster has a new ledger, which records neither the last owner of a pool nor which half of a mirror is
 current. Until the ledger knows the pool again, the pool is therefore imported only without force, with all its devices,
-and with the GUID in the backup. `sundog group accept` lifts these restrictions for a group.
+and with the GUID in the backup. `sundog group accept` lifts these restrictions for a group. A half of a mirror that is
+then missing is given up, and detached as after any accepted loss (pool_stale_check.py).
 """
 
 import contextlib
 import os
 from typing import Iterable, Mapping, Sequence
 
-from sundog.atomic_files import sync_directory, write_atomically
+from sundog.atomic_files import rename, sync_directory, write_atomically
 from sundog.directories import make_directory
 from sundog.errors import ConfigProblem
 from sundog.kinds import FIRST_IMPORT, Permit, Problem, accept
@@ -20,6 +21,8 @@ from sundog.solaris.storage import zpool
 
 #: Contains a file for each pending pool, which holds its GUID or is empty.
 DIRECTORY = "/var/sundog/restored"
+#: An operator's consent adds this to the name of the file. No pool has such a name.
+_ACCEPTED = "@accepted"
 
 
 class PoolUnverified(ConfigProblem):
@@ -39,39 +42,54 @@ def pending_pools() -> dict[str, str]:
     """Return the GUID of each pending pool by name, or "" if the backup had none. Raises OSError."""
     guids = {}
     for pool in os.listdir(DIRECTORY) if os.path.isdir(DIRECTORY) else ():
+        if pool.endswith(_ACCEPTED):
+            continue
         with contextlib.suppress(FileNotFoundError), open(os.path.join(DIRECTORY, pool), "rb") as file:
             guids[pool] = file.read().decode("ascii", "replace")
     return guids
 
 
 def release(pools: Iterable[str]) -> bool:
-    """Treat these pools like any other from now on. Return whether any of them was pending. Raises OSError."""
+    """Accept these pools as they are. Return whether any of them was pending. Raises OSError."""
     released = pending_pools().keys() & set(pools)
     for pool in released:
         with contextlib.suppress(FileNotFoundError):
-            os.unlink(os.path.join(DIRECTORY, pool))
-        sync_directory(DIRECTORY)
+            rename(os.path.join(DIRECTORY, pool), os.path.join(DIRECTORY, pool + _ACCEPTED))
     return bool(released)
 
 
 def is_pending(pool: str, known: Mapping[str, str]) -> bool:
     """Return whether the pool has not been served since the restore.
 
-    The ledger records a pool's GUID when its group is online, so a pool that it knows is released.
+    The ledger records a pool's GUID when its group is online, so the files of a pool that it knows are removed.
     """
-    if not os.path.exists(os.path.join(DIRECTORY, pool)):
-        return False
+    path = os.path.join(DIRECTORY, pool)
     if f"pool {pool}" not in known:
-        return True
-    with contextlib.suppress(OSError):
-        release([pool])
+        return os.path.exists(path)
+    for outdated in filter(os.path.exists, (path, path + _ACCEPTED)):
+        with contextlib.suppress(OSError):
+            os.unlink(outdated)
+            sync_directory(DIRECTORY)
     return False
+
+
+def _with_accepted_loss(pool: str, permit: Permit) -> Permit:
+    """Give up a missing half if an operator has accepted the pool, and no owner has served it or been lost since."""
+    key = f"pool {pool}"
+    if key in permit.known or not os.path.exists(os.path.join(DIRECTORY, pool + _ACCEPTED)):
+        return permit
+    from sundog.core.ledger import device_tags  # imported late: few starts follow a restore
+
+    if device_tags.current_tags(permit.known, key) or device_tags.lost_owner_key(key) in permit.known:
+        return permit
+    consent = {device_tags.lost_owner_key(key): "", device_tags.lost_half_key(key): "yes"}
+    return permit._replace(known={**permit.known, **consent})
 
 
 def checked_permit(host: Host, pool: str, permit: Permit) -> Permit:
     """Return the permit with which the pool may be imported. Raises PoolUnverified, CommandFailed."""
     if not is_pending(pool, permit.known):
-        return permit
+        return _with_accepted_loss(pool, permit)
     if zpool.read_health(host.run, pool) is None:
         for problem in import_problems(pool, zpool.list_importable(host.run), permit.known):
             raise PoolUnverified(*problem)
