@@ -33,15 +33,15 @@ def _nvlist(pairs):
     return packed + bytes(8)
 
 
-def write_label(path, guid, members, txg=10, history=0, order="<", state=1):
+def write_label(path, guid, members, txg=10, history=0, order="<", state=1, vdev=0, vdevs=0):
     """Write the label of one device of a mirror, or of a plain disk if there are no `members`.
 
     The uberblock of transaction group N is dated N s after 1970.
     """
     children = [{"type": "disk", "guid": one, "path": f"/dev/dsk/c0t{one % 10}d0s0"} for one in members]
-    tree = {"type": "mirror", "id": 0, "guid": 9, "children": children}
+    tree = {"type": "mirror", "id": vdev, "guid": 9, "children": children}
     if not members:
-        tree = {"type": "disk", "id": 0, "guid": guid}
+        tree = {"type": "disk", "id": vdev, "guid": guid}
     config = {
         "name": "tank",
         "state": state,
@@ -49,6 +49,7 @@ def write_label(path, guid, members, txg=10, history=0, order="<", state=1):
         "pool_guid": POOL_GUID,
         "flag": None,
         "guid": guid,
+        "vdev_children": vdevs,
         "vdev_tree": tree,
     }
     front = (bytes(label_reader.CONFIG_OFFSET) + b"\1\1\0\0" + _nvlist(config)).ljust(

@@ -438,3 +438,12 @@ def test_the_consent_after_a_restore_covers_no_later_loss(disks, monkeypatch):
         with pytest.raises(pool_stale_check.HalfMissing):
             zpool.start(standby()[0], POOL, granted)
     assert not os.listdir(f"{disks}.restored")
+
+
+@pytest.mark.parametrize("is_removed", [True, False])
+def test_a_leftover_half_of_a_removed_log_holds_up_no_failover(disks, is_removed):
+    for name, guid in (("c0t1d0s0", A), ("c0t2d0s0", B)):
+        write_label(disks / name, guid, (A, B), txg=100, vdevs=1 if is_removed else 2)
+    write_label(disks / "c0t3d0s0", C, (C, C + 1), vdev=1, vdevs=2)
+    check = zpool.make_device_check(standby()[0], POOL, failover_permit([A, B]).known)
+    assert check.needs_consent(check.assess_all_devices()) != is_removed

@@ -43,6 +43,7 @@ class DeviceLabel(NamedTuple):
     uberblocks: frozenset[Uberblock]
     written_at: int  # seconds since 1970
     names: tuple[tuple[int, str], ...] = ()  # the GUIDs of `tree`, with their names on the host that wrote the label
+    pool_vdevs: tuple[int, ...] = ()  # the ids of the pool's top-level vdevs at that time; none if unknown
 
     @property
     def head(self) -> Uberblock:
@@ -181,11 +182,17 @@ def judge_import(
             diverged += [label for label in others if has_diverged(label, best)]
             missing = set() if written is None else _possibly_written(best.tree, vdev_tags(written, vdev))
             missing.difference_update(dropped, (label.guid for label in visible))
-            if covers(best.tree, missing):
+            if covers(best.tree, missing) and (tags or not _is_removed(vdev, labels)):
                 unconfirmed += members
         else:
             stale += others
     return ImportVerdict(tuple(usable), tuple(stale), tuple(diverged), tuple(unconfirmed))
+
+
+def _is_removed(vdev: int, labels: Sequence[DeviceLabel]) -> bool:
+    """A device that was missing when its vdev was removed keeps its label."""
+    present = newest_label(labels).pool_vdevs
+    return bool(present) and vdev not in present
 
 
 def _possibly_written(tree: Vdev, tags: Collection[str]) -> set[int]:

@@ -78,6 +78,7 @@ def _parse(output: str) -> tuple[DeviceLabel, ...]:
                     frozenset(map(tuple, record["uberblocks"])),
                     record["written_at"],
                     tuple(map(tuple, record.get("names", ()))),
+                    tuple(record.get("pool_vdevs", ())),
                 )
                 for record in records
             ),
