@@ -131,8 +131,11 @@ class DatasetCopy:
         node = self._context.duties.node
         pool = pool_of(self.dataset)
         self._refuse_import_during_pause(pool)
+        guid = _pool_identity.read_pool_guid(pool, self._context.settings.pool_directory)
+        if not guid:
+            self._refuse_import_of_shared_pool(pool)
         try:
-            zfs.import_pool(pool, _pool_identity.read_pool_guid(pool, self._context.settings.pool_directory))
+            zfs.import_pool(pool, guid)
         except EXPECTED_ERRORS as error:
             fault = replace(classify_error(error, node), code=FaultCode.NO_POOL)
             if is_pool_missing(error):
@@ -154,6 +157,20 @@ class DatasetCopy:
                 fault = replace(fault, remedy=remedy)
             raise FaultError(fault) from None
         return read_view(zfs, self.dataset)
+
+    def _refuse_import_of_shared_pool(self, pool: str) -> None:
+        """Import no pool by a name that the shared pool has too. This host may see those disks. Raises FaultError."""
+        duties = self._context.duties
+        if self.dataset not in duties.shared_elsewhere:
+            return
+        detail = msg("{node} has no pool {pool}", node=duties.node, pool=pool)
+        remedy = msg(
+            "create its local pool with 'zpool create {pool} DISK', or import that with 'zpool import -N -o "
+            "cachefile=none ID'; if {node} sees the shared pool, add it to that pool's group instead",
+            node=duties.node,
+            pool=pool,
+        )
+        raise FaultError(ReplicationFault(FaultCode.NO_POOL, detail, remedy))
 
     def _refuse_import_during_pause(self, pool: str) -> None:
         """Leave a pool alone that an operator has exported while all its replicas are paused. Raises FaultError."""

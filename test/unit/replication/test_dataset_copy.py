@@ -53,3 +53,19 @@ def test_a_missing_pool_has_the_remedy_for_local_disks(tmp_path):
     fault = copy.report.fault
     assert (fault.code, fault.detail) == (FaultCode.NO_POOL, "n2 has no pool tank")
     assert "zpool create tank" in fault.remedy
+
+
+@pytest.mark.parametrize("guid", ["", "17"])
+def test_a_pool_with_the_name_of_a_shared_one_is_imported_only_by_its_recorded_guid(tmp_path, guid):
+    def read_tree(dataset):
+        raise ZfsError(ZfsFailure.NOT_FOUND, "read", dataset)
+
+    imported = []
+    zfs = SimpleNamespace(capabilities=None, read_tree=read_tree, import_pool=lambda pool, guid: imported.append(guid))
+    if guid:
+        (tmp_path / "tank").write_text(guid)
+    settings = ServiceSettings(directory=str(tmp_path), pool_directory=str(tmp_path))
+    context = ServiceContext(zfs, settings, None, lambda: None, DutyList(node="n3", shared_elsewhere=(ROOT,)))
+    with pytest.raises(FaultError):
+        DatasetCopy(context, ROOT).read()
+    assert imported == ([guid] if guid else [])

@@ -91,7 +91,12 @@ class ReplicationBridge:
         shared = tuple(sorted(self._shared.names | self._list_shared()))
         may_downgrade = not supports(daemon.node.ledger.format, Feature.LOCAL_SNAPSHOTS)
         listed = tuple(filter(None, duties))
-        return DutyList(daemon.cluster.name, daemon.name, listed, tuple(self._tasks), is_waiting, shared, may_downgrade)
+        groups = daemon.cluster.groups.values()
+        on_shared_pools = {group.replica.dataset for group in groups if group.replica and group.pool_group}
+        elsewhere = tuple(sorted(on_shared_pools.difference(shared)))
+        return DutyList(
+            daemon.cluster.name, daemon.name, listed, tuple(self._tasks), is_waiting, shared, may_downgrade, elsewhere
+        )
 
     @contextlib.contextmanager
     def subscribe(self, changed: asyncio.Event) -> Iterator[None]:

@@ -98,3 +98,11 @@ def test_a_node_that_leaves_a_group_releases_nothing_on_the_pool_that_the_group_
     list_stages(daemon, bridge, {"storage": storage, "shop": shop}, "n1")
     smaller = {"storage": storage, "shop": replace(shop, nodes=("n1",), pool_nodes=("n1",))}
     assert list_stages(daemon, bridge, smaller, "n1") == list_stages(daemon, bridge, smaller, "n2") == []
+
+
+@pytest.mark.parametrize(("name", "elsewhere"), [("n2", ()), ("n3", (DATASET,))])
+def test_the_service_learns_that_other_nodes_share_a_pool_of_the_same_name(tmp_path, name, elsewhere):
+    shop = replace(read(config(SHOP)).cluster.groups["shop"], pool_group="storage", pool_nodes=("n1", "n2"))
+    daemon, bridge = build_bridge(tmp_path, name)
+    daemon.cluster.groups = {"shop": shop}
+    assert bridge.duty_list().shared_elsewhere == elsewhere
