@@ -80,6 +80,11 @@ class OwedStops:
     def is_owed(self, group: str, resource: str) -> bool:
         return bool(self._select(f"{group}.{resource}"))
 
+    def list_unconfigured(self) -> list[StartRecord]:
+        """Return the records of the removed resources whose stops are still owed."""
+        records = (stop.record for stop in self._stops if stop.record.is_owed())
+        return [record for record in records if not self._is_configured(record.group, record.resource)]
+
     def confirm(self, label: str) -> None:
         """Take an operator's word that nothing is left of the resource GROUP.NAME."""
         for stop in self._select(label):

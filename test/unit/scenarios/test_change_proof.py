@@ -146,3 +146,22 @@ def test_rollback_of_a_failed_start_that_leaves_nothing_owes_no_stop(play, stop_
         assert not await list_owed(cluster["n2"])
 
     play(scene)
+
+
+@pytest.mark.parametrize("place", ["moved group", "new group"])
+def test_resource_with_an_owed_stop_is_not_added_on_another_node(play, place):
+    async def scene(cluster, apply):
+        n1, n2 = cluster["n1"], cluster["n2"]
+        added = n1.resource("web", "next")
+        added.start_error = added.stop_error = "status 1"
+        assert await apply(APP + NEXT, "--rollback") == 1
+        assert await list_owed(n2) == [("web.next", "n1")]
+        added.is_active = added.is_on_disk = False  # an operator has removed it, which Sundog cannot see
+        if place == "moved group":
+            assert (await n2.sundog("group", "move", "web")).status == 0
+        resources = APP + NEXT.replace("next,", "next -v,") if place == "moved group" else APP + OTHER + NEXT
+        assert await apply(resources) == 1
+        assert (await n2.sundog("resource", "confirm-stop", "web.next", "--yes")).status == 0
+        assert await apply(resources) == 0
+
+    play(scene)

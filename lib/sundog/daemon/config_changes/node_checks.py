@@ -30,6 +30,7 @@ from sundog.daemon.config_changes.impact import changed_resources, owner
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.state_machine_types import with_dependents
+from sundog.daemon.owed_stops import OwedStops
 from sundog.daemon.strays._early_copies import EarlyCopies
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.tasks import in_thread
@@ -60,6 +61,7 @@ Result = TypeVar("Result")
 class NodeCheckContext(Coordinator, Protocol):
     early_copies: EarlyCopies
     group_runner: GroupRunner
+    owed_stops: OwedStops
     peers: PeerClient
     readiness: Readiness
     rollout: ConfigRollout

@@ -41,6 +41,7 @@ def mock_daemon_on_n2(configured):
     daemon.list_relayed_nodes.return_value = ()
     daemon.stray_scanner.register.list_copies.return_value = ()
     daemon.stray_scanner.is_active = AsyncMock(return_value=False)
+    daemon.owed_stops.list_unconfigured.return_value = []
     return daemon
 
 
