@@ -49,4 +49,10 @@ def test_group_gets_the_new_pool_despite_a_fault_during_the_change(seed):
     )[seed % 4]()
     world.run(8)
     world.lagging = set()
+    pool = world.pools["logs"]
+    if "pool logs" in world.entry("a").unforced and not pool.exported and pool.importer is world.machines["n1"]:
+        # The owner was lost before it could report the import, so only an operator can tell that the pool is free.
+        assert seed % 4 in (0, 3) and not world.run(30).online("a")
+        pool.export()
+        assert world.await_reply(world.ask("clear", "a", at="n3")).ok
     world.run(until=lambda: world.online("a") and "pool logs" in world.smf(world.online("a")).holds, within_s=40)
