@@ -38,7 +38,10 @@ def site(tmp_path_factory):
     files = {f"/etc/sundog/{zone}.cfg": f"create -b\nset zonepath=/tank/{zone}\n" for zone in ("web", "wiki")}
     files["/opt/shop.xml"] = MANIFEST.replace("'true'", "'false'")
     disks = {"c0t1d0s0": {"size": "256M"}}
-    file = layout(tmp_path_factory.mktemp("work"), "ad", 88, NODES, disks=disks, files=files, more=GROUPS, timeout_s=30)
+    folder = tmp_path_factory.mktemp("work")
+    file = layout(
+        folder, "ad", 88, NODES, "no_tie_breaker: accept", disks=disks, files=files, more=GROUPS, timeout_s=30
+    )
     with Lab.up(file) as lab:
         site = Site(lab, NODES, "web")
         site.asks_each_s = 2.0

@@ -69,7 +69,13 @@ def _measure_grace_s(scenario: Scenario, outage: Outage, candidate: Outcome) -> 
     grace_s = _find_grace_s(scenario, outage.node) if _serves_replica(scenario, candidate, outage) else _GRACE_S
     is_silent = all(loss.kind != "unplug" for loss in list_network_losses(scenario, outage.node))
     has_time_to_stop = grace_s > (_SILENCE_PATIENCE_S if is_silent else _LINK_PATIENCE_S) + TIMEOUT_S / 2
-    if group.kind in WATCHING_KINDS and group.stop_habit != STOP_NEEDS_NETWORK and has_time_to_stop:
+    is_stop_failing = any(
+        broken.group == outage.group and outage.node in broken.nodes and broken.at_s < outage.at_s + grace_s
+        for broken in _list_unproven_stops(scenario)
+        if outage.at_s < broken.until_s
+    )
+    can_stop = group.stop_habit != STOP_NEEDS_NETWORK and not is_stop_failing
+    if group.kind in WATCHING_KINDS and can_stop and has_time_to_stop:
         return 0.0
     isolated_s = sum(is_isolated(scenario, outage.node, at_s) for at_s in _list_seconds(outage.at_s, outage.until_s))
     return min(max(isolated_s - TIMEOUT_S, 0.0), grace_s)
@@ -145,9 +151,9 @@ def _ends_unproven_stop(scenario: Scenario, reset: Reset) -> bool:
 TRADES = (
     Trade(
         "an isolated node keeps its lease for three timeouts",
-        "A fault that ends within seconds must cost no host. A group whose stop hangs, or that watches no network, "
-        "therefore fails over that much later from a node that stays cut off. So does any group if a replica's "
-        "max_loss ends the grace before the orderly stop.",
+        "A fault that ends within seconds must cost no host. A group whose stop hangs or fails, or that watches no "
+        "network, therefore fails over that much later from a node that stays cut off. So does any group if a "
+        "replica's max_loss ends the grace before the orderly stop.",
         ("0.7.0",),
         measure_its_wait_s=_measure_grace_s,
     ),
