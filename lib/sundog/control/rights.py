@@ -381,7 +381,7 @@ def filter_status(rights: Rights, status: Answer) -> Answer:
         },
         "groups": {name: group for name, group in status["groups"].items() if name in groups},
         "maintenance": [
-            entry
+            _hide_outside_reason(entry, rights)
             for entry in status.get("maintenance", ())
             if (entry["group"] in ("", *groups) if "factor" in entry else _concerns_user(entry, groups, zones))
         ],
@@ -434,6 +434,13 @@ def _concerns_user(entry: Answer, groups: frozenset[str], zones: zone_view.ZoneP
     if scope["group"] in zones:
         return scope["name"] in ("", *zones[scope["group"]])
     return scope["group"] in groups if scope["group"] else not scope["name"]
+
+
+def _hide_outside_reason(entry: Answer, rights: Rights) -> Answer:
+    """The reason for maintenance of more than a user's zones and groups may name a neighbour of the zone."""
+    scope = scope_of(cast("MaintenanceEntry", entry))
+    is_own = bool(scope["name"]) or scope["group"] in rights.groups
+    return entry if is_own or not rights.zones else {**entry, "reason": zone_view.OUTSIDE_WORK}
 
 
 def _filter_log_line(reply: Answer, groups: frozenset[str]) -> Optional[Answer]:

@@ -21,6 +21,8 @@ _SERVICE_KEYS = ("state", "label", "code", "planned", "since", "since_s", "resum
 _PROBLEM_KEYS = ("code", "severity", "node", "group", "since", "since_s", "planned", "incident", "alert_after_s", "id")
 _STATES_WORST_FIRST = ("failed", "unknown", "interrupted", "stopped", "unverified", "serving")
 _NOT_READY = msg("it cannot take the group now")
+#: In place of an operator's reason for maintenance of the group, a node or the cluster.
+OUTSIDE_WORK = msg("planned work outside this zone")
 
 
 def _copy(row: Mapping[str, Any], keys: tuple[str, ...]) -> Answer:
@@ -117,7 +119,7 @@ def _describe_outside_reason(service: Answer) -> str:
         return ""
     if service["state"] in ("unverified", "unknown"):
         return msg("there is no current result of its health checks")
-    return msg("planned work outside this zone") if service["planned"] else msg("a failure outside this zone")
+    return OUTSIDE_WORK if service["planned"] else msg("a failure outside this zone")
 
 
 def _view_stops(stops: Mapping[str, Answer], parts: frozenset[str]) -> Answer:
@@ -166,7 +168,11 @@ def _view_explanation(reply: Answer, parts: frozenset[str], part_times: Mapping[
         ],
         "restarts": [row for row in whole.get("restarts", ()) if row["resource"] in parts],
         "stopped_resources": _view_stops(whole.get("stopped_resources", {}), parts),
-        "suspensions": [row for row in whole.get("suspensions", ()) if row["name"] in ("", *parts)],
+        "suspensions": [
+            row if row["name"] else {**row, "reason": OUTSIDE_WORK}
+            for row in whole.get("suspensions", ())
+            if row["name"] in ("", *parts)
+        ],
     }
     if "standbys" in whole:
         view["standbys"] = _view_standbys(whole["standbys"])

@@ -160,6 +160,42 @@ def test_no_operation_tells_of_a_neighbour(tmp_path):
     play(tmp_path, GROUPS, scene)
 
 
+@pytest.mark.parametrize(
+    "command",
+    [
+        ("group", "suspend", "hosting", "--for", "1h"),
+        ("suspend", "--for", "1h"),
+        ("node", "drain", "n1"),
+        ("timeouts", "stretch", "2", "--for", "10m"),
+    ],
+    ids=" ".join,
+)
+def test_she_sees_maintenance_of_more_than_her_zone_without_its_reason(tmp_path, command):
+    async def scene(estate):
+        n1, n2 = estate.cluster.machines
+        await n1.sundog(*command, "--reason", "rival patches")
+        await asyncio.sleep(20)
+        await ask_everything(n2, may_change=True)
+        reasons = [row["reason"] for row in (await n2.ask(op="status", **ANN))["status"]["maintenance"]]
+        assert "planned work outside this zone" in reasons
+        assert "rival patches" in [row["reason"] for row in (await n2.status())["maintenance"]]
+
+    play(tmp_path, GROUPS, scene)
+
+
+def test_the_record_of_a_halt_does_not_quote_the_suspension_of_the_group(tmp_path):
+    async def scene(estate):
+        n1, n2 = estate.cluster.machines
+        await n1.sundog("group", "suspend", "hosting", "--for", "1h", "--reason", "rival patches")
+        await n1.sundog("resource", "suspend", "hosting.rival-shop", "--for", "1h", "--reason", "rival patches")
+        await asyncio.sleep(5)
+        n1.resource("hosting", "wiki").is_active = False
+        await asyncio.sleep(30)
+        await ask_everything(n2)
+
+    play(tmp_path, GROUPS, scene)
+
+
 async def expect_silent_history(machine):
     for request in ({"op": "status"}, {"op": "journal", "lines": 1000}, {"op": "incidents", "planned": True}):
         text = json.dumps(await read_reply(machine, request))
