@@ -34,6 +34,7 @@ from sundog.resource.parts._zone.host_config import (
     has_file_changed,
     mismatch_problem,
     read_config,
+    remove_revoked_admins,
     save_baseline,
     try_file,
 )
@@ -381,6 +382,8 @@ def clean_up_standby(host: Host, params: Params) -> None:
         if new_admins and existing is not None and existing.state == "configured":
             configure_zone(host, params, existing)
             save_baseline(host, params.zone, copy_path(params.zone))
+        elif new_admins and existing is not None and is_inactive(params.zone, existing):
+            remove_revoked_admins(host, params, existing)
 
 
 def prepare_standby(host: Host, params: Params, known: Mapping[str, str]) -> None:

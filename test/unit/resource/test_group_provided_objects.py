@@ -180,7 +180,6 @@ WITHOUT_BOB = ADMINS.rpartition("add")[0]
         (ADMINS, WITHOUT_BOB, "configured", True),
         (ADMINS, ADMINS.replace("manage", "login"), "configured", True),
         (ADMINS, ADMINS + "set bootargs=-v", "configured", False),
-        (ADMINS, WITHOUT_BOB, "installed", False),
         (ADMINS, WITHOUT_BOB, "running", False),
         (None, WITHOUT_BOB, "configured", False),
     ],
@@ -205,3 +204,20 @@ def test_former_owner_reconfigures_the_zone_when_its_administrators_change(
     assert [line for line in asked if line.startswith("zonecfg") and "info" not in line] == (
         ["zonecfg -z web1 delete -F", f"zonecfg -z web1 -f {file}"] if anew else []
     )
+
+
+@pytest.mark.parametrize("state", ["unavailable", "installed"])
+def test_crashed_owner_revokes_an_administrator_of_a_zone_that_it_cannot_detach(file: Path, state: str) -> None:
+    file.write_text(WITHOUT_BOB)
+    Path(host_config.CONFIG_COPIES_DIR).mkdir()
+    Path(host_config.CONFIG_COPIES_DIR, "web1").write_text(ADMINS)
+    here, script = host(
+        zoneadm_list=(0, f"-:web1:{state}:/tank/web1::solaris:excl\n", ""), zonecfg=(0, ADMINS, ""), dladm=NOTHING
+    )
+    params = examine_config("", "").cluster.groups["web"].find_resource("zone").params
+    for _ in range(2):
+        zone.clean_up_standby(here, params)
+    changes = [line for line in script.asked if line.startswith("zonecfg") and not line.endswith("export")]
+    assert changes == ['zonecfg -z web1 remove admin user="bob"']
+    file.write_text(ADMINS)
+    assert host_config.has_config_changed(params)

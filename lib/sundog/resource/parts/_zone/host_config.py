@@ -132,6 +132,31 @@ def configure_zone(host: Host, params: ZoneParams, existing: Optional[zones.Zone
     _save_copy(copy, text)
 
 
+def remove_revoked_admins(host: Host, params: ZoneParams, existing: zones.Zone) -> None:
+    """Edit a zone that a crash has left attached, and whose configuration therefore cannot be deleted.
+
+    The copy of the file records each removal, so the next start here reconfigures the zone. Raises CommandFailed.
+    """
+    zone = params.zone
+    copy = copy_path(zone)
+    recorded = zone_file.read_text(copy) or ""
+    kept = zone_file.admins(read_config(params) or "")
+    users = [admin.get("user", "") for admin in zone_file.admins(recorded) if admin not in kept]
+    for user in users if _is_configured_by_cluster(zone, existing) else ():
+        removal = f'remove admin user="{user}"'
+        if removal in recorded.splitlines():
+            continue
+        if any(admin.get("user") == user for admin in zone_file.admins(zones.export_config(host.run, zone))):
+            was_edited = is_edited(host, zone, copy)
+            result = host.run([zones.ZONECFG, "-z", zone, removal], timeout_s=zones.QUERY_TIMEOUT_S)
+            if not result.ok:
+                raise CommandFailed(result)
+            if not was_edited:
+                save_baseline(host, zone, copy)
+        recorded += f"\n{removal}\n"
+        _save_copy(copy, recorded)
+
+
 def adopt_config(host: Host, params: ZoneParams) -> None:
     """Turn a running zone's autoboot off, and treat its configuration as the cluster's if the file means the same.
 
