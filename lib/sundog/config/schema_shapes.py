@@ -476,9 +476,11 @@ class Switch:
     """A section, or a YAML boolean: `off` is read as OFF, and `on` as the section with its defaults."""
 
     section: Section
+    word_since: int = 1
 
     def read(self, node: Node, report: ProblemCollector, path: str) -> Union[ParsedSection, str, None]:
         if isinstance(node, ScalarNode):
+            report.require_format(self.word_since, path, node.value)
             if node.value.lower() in ("off", "no", "false"):
                 return OFF
             if node.value.lower() in ("on", "yes", "true"):

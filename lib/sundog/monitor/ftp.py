@@ -19,7 +19,7 @@ from sundog.monitor.parts.line_protocols import (
 from sundog.net.key_files import read_password
 
 TITLE = "file server (FTP)"
-EXAMPLE = "{type: ftp, host: 10.0.0.100, user: monitor, password_file: /etc/sundog/ftp-password}"
+EXAMPLE = "{type: ftp, user: monitor, password_file: /etc/sundog/ftp-password}"
 FTP = LineProtocol(
     "FTP",
     (21, 990),

@@ -11,7 +11,7 @@ from sundog.monitor.parts.line_protocols import LineProtocol, log_out, open_sess
 from sundog.net.key_files import read_password
 
 TITLE = "mailbox server (IMAP)"
-EXAMPLE = "{type: imap, host: 10.0.0.100, tls: direct, user: monitor, password_file: /etc/sundog/mail-password}"
+EXAMPLE = "{type: imap, tls: direct, user: monitor, password_file: /etc/sundog/mail-password}"
 
 
 def is_last_line(line: bytes, is_first: bool) -> bool:

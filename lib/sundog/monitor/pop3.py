@@ -14,7 +14,7 @@ from sundog.monitor.parts.line_protocols import LineProtocol, log_out, open_sess
 from sundog.net.key_files import read_password
 
 TITLE = "mailbox server (POP3)"
-EXAMPLE = "{type: pop3, host: 10.0.0.100, tls: direct, user: monitor, password_file: /etc/sundog/mail-password}"
+EXAMPLE = "{type: pop3, tls: direct, user: monitor, password_file: /etc/sundog/mail-password}"
 POP3 = LineProtocol(
     "POP3",
     (110, 995),

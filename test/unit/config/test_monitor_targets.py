@@ -110,3 +110,44 @@ def test_monitor_of_one_service_in_layers_restarts_the_last_with_a_warning() -> 
     found, (warning,) = read(STACK, "page: {type: tcp, port: 80}")
     assert (found.resource, found.steps.restarts) == ("shop", 2)
     assert "its failure restarts shop" in warning
+
+
+LOGIN = "user: monitor, password_file: /etc/sundog/password"
+
+
+@pytest.mark.parametrize(
+    ("keys", "is_refused"),
+    [
+        ("type: http, url: 'https://10.9.0.1/'", True),
+        ("type: imap, host: 10.9.0.1", True),
+        ("type: imap, host: 10.9.0.1, certificate: trusted", True),
+        ("type: ldap, host: ldap.example.com, tls: direct", True),
+        ("type: mysql, host: 10.9.0.1", True),
+        ("type: http, url: 'https://10.9.0.1/', certificate: trusted", False),
+        ("type: http, url: 'http://10.9.0.1/'", False),
+        ("type: imap, host: 10.9.0.1, certificate: any", False),
+        ("type: imap, host: 10.9.0.1, tls: direct, certificate: trusted", False),
+        ("type: mysql, host: 10.9.0.1, socket: /tmp/mysql.sock", False),
+        ("type: imap", False),
+        ("type: imap, host: 10.0.0.102", False),
+        ("type: imap, host: 10.0.0.103", False),
+        ("type: imap, host: shop.example.com", False),
+    ],
+)
+def test_password_goes_to_an_unverified_host_only_with_consent(keys: str, is_refused: bool) -> None:
+    text = f"{TWO}groups:\n  web:\n    nodes: [n1, n2]\n    resources:{ZONES}    monitors: {{m: {{{keys}, {LOGIN}}}}}\n"
+    new, active = (
+        validate(text, name="c.yaml", types=parameters(), fetch=FILES.__getitem__, in_force=in_force)
+        for in_force in (False, True)
+    )
+    assert active.cluster is not None, active.problems
+    assert (new.cluster is None) == is_refused
+
+
+def test_password_of_a_host_monitor_needs_that_consent_too() -> None:
+    text = f"{TWO}monitors: {{m: {{type: ldap, host: 10.9.0.1, {LOGIN}}}}}\n"
+    remote, local = (
+        validate(text.replace("10.9.0.1", host), name="c.yaml", types=parameters(), fetch=FILES.__getitem__)
+        for host in ("10.9.0.1", "127.0.0.1")
+    )
+    assert remote.cluster is None and local.cluster is not None

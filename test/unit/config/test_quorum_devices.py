@@ -98,8 +98,10 @@ def test_ensemble_is_the_only_voter() -> None:
         (ENSEMBLE.replace(", user: sundog, password_file: /etc/sundog/zk,", ","), "risk: zookeeper without user"),
         (
             ENSEMBLE.replace(", tls: {certificate: /etc/sundog/zk.pem}", ""),
-            "risk: zookeeper without tls: its password can be read on the network",
+            "error: zookeeper without tls: its password can be read on the network",
         ),
+        (ENSEMBLE.replace("{certificate: /etc/sundog/zk.pem}", "on"), "error: zookeeper.tls has no 'certificate'"),
+        (ENSEMBLE.replace("{certificate: /etc/sundog/zk.pem}", "off"), "risk: zookeeper without tls"),
         (ENSEMBLE.replace("certificate:", "client:"), "error: zookeeper.tls has no 'certificate'"),
         (ENSEMBLE.replace("{servers", "{path: /zookeeper/x, servers"), "is reserved by ZooKeeper"),
         (TWO + "ledger: etcd\n", "ledger"),

@@ -24,6 +24,8 @@ from sundog.messages import msg
 _SERVER_TYPES = {"nfs": "nfs-share", "smb": "smb-share"}
 #: The keys of a monitor that are not parameters of its type.
 _COMMON_KEYS = ("type", "resource", "start_wait", "zone", "recovery", *recovery.CHECK_KEYS)
+#: The types that, without the key `certificate`, give their password to whatever answers at the server's address.
+_TRUSTING_TYPES = ("ftp", "http", "imap", "ldap", "mysql", "pop3", "tomcat", "weblogic", "websphere", "wildfly")
 
 
 class MonitorTarget(NamedTuple):
@@ -86,6 +88,13 @@ class MonitorTargets:
         names = {candidate.name for candidate in candidates}
         return bool(names) and not any(names <= {needed.name for needed in self._with_needs(top)} for top in candidates)
 
+    def is_local(self, params: Any) -> bool:
+        """Return whether the monitor connects to the loopback address, or to an address or a zone of its group."""
+        own = _list_addresses(self._resources.values()).union(
+            *(self._list_zone_addresses(zone) for zone in self._resources.values() if zone.exclusive_names("zone"))
+        )
+        return any(_is_loopback(host) or host in own for host in self._resolve_hosts(params))
+
     def _with_needs(self, resource: Resource) -> list[Resource]:
         found = [resource]
         for dependent in found:
@@ -144,10 +153,12 @@ def find_targets(
 
 
 def check(top: ParsedSection, cluster: Cluster, report: ProblemCollector) -> None:
-    """Warn of each monitor that may check any of several resources."""
+    """Warn of each monitor that may check any of several resources, and refuse one that exposes its password."""
+    _check_passwords(top.record("monitors"), MonitorTargets((), {}), report)
     for group in cluster.groups.values():
         section = top.record("groups").record(group.name).record("monitors")
         search = MonitorTargets(group.resources, cluster.files)
+        _check_passwords(section, search, report)
         targets = find_targets(section, group.resources, search)
         members = {member for monitor in group.monitors for member in monitor.members}
         for monitor in group.monitors:
@@ -174,6 +185,24 @@ def check(top: ParsedSection, cluster: Cluster, report: ProblemCollector) -> Non
                 )
             remedy = msg("name the one that it checks, as in 'resource: {resource}'", resource="NAME")
             report.say(section.names[monitor.name], text, remedy, WARNING)
+
+
+def _check_passwords(section: ParsedSection, search: MonitorTargets, report: ProblemCollector) -> None:
+    for name, spec in section.records():
+        if spec.value("type") not in _TRUSTING_TYPES or "password_file" not in spec:
+            continue
+        params = build_params(spec)
+        lacks_tls = hasattr(params, "tls") and not params.tls
+        is_accepted = spec.value("certificate") == "any" or urlsplit(spec.value("url", "")).scheme == "http"
+        is_verified = "certificate" in spec and not lacks_tls
+        if not (is_accepted or is_verified or search.is_local(params)):
+            report.refuse(
+                spec.mark,
+                msg("monitor {name} would send its password to another host without verifying it", name=name),
+                msg("set 'tls' and 'certificate', or accept the risk with 'certificate: any'")
+                if lacks_tls
+                else msg("set 'certificate' to trusted or to a file, or accept the risk with 'certificate: any'"),
+            )
 
 
 def build_params(spec: ParsedSection) -> Any:

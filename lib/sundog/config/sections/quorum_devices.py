@@ -5,7 +5,18 @@ from typing import Any, Mapping
 
 from sundog.config.fields import AbsPath, Address, Field, Name, Word, strangers
 from sundog.config.model import DiskHolder, NodeSpec, PassiveHolder, WitnessHolder, ZooKeeperHolder
-from sundog.config.schema_shapes import Integer, Key, ListOf, ParsedSection, ProblemCollector, Scalar, Section, Typed
+from sundog.config.schema_shapes import (
+    OFF,
+    Integer,
+    Key,
+    ListOf,
+    ParsedSection,
+    ProblemCollector,
+    Scalar,
+    Section,
+    Switch,
+    Typed,
+)
 from sundog.config.sections import disk_paths, sites
 from sundog.config.sections.placement import amounts
 from sundog.config.sections.scsi_fencing import whole_disk
@@ -82,7 +93,11 @@ ZOOKEEPER = Section(
         "user": Key(Scalar(Name)),
         "password_file": Key(Scalar(AbsPath)),
         "tls": Key(
-            Section({"certificate": Key(Scalar(AbsPath), required=True), "client": Key(Scalar(AbsPath))}), since=2
+            Switch(
+                Section({"certificate": Key(Scalar(AbsPath), required=True), "client": Key(Scalar(AbsPath))}),
+                word_since=9,
+            ),
+            since=2,
         ),
     }
 )
@@ -334,6 +349,13 @@ def check_servers(spec: ParsedSection, report: ProblemCollector) -> None:
             msg("use an ensemble of 3 or 5 servers"),
             WARNING,
         )
+    tls = spec.value("tls")
+    if isinstance(tls, ParsedSection) and not tls.names:  # `on`, which has no default for the certificate
+        report.say(
+            tls.mark,
+            msg("{path} has no {key}", path="zookeeper.tls", key="'certificate'"),
+            msg("add '{key}: …'", key="certificate"),
+        )
     if ("user" in spec.names) != ("password_file" in spec.names):
         report.say(spec.mark, msg("zookeeper has only one of user and password_file"), msg("give both, or neither"))
     elif "user" not in spec.names:
@@ -347,6 +369,12 @@ def check_servers(spec: ParsedSection, report: ProblemCollector) -> None:
             RISK,
         )
     elif "tls" not in spec.names:
+        report.refuse(
+            spec.mark,
+            msg("zookeeper without tls: its password can be read on the network"),
+            msg("add 'tls: {certificate: FILE}' and use the servers' secureClientPort, or accept it with 'tls: off'"),
+        )
+    elif tls == OFF:
         report.say(
             spec.mark,
             msg("zookeeper without tls: its password can be read on the network"),
