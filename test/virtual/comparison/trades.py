@@ -74,11 +74,12 @@ def _measure_grace_s(scenario: Scenario, outage: Outage, candidate: Outcome) -> 
         for broken in _list_unproven_stops(scenario)
         if outage.at_s < broken.until_s
     )
-    can_stop = group.stop_habit != STOP_NEEDS_NETWORK and not is_stop_failing
-    if group.kind in WATCHING_KINDS and can_stop and has_time_to_stop:
+    stops_in_time = group.kind in WATCHING_KINDS and group.stop_habit != STOP_NEEDS_NETWORK and has_time_to_stop
+    if stops_in_time and not is_stop_failing:
         return 0.0
     isolated_s = sum(is_isolated(scenario, outage.node, at_s) for at_s in _list_seconds(outage.at_s, outage.until_s))
-    return min(max(isolated_s - TIMEOUT_S, 0.0), grace_s)
+    # A stop that fails ends in a reset. The release needs one lease for its own reset, and one for the failover.
+    return min(max(isolated_s - (2 if stops_in_time else 1) * TIMEOUT_S, 0.0), grace_s)
 
 
 def _has_used_grace(scenario: Scenario, node: str, at_s: float) -> bool:
