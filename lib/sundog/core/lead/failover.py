@@ -198,8 +198,7 @@ def _plan_move(
 ) -> tuple[Optional[GroupEntry], str]:
     """Return the entry of a failover within the limits, or else of a retry, or None and the reason."""
     entry = draft.entry(group.name)
-    host_fault = report.cause == failure_causes.HOST_FAULT
-    target, reason = _choose_failover_target(draft, group, entry, report.finding.resource, steps, nodes, host_fault)
+    target, reason = _choose_failover_target(draft, group, entry, report, steps, nodes)
     if target is not None and report.action == RESET:
         reason = _check_host_reset(view, draft, group, entry, nodes)
         target = None if reason else target
@@ -270,12 +269,13 @@ def _choose_failover_target(
     draft: PlanDraft,
     group: Group,
     entry: GroupEntry,
-    resource: str,
+    report: GroupReport,
     steps: Steps,
     nodes: group_placement.NodeConditions,
-    host_fault: bool,
 ) -> tuple[Optional[str], str]:
     """Return the target node, or None and the reason why the group stays."""
+    resource = report.finding.resource
+    host_fault = report.cause == failure_causes.HOST_FAULT
     others = set(group.nodes) - {entry.owner}
     if not others:
         return None, msg("it has no other node")
@@ -286,6 +286,8 @@ def _choose_failover_target(
         else failure_records.counted_failures(entry)
     )
     similar = [failure for failure in similar if not manual_standbys.is_manual_standby(group, entry, failure.node)]
+    if host_fault and report.action != RESET:  # a lost node runs no preflight, and one more move costs no host
+        others = {node for node in others if node in draft.ledger.members and draft.ledger.members[node].joined}
     also_failed = [failure.node for failure in similar if failure.node in others and failure.resource == resource]
     if resource and also_failed:
         return None, msg(

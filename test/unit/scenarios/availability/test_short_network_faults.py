@@ -11,6 +11,7 @@ from virtual.comparison.scenario import (
     BOTH,
     DISK,
     REPLICATED,
+    STOP_FAILS_IF_DOWN,
     STOP_NEEDS_NETWORK,
     UNWATCHED,
     ZONES,
@@ -100,3 +101,12 @@ def test_node_that_has_returned_gets_the_whole_grace_again(play):
 def test_owner_of_a_replica_keeps_its_lease_while_max_loss_allows(play):
     outcome = play(unplug(12.0, LEADER), kind=REPLICATED)
     assert_no_reset(outcome, 16.0, "db")
+
+
+def test_group_leaves_a_second_unplugged_owner_although_the_first_was_reset_for_the_same_fault(play):
+    broken = Trouble("break_application", 0.0, 90.0, ("n1",), group="n1")
+    troubles = (unplug(90.0, "n1"), broken, unplug(25.0, "n2", at_s=30.0))
+    outcome = play(*troubles, stop_habit=STOP_FAILS_IF_DOWN)
+    second = [outage for outage in outcome.outages if outage.group == "n1" and outage.node == "n2"]
+    assert [reset.node for reset in outcome.resets] == ["n1"], outcome.describe()
+    assert second and all(outage.until_s - outage.at_s < 15.0 for outage in second), outcome.describe()
