@@ -29,10 +29,8 @@ NOTES = AuditFile("notes", 1 << 20, 1 / 8)
 LOGINS = AuditFile("logins", 1 << 20, 1 / 8)
 AUDIT_FILES = (AUDIT, REFUSALS, NOTES, LOGINS)
 BY_CODE = {
-    **dict.fromkeys(
-        ("ASKED", "LOSS-ACCEPTED", "QUORUM-FORCED", "SECRET-CHANGED", "BACKUP-WRITTEN", "RESTORED", "CONSOLE-ACTION"),
-        AUDIT,
-    ),
+    **dict.fromkeys(("ASKED", "LOSS-ACCEPTED", "QUORUM-FORCED", "SECRET-CHANGED", "RIGHTS-CHANGED"), AUDIT),
+    **dict.fromkeys(("BACKUP-WRITTEN", "RESTORED", "CONSOLE-ACTION"), AUDIT),
     **dict.fromkeys(("DENIED", "REQUEST-FAILED", "LOGIN-FAILED"), REFUSALS),
     **dict.fromkeys(("LOGIN", "LOGOUT"), LOGINS),
     "NOTE": NOTES,

@@ -128,7 +128,7 @@ def test_a_user_who_floods_the_journal_is_refused_and_wipes_nothing(site):
     assert len(codes) == 800 and set(codes) == {"written", "rate-limited"} and codes.count("written") <= 70
     assert site.sh("n2", "head -n 1 /var/sundog/journal") == first
     assert "ann has sent too many notes" in site.sh("n1", "sundog log --code DENIED -n 1")
-    assert "asks: give ann" in site.sh("n2", "cat /var/sundog/audit")
+    assert "ann has got the right" in site.sh("n2", "cat /var/sundog/audit")
 
 
 def test_without_settings_the_console_listens_on_localhost_and_not_as_root(site):
