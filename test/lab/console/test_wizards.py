@@ -304,6 +304,7 @@ def test_a_cluster_of_an_earlier_version_takes_typed_names(window, shop):
     window.field("Pool name").fill("tank")
     proceed(window, "Network", inspects=True)
     option(window, "No floating address").check()
+    window.field("Clients that may read and write").fill("10.0.0.0/24")
     skip_to_review(window)
     window.button("Continue in the editor").click()
     expect(window.field("cluster.yaml")).to_have_value(re.compile("pool: tank"))

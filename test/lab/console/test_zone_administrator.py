@@ -34,8 +34,8 @@ def test_an_administrator_stops_starts_and_restarts_only_her_own_zone(browser, s
     before = site.list_running("n1")
     with open_window(browser, console, "ann") as window:
         window.go("cluster/hosting/zones")
-        expect_state(window, "www", "online")
-        expect(window.row("www").get_by_role("button")).to_have_count(0)
+        expect_state(window, "mail", "online")
+        expect(window.main).not_to_contain_text("www")
         window.field("Find a zone").fill(MAIL.address)
         expect(window.main.get_by_role("rowheader")).to_have_text(["mail"])
         expect(window.row("mail").get_by_role("cell")).to_contain_text(["online", "n1", "lx", MAIL.address, "1.0 GiB"])
