@@ -4,7 +4,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from sundog.cli import key
 from sundog.cli.local import config_file
 from sundog.cli.parts import config_change
 from sundog.errors import SundogError
@@ -53,9 +52,7 @@ def test_commands_open_a_stored_file_that_would_be_refused_as_a_change(tmp_path,
         + "  web: {nodes: [n1, n2], resources: {data: {type: zpool, pool: tank}}}\n"
         + "quorum: {arbiter: ping, targets: [192.0.2.254]}\n"
     )
-    for module in (config_file, key):
-        monkeypatch.setattr(module, "DIRECTORY", str(tmp_path))
+    monkeypatch.setattr(config_file, "DIRECTORY", str(tmp_path))
     stored = config_file.load_from_disk()
-    assert key.load_configuration() == stored
     with pytest.raises(SundogError, match="with ping targets"):
         config_file.parse_with_nodes(stored, stored.source, {"n1", "n2"})

@@ -25,12 +25,10 @@ from sundog.daemon._readiness.node_findings import find_lost_secrets
 from sundog.daemon._readiness.standby_readiness import Readiness
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.secret_replication import SecretReplicator
-from sundog.daemon.config_changes._second_copies import list_second_copies
+from sundog.daemon.config_changes._second_copies import SecondCopyContext, list_second_copies
 from sundog.daemon.config_changes.impact import changed_resources, owner
-from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.execution import GroupRunner
 from sundog.daemon.groups.state_machine_types import with_dependents
-from sundog.daemon.owed_stops import OwedStops
 from sundog.daemon.strays._early_copies import EarlyCopies
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.tasks import in_thread
@@ -58,10 +56,9 @@ NodeCheckResult = dict[str, Any]
 Result = TypeVar("Result")
 
 
-class NodeCheckContext(Coordinator, Protocol):
+class NodeCheckContext(SecondCopyContext, Protocol):
     early_copies: EarlyCopies
     group_runner: GroupRunner
-    owed_stops: OwedStops
     peers: PeerClient
     readiness: Readiness
     rollout: ConfigRollout
