@@ -28,15 +28,9 @@ validation:
   unrecognized_links: warn
   anchors: warn
 
-# Redirects, for the addresses that messages of released versions print.
+# A redirect, for an address that messages of the last release print.
 not_in_nav: |
   /choose-votes.md
-  /configuration.md
-  /console.md
-  /install.md
-  /protect-a-zone.md
-  /reference/ocf.md
-  /witness.md
 
 # Each part has sections, and each section has pages. Only the first part is open.
 nav:

@@ -62,7 +62,7 @@ def lay_out(
         items += from_wheel(wheel)
     discard_outdated_byte_code(source, proto)
     table = read_facet_table(source)
-    links = facet_files(table.get("FACETS", ()), table.get("FORMER_FACETS", "").split())
+    links = facet_files(table.get("FACETS", ()))
     actions = write([*items, *links], proto)
     tags = sorted({compile_with(python, proto) for python in pythons})
     actions += [*byte_code(actions, tags, proto), *write([tags_file(tags)], proto)]
@@ -92,17 +92,14 @@ def with_facets(action: Action, facets: Iterable[str]) -> Action:
     return action._replace(pairs=action.pairs + tuple((f"facet.{facet}", "true") for facet in facets))
 
 
-def facet_files(facets: Iterable[str], former_facets: Iterable[str] = ()) -> Iterator[Item]:
-    """Yield the links that show a host which facets are on. No facet removes the link of a former one.
+def facet_files(facets: Iterable[str]) -> Iterator[Item]:
+    """Yield the links that show a host which facets are on.
 
     pkg installs files in no order, but links after them, and removes links first. So a part that is on is complete.
     """
-
-    def link(facet: str, actuators: tuple[tuple[str, str], ...] = ()) -> Action:
-        return Action("link", "", (("path", f"usr/lib/sundog/facets/{facet}"), ("target", "../release"), *actuators))
-
-    yield from ((with_facets(link(facet, FACET_ACTUATORS.get(facet, RESTART)), [facet]), b"") for facet in facets)
-    yield from ((link(facet), b"") for facet in former_facets)
+    for facet in facets:
+        pairs = (("path", f"usr/lib/sundog/facets/{facet}"), ("target", "../release"))
+        yield with_facets(Action("link", "", (*pairs, *FACET_ACTUATORS.get(facet, RESTART))), [facet]), b""
 
 
 def lay_out_clusterpro(source: Source, release: Release, proto: Path) -> list[Action]:

@@ -42,7 +42,6 @@ def pytest_configure(config: pytest.Config) -> None:
     from lab.journals import JournalReporter
     from runner import selection, workers
 
-    disable_aliases()
     config.pluginmanager.register(isolation)
     config.pluginmanager.register(JournalReporter())
     config.pluginmanager.register(selection)
@@ -53,15 +52,6 @@ def pytest_configure(config: pytest.Config) -> None:
     settings.register_profile("seeded", settings.get_profile("explore"), derandomize=True)
     settings.register_profile("quick", settings.get_profile("seeded"), max_examples=25)
     settings.load_profile("seeded")
-
-
-def disable_aliases() -> None:
-    """Make old names fail in the tests' own process. Patching a name that is only an alias would have no effect."""
-    import sundog.aliases
-    import sunlab.aliases
-
-    for aliases in (sundog.aliases, sunlab.aliases):
-        aliases.read_table = dict
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

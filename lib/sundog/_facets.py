@@ -58,9 +58,6 @@ FACETS = {
 #: These lie inside a facet's directory, but every node has them. `sundog group add` or `collect` uses them.
 ALWAYS = """sundog.console.__init__ sundog.console.builder.__init__ sundog.console.builder.drafts
 sundog.console.builder.wizards sundog.trial.__init__ sundog.trial.anonymise"""
-#: These were facets in 0.5.0. Every node gets their links, because a running daemon of that release asks for them.
-FORMER_FACETS = """sundog.backup sundog.rehearsal sundog.support-bundle sundog.driver.dns sundog.driver.serial
-sundog.driver.zookeeper"""
 
 #: /usr/lib/sundog, if this is the IPS package. Each facet delivers a link of its name into facets/ there.
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))

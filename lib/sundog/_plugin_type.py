@@ -3,9 +3,8 @@
 SMF methods import this module at every start, so it imports little.
 """
 
-import sys
 from functools import lru_cache
-from typing import TYPE_CHECKING, Any, Callable, ClassVar, Iterable, Mapping, Optional
+from typing import AbstractSet, Any, Callable, Iterable, Mapping, Optional
 
 
 class PluginType:
@@ -15,13 +14,6 @@ class PluginType:
     type is a module, which replaces a default by defining a function or constant of the same name. Callers use only
     an instance of the subclass, so mypy checks each name and call.
     """
-
-    #: The names of earlier releases, and their successors. A type may still use either; the old name takes priority.
-    RENAMED: ClassVar[Mapping[str, str]] = {
-        "NEWER_KEYS": "FORMAT_3_KEYS",
-        "newer_keys": "list_format_3_keys",
-        "format_4_keys": "list_format_4_keys",
-    }
 
     # Configuration and documentation
 
@@ -62,55 +54,28 @@ class PluginType:
     def __init__(self, module: object = None) -> None:
         """Take over what a type's module defines. Without a module, the instance has only the defaults."""
         self._module = module
-        names = self.list_names()
-        definitions = _read_definitions(module, names, self.RENAMED)
-        own = vars(self)  # an attribute of the instance hides the default in the class
-        for name in names.intersection(definitions):
-            if definitions[name] is not None:
-                own[name] = definitions[name]
-        for old_name in self.RENAMED.keys() & definitions.keys():
-            if definitions[old_name] is not None:
-                own[self.RENAMED[old_name]] = definitions[old_name]
+        # An attribute of the instance hides the default in the class.
+        vars(self).update(read_definitions(module, self.list_names()))
 
     @classmethod
     @lru_cache(maxsize=None)
     def list_names(cls) -> frozenset[str]:
         """Return the names of all operations and traits."""
-        machinery = {"RENAMED", "add_old_names", "defines", "list_names", "list_trait_defaults"}
+        machinery = {"defines", "list_names"}
         return frozenset(name for name in dir(cls) if not name.startswith("_") and name not in machinery)
-
-    @classmethod
-    def list_trait_defaults(cls) -> dict[str, Any]:  # only for old programs
-        """Return the default of each trait under its present and its old name, for `Family.trait`."""
-        defaults = {name: getattr(cls, name) for name in cls.list_names() if name.isupper()}
-        return {**defaults, **{old: defaults[new] for old, new in cls.RENAMED.items() if new in defaults}}
-
-    @classmethod
-    def add_old_names(cls, namespace: dict[str, Any]) -> None:
-        """Give a type its old names too, if a daemon of an earlier release has loaded it during an upgrade.
-
-        That daemon would not consult the table of aliases, and would conclude that the type lacks those operations.
-        """
-        if "USES_INTERFACES" not in vars(sys.modules["sundog.kinds"]):
-            namespace.update({old: namespace[new] for old, new in cls.RENAMED.items() if new in namespace})
 
     def defines(self, operation: Callable[..., object]) -> bool:
         """Return whether the type replaces the default of an operation, as in `defines(ResourceType.end_holders)`."""
         return operation.__name__ in vars(self)
-
-    if not TYPE_CHECKING:  # mypy would accept any name
-
-        def __getattr__(self, name):  # only for old programs, to which `method.load_type` returned the module
-            return getattr(vars(self).get("_module"), name)
 
     def _report_undefined(self, name: str) -> AttributeError:
         """Return the error for the call of an operation that has no default."""
         return AttributeError(f"module {getattr(self._module, '__name__', '')!r} has no attribute {name!r}")
 
 
-def _read_definitions(module: object, *names: Iterable[str]) -> Mapping[str, Any]:
-    """Return a module's namespace. `getattr` is the last resort, because each miss searches the table of aliases."""
+def read_definitions(module: object, names: AbstractSet[str]) -> dict[str, Any]:
+    """Return what a type's module defines under these names. None counts as undefined."""
     namespace: Mapping[str, Any] = getattr(module, "__dict__", {})
-    if "__getattr__" in namespace and getattr(namespace["__getattr__"], "__module__", "") != "sundog.aliases":
-        return {name: getattr(module, name, None) for group in names for name in group}  # it delegates to another type
-    return namespace
+    if "__getattr__" in namespace:  # it delegates to another type
+        namespace = {name: getattr(module, name, None) for name in names}
+    return {name: namespace[name] for name in namespace.keys() & names if namespace[name] is not None}

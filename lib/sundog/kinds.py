@@ -15,15 +15,14 @@ import sys
 from enum import Enum
 from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Optional, TypeVar, get_args
 
-from sundog._plugin_type import PluginType
+from sundog import _refused_names
+from sundog._plugin_type import PluginType, read_definitions
 from sundog.errors import ConfigProblem, SundogError
 from sundog.messages import join, msg
 from sundog.unavailability import Unavailability, UnavailableCode
 
 #: The directory in which the coordinator installs the files that the configuration names.
 CARRIED = "/etc/sundog/files"
-#: Earlier releases lack this. Their daemons look up the operations of a type by their old names.
-USES_INTERFACES = True
 
 Part = TypeVar("Part")
 
@@ -220,13 +219,14 @@ def usable(types: Mapping[str, Part]) -> dict[str, Part]:
 class Family:
     """A plugin category: the types in one package.
 
-    `called` is the category's name in messages. `defaults` is for `trait`.
+    `called` is the category's name in messages. `refused_names` maps each name that a type must not define to the
+    name to use.
     """
 
-    def __init__(self, package: str, called: str, defaults: Mapping[str, Any] = {}) -> None:
+    def __init__(self, package: str, called: str, refused_names: Mapping[str, str]) -> None:
         self.package = package
         self.called = called
-        self.defaults = defaults
+        self.refused_names = refused_names
 
     def names(self) -> tuple[str, ...]:
         """Return one type name for each file, with '-' for '_'. Private modules and subdirectories are no types."""
@@ -247,6 +247,7 @@ class Family:
                     raise defect(name, error) from error
             else:
                 if hasattr(module, "Params"):
+                    self._check_names(name, module)
                     return module
                 if not hasattr(module, "__path__"):
                     raise ConfigProblem(
@@ -261,6 +262,20 @@ class Family:
             msg("there is no {category} type '{name}'", category=self.called, name=name),
             msg("types are {types}", types=", ".join(self.names())),
         )
+
+    def _check_names(self, name: str, module: Any) -> None:
+        """Refuse a type that defines a refused name. This is no ConfigProblem, which means that a type is absent."""
+        if found := sorted(read_definitions(module, self.refused_names.keys())):
+            raise SundogError(
+                msg(
+                    "type {name} defines names that are no longer supported: {names}", name=name, names=", ".join(found)
+                ),
+                msg(
+                    "rename them in {file}: {renames}",
+                    file=module.__file__,
+                    renames=", ".join(f"{old} -> {self.refused_names[old]}" for old in found),
+                ),
+            )
 
     def parameters(self) -> Mapping[str, type]:
         """Return a mapping from each type name to its `Params` class."""
@@ -277,17 +292,6 @@ class Family:
             for hint in hints[name].values()
             if any(getattr(kind, "exclusive", "") == thing for kind in (hint, *get_args(hint)))
         )
-
-    def trait(self, name: str, trait: str) -> Any:  # only for old programs
-        """Return a trait of a type, or the default if the type omits it or does not exist in this version."""
-        try:
-            return getattr(self.module(name), trait, self.defaults[trait])
-        except ConfigProblem:
-            return self.defaults[trait]
-
-    def hook(self, name: str, hook: str) -> Any:  # only for old programs
-        """Return an optional function of a type, or None if the type does not define it."""
-        return getattr(self.module(name), hook, None)
 
     def lacking(self, name: str) -> list[Problem]:
         """Return a problem for each Python package that the type needs and that is not installed."""
@@ -333,13 +337,9 @@ def how_to_install(package: str) -> str:
     return join("; ", [*commands, msg("elsewhere: {pip}", pip=pip)]) if commands else msg("install it: {pip}", pip=pip)
 
 
-MONITORS = Family("sundog.monitor", msg("monitor"))
-ALERTS = Family("sundog.alert", msg("alert"))
-FENCES = Family(
-    "sundog.fence",
-    msg("fence device"),
-    {"BARS": False, "BY_HAND": False, "HYPERVISOR": False, "HIDES_REFUSED_LOGIN": False},  # only for old programs
-)
+MONITORS = Family("sundog.monitor", msg("monitor"), _refused_names.MONITOR)
+ALERTS = Family("sundog.alert", msg("alert"), _refused_names.ALERT)
+FENCES = Family("sundog.fence", msg("fence device"), _refused_names.FENCE)
 
 
 def _imported(path: str) -> Any:

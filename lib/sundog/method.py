@@ -283,21 +283,19 @@ class MethodCall:
 
 
 def read_new_identities(
-    resource_type: object, params: Any, permit: Permit, is_unchecked: bool = False
+    resource_type: ResourceType, params: Any, permit: Permit, is_unchecked: bool = False
 ) -> dict[str, str]:
     """Return the identities of a started resource, or nothing if the cluster has already recorded them.
 
     The ledger drops its hints for the standbys while a group is offline. The first health check renews them, so a
     resource without checks reports at every start.
     """
-    from sundog._interfaces.resource_type import as_resource_type
-
     keys = [f"{value.exclusive} {value.identity}" for value in params if getattr(value, "exclusive", "")]
     recorded = {} if is_unchecked else permit.known
     if all(key in recorded for key in keys):
         return {}
     try:
-        return dict(as_resource_type(resource_type).read_identities(make_default_host(), params))
+        return dict(resource_type.read_identities(make_default_host(), params))
     except SundogError as error:
         log_line(f"the resource has started, but its identity cannot be read: {error}")
         return {}

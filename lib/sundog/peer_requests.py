@@ -118,12 +118,12 @@ class PeerClient:
         cluster: Callable[[], Cluster],
         name: str,
         key: bytes,
-        members: Optional[Callable[[], Iterable[str]]] = None,
+        members: Optional[Callable[[], Iterable[str]]],
         *,
-        message_ids: bool = False,
-        is_down: Callable[[str], bool] = lambda node: False,
-        list_relayed_nodes: Callable[[], list[str]] = list,
-        list_forwarders: Callable[[str], Sequence[str]] = lambda node: (),
+        message_ids: bool,
+        is_down: Callable[[str], bool],
+        list_relayed_nodes: Callable[[], list[str]],
+        list_forwarders: Callable[[str], Sequence[str]],
     ) -> None:
         self.cluster = cluster
         self.name = name
@@ -136,6 +136,22 @@ class PeerClient:
         self._idle: dict[tuple[object, ...], IdleConnections] = {}  # by event loop and addresses of the node
         self.paths = _path_health.PathHealth()
         self._tests: "dict[str, asyncio.Future[None]]" = {}  # by address; the event loop keeps only weak references
+
+    @classmethod
+    def without_heartbeats(
+        cls, cluster: Callable[[], Cluster], name: str, key: bytes, *, message_ids: bool
+    ) -> "PeerClient":
+        """Return a client for a command. It asks every configured node directly, because it knows no node's state."""
+        return cls(
+            cluster,
+            name,
+            key,
+            members=None,
+            message_ids=message_ids,
+            is_down=lambda node: False,
+            list_relayed_nodes=list,
+            list_forwarders=lambda node: (),
+        )
 
     def others(self) -> list[str]:
         return [node for node in self.cluster().nodes if node != self.name]
@@ -312,7 +328,7 @@ def load_peer_client(path: str = CLUSTER_FILE, *, message_ids: bool = False) -> 
 
     cluster = load(path, parameters())
     host = os.uname().nodename
-    return PeerClient(
+    return PeerClient.without_heartbeats(
         lambda: cluster,
         host if host in cluster.nodes else host.split(".")[0],
         load_key(cluster.key_file),

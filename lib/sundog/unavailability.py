@@ -1,7 +1,4 @@
-"""The finding of a health check that clients cannot work.
-
-It is not part of kinds.py, because a daemon that runs during an upgrade keeps its own release of that module.
-"""
+"""The finding of a health check that clients cannot work."""
 
 from typing import Literal, NamedTuple
 

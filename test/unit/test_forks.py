@@ -23,7 +23,6 @@ MAY_FORK = {
     "system/spawn.py": "for process.py and spawner.py",
     "system/spawner.py": "starts the spawner",
     "system/spawner_main.py": "has no threads",
-    "_compat/method_server/server.py": "has no threads",
     "drill/supervision.py": "a program of its own, which holds no lease",
     "monitord/main.py": "the supervising process has no threads",
     "console/main.py": "before the first thread",

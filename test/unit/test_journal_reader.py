@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from sundog._compat.incidents import read_journal_file
 from sundog.incident import entry_parser, journal_entries
 from sundog.incident.entry_parser import NoJournal, SkippedData, stream_entries
+from sundog.incident.journal_entries import iter_journal_file
 
 GOOD = {
     "time": "2026-12-21T10:00:00.000Z",
@@ -53,13 +53,13 @@ def test_a_damaged_line_is_skipped_and_counted(tmp_path, kind):
 
 def test_an_entry_after_a_gap_of_nul_bytes_is_read(tmp_path):
     (tmp_path / "journal").write_bytes(b"\0" * 4096 + LINE)
-    assert read_journal_file(str(tmp_path / "journal")) == [GOOD]
+    assert list(iter_journal_file(str(tmp_path / "journal"))) == [GOOD]
 
 
 @pytest.mark.parametrize("device", ["/dev/zero", "/dev/urandom"])
 def test_an_endless_file_is_refused_at_a_stated_limit(device):
     with pytest.raises(NoJournal, match=r"reading ends after (64 MiB|100000 lines) without an entry"):
-        read_journal_file(device)
+        list(iter_journal_file(device))
 
 
 def test_damaged_rotated_journal_does_not_hide_the_current_one(tmp_path):

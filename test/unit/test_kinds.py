@@ -174,7 +174,7 @@ def test_missing_package_of_a_type_is_reported(tmp_path: Path, monkeypatch: Any)
     (tmp_path / "drawer/__init__.py").write_text("")
     (tmp_path / "drawer/with_driver.py").write_text("NEEDS = ('no_such_driver', 'json')\nParams = tuple\n")
     monkeypatch.syspath_prepend(str(tmp_path))
-    family = Family("drawer", "test")
+    family = Family("drawer", "test", {})
     assert family.names() == ("with-driver",)
     assert ["no_such_driver" in problem.what for problem in family.lacking("with-driver")] == [True]
 

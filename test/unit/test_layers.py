@@ -20,14 +20,14 @@ SUNDOG = LIB / "sundog"
 
 #: The modules that every layer may import.
 SHARED = """
-_cautions _facets _incident_imports _interfaces _missing_facet _old_keywords _plugin_type
+_cautions _facets _incident_imports _interfaces _missing_facet _plugin_type _refused_names
 _html_escape atomic_files directories durations errors fmris json_lines json_types kinds message_codec message_cuts
 _warning_codes messages method_args method_files part_records polling records runtime text unavailability units version
 """
 #: Every layer except these may also import `platforms`. These are pure, or are imported by `platforms`.
 PLATFORM_FREE = f"config core health system {SHARED}"
 #: The layers that import no other layer, except those in SHARED and `platforms`.
-INDEPENDENT = "aliases bytecode codes config dns_messages failfast language launch system"
+INDEPENDENT = "bytecode codes config dns_messages failfast language launch system"
 #: Each remaining layer, and the layers that it may import. An indented line continues the line above.
 DEPENDENCIES = """
 core:          config
@@ -71,8 +71,6 @@ backup:        config control core daemon journal linux net peer_requests quorum
 cli:           alertd backup codes config control core health incident joining language monitor monitord net quorum
                linux pacemaker peer_requests procedures
                clusterpro console rehearsal resource scripts secret solaris support system terminal trial
-_compat:       cli config console control core daemon health incident procedures replication resource scripts solaris
-               method peer_requests system
 """
 LAYERS = {layer: [] for layer in f"{SHARED} {INDEPENDENT}".split()} | {
     layer: imported.split() for layer, imported in re.findall(r"(?m)^(\w+):(.*(?:\n .*)*)", DEPENDENCIES)
@@ -164,10 +162,6 @@ def test_layer_imports_only_the_layers_listed_for_it(layer: str) -> None:
             parts = name.split(".")
             if parts[0] == "sundog" and len(parts) > 1:
                 assert parts[1] in allowed, f"{path.relative_to(TOP)}:{line}: {layer} imports {name}"
-
-
-def test_no_layer_may_import_the_code_for_old_programs() -> None:
-    assert "_compat" not in {*SHARED.split()}.union(*LAYERS.values())
 
 
 def test_daemon_names_no_cli_module_in_a_string() -> None:

@@ -18,7 +18,7 @@ def test_no_advice_on_linux_names_smf(monkeypatch):
     naming_smf = {code for code in CODES if SMF_WORDS.search(with_remedy({"code": code})["remedy"])}
     cluster_only = {"REPLICATION-SETUP-FAILED", "LINK-NO-ADDRESS", "DISK-FAILED"}
     assert naming_smf == cluster_only, "only a code that a single host never logs may name SMF"
-    advice = platforms.current().commands.describe_resource_log("web1", "web", "nginx")
+    advice = platforms.current().commands.show_resource_log("web", "nginx")
     assert 'journalctl -u "sundog-resource-*:web.nginx.service"' in advice
 
 

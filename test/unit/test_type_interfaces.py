@@ -12,11 +12,11 @@ from types import SimpleNamespace
 import pytest
 
 from sundog._interfaces.alert_type import AlertType
-from sundog._interfaces.fence_type import FenceType
+from sundog._interfaces.fence_type import FenceType, load_fence_type_or_defaults
 from sundog._interfaces.monitor_type import MonitorType
 from sundog._interfaces.resource_type import RESOURCES, ResourceType, load_type, load_type_or_defaults
 from sundog._plugin_type import PluginType
-from sundog.errors import ConfigProblem
+from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import ALERTS, FENCES, MONITORS
 from sundog.resource import zpool
 
@@ -60,15 +60,14 @@ def find_suspect_names(tree, interface):
         for name in list_defined_names(tree)
         if name not in declared
         and (
-            name in interface.RENAMED
-            or difflib.get_close_matches(name, declared, cutoff=0.88)
+            difflib.get_close_matches(name, declared, cutoff=0.88)
             or not (name in read or name in list_imported_words())
         )
     ]
 
 
 @pytest.mark.parametrize(("family", "name"), TYPES)
-def test_type_has_no_misspelt_or_outdated_name(family, name):
+def test_type_has_no_misspelt_name(family, name):
     tree = parse_module(family.module(name).__name__)
     assert find_suspect_names(tree, INTERFACES[family]) == [], (
         "use the declared name, or a name that is clearly different"
@@ -80,12 +79,11 @@ def test_type_has_no_misspelt_or_outdated_name(family, name):
     [
         "def outlive_processes(params): ...",
         "def list_holder(host, params): ...\ndef stop(host, params): list_holder(host, params)",
-        "def holders(host, params): ...",
         "def tell_what_blocks_the_stop(host, params): ...",
         "IN_CONTRACTS = True",
     ],
 )
-def test_misspelt_and_outdated_names_are_noticed(source):
+def test_misspelt_names_are_noticed(source):
     assert len(find_suspect_names(ast.parse(source), ResourceType)) == 1
 
 
@@ -96,17 +94,54 @@ def test_type_defines_the_operations_that_have_no_default(family, name):
     assert ({"count_needed_members"} if is_combination else REQUIRED[family]) <= vars(module).keys()
 
 
-@pytest.mark.parametrize("interface", INTERFACES.values())
-def test_each_operation_is_documented_and_each_old_name_has_a_successor(interface):
+@pytest.mark.parametrize(("family", "interface"), INTERFACES.items())
+def test_each_operation_is_documented_and_each_refused_name_has_a_successor(family, interface):
     members = {name: getattr(interface, name) for name in interface.list_names()}
     assert [name for name, member in members.items() if callable(member) and not member.__doc__] == []
-    assert set(interface.RENAMED.values()) <= members.keys() and members.keys().isdisjoint(interface.RENAMED)
+    assert set(family.refused_names.values()) <= members.keys() and members.keys().isdisjoint(family.refused_names)
 
 
 def test_definitions_replace_the_defaults():
     loaded = ResourceType(SimpleNamespace(IN_CONTRACT=True, can_kill_start=lambda host, params: False))
     assert loaded.IN_CONTRACT and not loaded.can_kill_start(None, None) and loaded.defines(ResourceType.can_kill_start)
     assert loaded.list_holders(None, None) == [] and not loaded.defines(ResourceType.list_holders)
+
+
+def test_type_may_delegate_its_names_to_another_module():
+    module = type(sys)("wrapper")
+    module.__getattr__ = SimpleNamespace(list_holders=lambda host, params: ["a shell"]).__getattribute__
+    assert ResourceType(module).list_holders(None, None) == ["a shell"]
+
+
+def add_type(monkeypatch, family, **definitions):
+    """Add the type `own` to a family."""
+    module = type(sys)(f"{family.package}.own")
+    vars(module).update(__file__="own.py", Params=tuple, **definitions)
+    monkeypatch.setitem(sys.modules, module.__name__, module)
+
+
+@pytest.mark.parametrize(
+    ("load", "family", "old", "new"),
+    [
+        (load_type, RESOURCES, "activity", "find_activity"),
+        (load_type_or_defaults, RESOURCES, "CARRIES", "MAY_STORE_PROGRAMS"),
+        (RESOURCES.module, RESOURCES, "newer_keys", "list_format_3_keys"),
+        (MONITORS.module, MONITORS, "ask", "probe"),
+        (load_fence_type_or_defaults, FENCES, "BARS", "BLOCKS_DISK_ACCESS"),
+        (ALERTS.module, ALERTS, "conflict", "find_key_conflict"),
+    ],
+)
+def test_type_with_a_refused_name_is_not_loaded(monkeypatch, load, family, old, new):
+    add_type(monkeypatch, family, **{old: False})
+    with pytest.raises(SundogError) as refused:
+        load("own")
+    assert f"own.py: {old} -> {new}" in refused.value.remedy
+
+
+def test_refused_name_is_found_behind_a_delegation(monkeypatch):
+    add_type(monkeypatch, RESOURCES, __getattr__=SimpleNamespace(holders=print).__getattribute__)
+    with pytest.raises(SundogError, match="holders"):
+        load_type("own")
 
 
 def test_patched_function_of_a_module_takes_effect(monkeypatch):
@@ -123,7 +158,7 @@ def test_missing_type_has_the_defaults_only_on_request():
 
 def test_the_product_looks_up_no_operation_by_a_string():
     lookup = re.compile(r"\.(hook|trait)\(|\bby_hook\(|(get|has)attr\((load_\w*type\w*|[\w.]*\bmodule)\(")
-    paths = [path for path in TOP.glob("lib/sundog/**/*.py") if "_compat" not in path.parts and path.name != "kinds.py"]
+    paths = TOP.glob("lib/sundog/**/*.py")
     assert [str(path.relative_to(TOP)) for path in paths if lookup.search(path.read_text(encoding="utf-8"))] == []
 
 

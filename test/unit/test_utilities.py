@@ -45,8 +45,6 @@ def list_texts() -> Iterator[tuple[str, str]]:
     for path in (path for pattern in SCRIPTS for path in TOP.glob(pattern)):
         yield path.name, re.sub(r"(?m)^\s*#.*", "", path.read_text(encoding="utf-8"))
     for path in sources(SUNDOG):
-        if "_compat" in path.parts:  # only other people's programs run it
-            continue
         nodes = list(ast.walk(ast.parse(path.read_text(encoding="utf-8"))))
         docstrings = {node.value for node in nodes if isinstance(node, ast.Expr)}
         for node in nodes:

@@ -55,8 +55,6 @@ class AlertType(PluginType):
         """Describe an invalid combination of keys, or return ""."""
         return ""
 
-    RENAMED = {**PluginType.RENAMED, "conflict": "find_key_conflict", "hint": "describe_receiver_setup"}
-
 
 def load_alert_type(name: str) -> AlertType:
     """Import an alert type. Raises ConfigProblem if there is none, and SundogError if it is defective."""

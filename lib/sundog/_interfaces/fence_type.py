@@ -60,19 +60,6 @@ class FenceType(PluginType):
         """Return a value that no two nodes may share, or () if the device is not specific to one host."""
         return (spec.value("address").identity, str(spec.value("system", ""))) if "address" in spec else ()
 
-    RENAMED = {
-        **PluginType.RENAMED,
-        "BARS": "BLOCKS_DISK_ACCESS",
-        "BY_HAND": "IS_MANUAL",
-        "HYPERVISOR": "IS_HYPERVISOR",
-        "build": "read_params",
-        "check": "validate_keys",
-        "device": "make_device",
-        "identity": "identify_device",
-        "label": "describe_device",
-        "takes_s": "get_needed_time_s",
-    }
-
 
 def load_fence_type(name: str) -> FenceType:
     """Import a type of fence device. Raises ConfigProblem if there is none, and SundogError if it is defective."""

@@ -96,17 +96,6 @@ class MonitorType(PluginType):
         """Return True if a good result on one host does not verify the monitor on another."""
         return False
 
-    RENAMED = {
-        **PluginType.RENAMED,
-        "COMPARED": "IS_COMPARED_WITH_PEERS",
-        "INSPECT": "INSPECT_COMMAND",
-        "ask": "probe",
-        "ask_on_linux": "probe_on_linux",
-        "ask_on_solaris": "probe_on_solaris",
-        "needed": "count_needed_members",
-        "objection": "find_key_conflict",
-    }
-
 
 def load_monitor_type(name: str) -> MonitorType:
     """Import a monitor type. Raises ConfigProblem if there is none, and SundogError if it is defective."""

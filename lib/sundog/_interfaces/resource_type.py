@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, AbstractSet, Any, Iterable, Mapping, Optional
 
+from sundog import _refused_names
 from sundog._plugin_type import PluginType
 from sundog.errors import ConfigProblem
 from sundog.kinds import Family
@@ -21,7 +22,6 @@ if TYPE_CHECKING:
 
 #: With this key, an activity check also finds what is no stray, but is usable by the dependents of the resource.
 FOR_DEPENDENTS = "for dependents"
-_TAKES_MORE_ARGUMENTS = 0x04  # inspect.CO_VARARGS; that module is large
 
 
 class ResourceType(PluginType):
@@ -385,61 +385,8 @@ class ResourceType(PluginType):
         """Return the svccfg subcommands to run before an existing instance is rewritten."""
         return []
 
-    RENAMED = {
-        **PluginType.RENAMED,
-        "ASKS_ALONE": "HAS_UNSHARED_PROBE",
-        "CARRIES": "MAY_STORE_PROGRAMS",
-        "CLUSTER_WIDE": "IS_CLUSTER_WIDE",
-        "INSPECT": "INSPECT_COMMAND",
-        "IS_SURVEYED": "USES_SURROUNDINGS",
-        "METHODS_S": "METHOD_TIMEOUTS_S",
-        "ON_NETWORK": "IS_CHECKED_ON_NETWORK_CHANGE",
-        "STARTING": "STARTING_TEXT",
-        "STOPPING": "STOPPING_TEXT",
-        "STOP_MAY_MISS": "STOP_MAY_MISS_STRAYS",
-        "activity": "find_activity",
-        "after_release": "describe_released_resource",
-        "before_start": "prepare_start",
-        "brings": "list_provided_objects",
-        "came_up": "recover_after_boot",
-        "can_die": "is_restarted_on_exit",
-        "change_problem": "check_live_change",
-        "conflicts": "find_outside_uses",
-        "end": "stop_directly",
-        "find_stopped": "find_stopped_server",
-        "has_changed": "has_outdated_identities",
-        "holders": "list_holders",
-        "in_smf": "get_smf_properties",
-        "is_other": "has_other_identity",
-        "keep": "maintain_resource",
-        "known": "read_identities",
-        "lacks": "check_static_prerequisites",
-        "leaves": "describe_leftovers",
-        "links_down": "list_down_links",
-        "lost": "explain_impossible_stop",
-        "missing_data": "find_missing_data",
-        "next_start": "check_next_start",
-        "prerequisites": "check_host_prerequisites",
-        "probe_command": "get_probe_command",
-        "second_look": "run_secondary_check",
-        "settles_s": "get_startup_grace_s",
-        "standby_warnings": "list_standby_warnings",
-        "stands_for": "get_host_service",
-        "started_within_s": "get_start_limit_s",
-        "stopped_within_s": "get_stop_limit_s",
-        "tidy": "clean_up_standby",
-        "upgrade_lines": "list_upgrade_commands",
-    }
 
-    def __init__(self, module: object = None) -> None:
-        super().__init__(module)
-        preflight: Any = self.preflight
-        code = getattr(preflight, "__code__", None)
-        if code is not None and code.co_argcount == 2 and not code.co_flags & _TAKES_MORE_ARGUMENTS:  # as in 0.1.0
-            vars(self)["preflight"] = lambda host, params, known: preflight(host, params)
-
-
-RESOURCES = Family("sundog.resource", "resource", ResourceType.list_trait_defaults())
+RESOURCES = Family("sundog.resource", "resource", _refused_names.RESOURCE)
 
 
 def load_type(name: str) -> ResourceType:
@@ -459,8 +406,3 @@ def runs_processes(resource_type: ResourceType) -> bool:
     """Return whether the type's resources run processes that can be killed."""
     is_own = resource_type.IN_CONTRACT or resource_type.MAY_RUN_SERVER
     return is_own or resource_type.defines(ResourceType.kill_processes)
-
-
-def as_resource_type(type_or_module: object) -> ResourceType:
-    """Convert the argument of a released function, to which old programs pass a type's module."""
-    return type_or_module if isinstance(type_or_module, ResourceType) else ResourceType(type_or_module)

@@ -5,7 +5,6 @@ import os
 from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any, Mapping, NamedTuple, Optional, Sequence
 
-from sundog._interfaces.alert_type import AlertType
 from sundog.alert import Deferred, Message, Partly, Refused
 from sundog.alert.parts.tls import Certificate, context, reason
 from sundog.config.fields import AbsPath, Field, Word, strangers
@@ -346,6 +345,3 @@ def _with_advice(params: Params, answer: str) -> str:
     if "." in _sender(params).rpartition("@")[2]:
         return answer
     return msg("{reply}; if the server wants a full domain name, set sender", reply=answer)
-
-
-AlertType.add_old_names(globals())

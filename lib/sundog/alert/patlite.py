@@ -2,7 +2,6 @@
 
 from typing import Annotated, Any, NamedTuple, Optional
 
-from sundog._interfaces.alert_type import AlertType
 from sundog.alert import ANSWER_S, Message
 from sundog.config.fields import Word
 from sundog.config.monitor_fields import Port, ServerHost
@@ -130,6 +129,3 @@ def _send_by_http(params: Params, wanted: tuple[int, ...]) -> None:
             ),
             remedy,
         )
-
-
-AlertType.add_old_names(globals())

@@ -6,7 +6,6 @@ import os
 import time
 from typing import Annotated, Any, Iterator, Mapping, NamedTuple, Optional
 
-from sundog._interfaces.alert_type import AlertType
 from sundog.alert import Message
 from sundog.config.fields import Field, Word
 from sundog.config.monitor_fields import PasswordFile, Port, ServerHost
@@ -268,6 +267,3 @@ def _credentials(snmp: Any, params: Params) -> Any:
         authProtocol=getattr(snmp, f"USM_AUTH_{_HASHES[params.auth]}"),
         privProtocol=snmp.USM_PRIV_CFB128_AES if params.privacy_file else snmp.USM_PRIV_NONE,
     )
-
-
-AlertType.add_old_names(globals())

@@ -5,7 +5,6 @@ import re
 import time
 from typing import TYPE_CHECKING, Annotated, Any, Mapping, NamedTuple, Optional
 
-from sundog._interfaces.alert_type import AlertType
 from sundog.alert import Message, Refused, RetryLater
 from sundog.alert.parts.tls import Certificate
 from sundog.alert.parts.urls import ProxyUrl, SecretUrl
@@ -204,6 +203,3 @@ def _safe_answer(params: Params, body: bytes) -> str:
         return reply_quoting.quote_answer(body)
     known = _ERROR_CODES.search(body)
     return reply_quoting.quote_answer(known[0]) if known else ""
-
-
-AlertType.add_old_names(globals())

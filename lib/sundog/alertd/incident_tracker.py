@@ -13,7 +13,6 @@ import os
 from itertools import takewhile
 from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
-from sundog._old_keywords import accepts_old_keywords
 from sundog.alertd._flapping_nodes import FLAP_QUIET_S, FLAPS, FLAPS_WITHIN_S, FlappingNodes
 from sundog.alertd.delivery_records import Deliveries
 from sundog.alertd.group_states import GroupStates, is_contained, list_recovered_groups, name_applications
@@ -83,7 +82,6 @@ class IncidentTracker:
     `states` has the current state of each incident, and `late` the incidents that this node learned of only afterwards.
     """
 
-    @accepts_old_keywords("_flapping")
     def __init__(self, folder: str, now: float, wall: float, flapping: Optional[FlappingNodes] = None) -> None:
         self._flapping = flapping or FlappingNodes()
         self._path = os.path.join(folder, FILE)

@@ -5,7 +5,6 @@ import os
 from collections import Counter
 from typing import Any, Collection, Iterator, Mapping, NamedTuple, Optional, Sequence
 
-from sundog._old_keywords import accepts_old_keywords
 from sundog.alert import DEGRADED, problem_key
 from sundog.alertd._flapping_nodes import FLAPS_WITHIN_S, FlappingNodes
 from sundog.alertd._problem_evidence import ProblemEvidence, add_reporters, is_found_by_owner
@@ -76,7 +75,6 @@ class OpenProblem(NamedTuple):
 
 
 class ProblemTracker:
-    @accepts_old_keywords("_flapping")
     def __init__(self, folder: str, flapping: Optional[FlappingNodes] = None) -> None:
         self._flapping = flapping or FlappingNodes()
         self._leaderless_at = float("-inf")  # when this node last had no leader

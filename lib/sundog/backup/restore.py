@@ -146,7 +146,7 @@ async def _find_survivor(plan: RestorePlan) -> Optional[tuple[str, Cluster]]:
     Restored nodes that are waiting for this one have no ledger yet.
     """
     assert plan.backup.key is not None
-    peers = PeerClient(lambda: plan.cluster, plan.node, plan.backup.key, message_ids=True)
+    peers = PeerClient.without_heartbeats(lambda: plan.cluster, plan.node, plan.backup.key, message_ids=True)
     for node, answer in (await peers.ask_all({"op": "quorum"}, within_s=10.0)).items():
         if answer["ok"] and answer["quorum"]["version"]:
             export = await peers.ask(node, {"op": "export"}, 30.0)

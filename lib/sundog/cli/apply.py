@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Optional, cast
 import click
 
 from sundog import platforms, polling
-from sundog._old_keywords import accepts_old_keywords
 from sundog.cli.parts import completion, config_change, dialogue, export_version_comment
 from sundog.cli.parts._outage_option import outage_option
 from sundog.cli.parts.cause_codes import is_unknown_operation
@@ -235,7 +234,6 @@ def _preview_once_started(
     raise NoDaemon(msg("the coordinator on this host is starting or stopping"), msg("repeat the command in a moment"))
 
 
-@accepts_old_keywords("_options")
 def preview_change(
     session: Session, cluster: Cluster, base: Optional[int], check: bool, options: Optional[Plain] = None
 ) -> ConfigurationDiff:

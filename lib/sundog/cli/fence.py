@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Iterator, Mapping, Optional, Sequence
 import click
 
 from sundog.cli.parts import completion, dialogue
-from sundog.cli.parts._confirmation import require_confirmation as require_confirmation
+from sundog.cli.parts._confirmation import require_confirmation
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.config.fence_offers import GUEST_KEYS
 from sundog.messages import msg, msg_in

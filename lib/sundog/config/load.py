@@ -13,7 +13,6 @@ from pathlib import Path
 from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog._interfaces.resource_type import ResourceType
-from sundog._old_keywords import accepts_old_keywords
 from sundog.config import (
     _critical,
     _stop_proof,
@@ -355,7 +354,6 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
     return placement.with_node_sites(cluster)
 
 
-@accepts_old_keywords("_files")
 def build_group(
     name: str,
     spec: ParsedSection,

@@ -24,7 +24,7 @@ from sundog.errors import SundogError
 from sundog.json_types import Answer
 from sundog.messages import msg
 from sundog.part_records import predates_parts
-from sundog.text import clean
+from sundog.text import clean, read_user
 
 if TYPE_CHECKING:
     from sundog.control.replies.status import MaintenanceEntry
@@ -299,8 +299,7 @@ def check_group_suspension(user: str, fields: Mapping[str, Any], author: Optiona
     hosts, and a suspension without an end could block a drain for ever.
     """
     action = f"{fields['request']} {_name_subject(fields)}"
-    # This is text.read_user, which a running daemon of 0.5.0 lacks when it loads this module.
-    if author is not None and author.partition(" from ")[0] != user:
+    if author is not None and read_user(author) != user:
         raise Denied(
             msg(
                 "{user} may not ask for '{action}', because of a suspension by another user: {other_user}",

@@ -269,8 +269,8 @@ class DiskRelay:
         if self._state.peers.relayed_nodes:
             self._update_relayed_nodes(now)
 
-    def update_relaying(self, now: float, not_ready: Iterable[str] = ()) -> None:
-        """Begin or end the relay of frames to each node, once in each interval. `not_ready` has no effect."""
+    def update_relaying(self, now: float) -> None:
+        """Begin or end the relay of frames to each node, once in each interval."""
         state = self._state
         users = {
             device: quorum_devices.list_correspondents(state.peers.peers, state.ledger, idle == device_polling.PULSE)

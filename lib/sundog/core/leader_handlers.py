@@ -151,9 +151,6 @@ class LeaderHandlers:
                 msg("they are being stopped"),
             )
 
-    def yield_to_cut_off_owner(self, now: float) -> None:  # only for old programs
-        """Do nothing, because an owner that is cut off keeps its lease through the notes (core/disk_relay.py)."""
-
     # ---- leases
 
     def renew_after_delay(self, now: float) -> None:

@@ -41,7 +41,6 @@ from sundog.core.messages.effects import (
     VoteState,
 )
 from sundog.core.messages.frames import Ask, Heartbeat
-from sundog.core.messages.replicas import ReplicaBeat
 from sundog.core.messages.requests import OfflineGroup, OnlineGroup, RequestEnvelope
 from sundog.core.node_state import NodeState
 from sundog.core.placement import group_placement
@@ -168,9 +167,6 @@ class Node:
         """Return the nodes that have a quorum on their links, if this node has no link to them."""
         return sorted(self._state.linked_quorum.list_other_side(now))
 
-    def find_isolation(self, now: float) -> None:  # only for old programs
-        """Return None, because an isolated node loses its lease without any finding of its own."""
-
     def find_carrier(self, now: float, node: str) -> Optional[str]:
         """Return the node or quorum device through which `node` is heard, if that is the only way."""
         return self.links.find_carrier(now, self._peers, node)
@@ -217,10 +213,6 @@ class Node:
         identities = pool_device_records.identities_with_devices(entry, resources)
         has_new_pool = any(key.startswith("pool ") and key not in identities for key in entry.exclusive_resources)
         return {**identities, FIRST_IMPORT: ""} if has_new_pool and entry.state != OFFLINE else identities
-
-    def replica_beats(self, now: float) -> tuple[ReplicaBeat, ...]:  # only for old programs
-        """Return what a heartbeat would now report on this node's replicas, such as the lag of each standby."""
-        return self._replicas.build_beats(now)
 
     def build_survivor_report(self, now: float) -> Survivor:
         """Return this node's state, as `sundog quorum force` needs it."""

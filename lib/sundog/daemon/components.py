@@ -23,7 +23,6 @@ from sundog.daemon._history.cluster_history import HistoryRecorder
 from sundog.daemon._history_feeds.history_feed import HistoryFeed
 from sundog.daemon._history_feeds.history_sync import HistorySync
 from sundog.daemon._history_feeds.quorum_loss_reports import QuorumLossReporter
-from sundog.daemon._moved_fields import keeps_old_component_names
 from sundog.daemon._patching.scheduler import PatchScheduler
 from sundog.daemon._readiness.standby_readiness import Readiness
 from sundog.daemon._resource_stops import ResourceStops
@@ -99,7 +98,6 @@ from sundog.net.heartbeat_links import HeartbeatLinks
 from sundog.peer_requests import PeerClient
 
 
-@keeps_old_component_names
 class Daemon(LocalNode):
     """The coordinator of one node. daemon/_assembly.py passes its components to `attach` before `start`."""
 
@@ -144,7 +142,7 @@ class Daemon(LocalNode):
         store: VoteStore,
         journal: AuditedJournal,
         terminate: Callable[[Optional[SundogError]], None],
-        before_effects: Callable[[], None] = lambda: None,
+        before_effects: Callable[[], None],
     ) -> None:
         super().__init__(
             loop,
@@ -256,7 +254,6 @@ class Daemon(LocalNode):
         self.event_loop.listener = StepDispatcher(
             self,
             self._effects,
-            None,
             self._unknown_groups,
             history_feed,
             lambda old: propagate_config(self, old),
@@ -374,9 +371,6 @@ class Daemon(LocalNode):
     async def check_strays_before(self, request: str, group: str) -> str:
         """Have all nodes check for strays if the request lets groups start. Return a note for the operator, or ""."""
         return await self.stray_survey.check_before_request(request, group)
-
-    def expect_failover(self, owner: str) -> None:  # only for old programs
-        """Do nothing, because a failover needs no preparation."""
 
     async def test_fence_devices(self, node: str) -> Answer:
         return {"ok": True, "fence": await self.fencer.test(node)}

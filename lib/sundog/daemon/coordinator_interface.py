@@ -11,7 +11,6 @@ from sundog.config.model import Cluster
 from sundog.core.messages import events
 from sundog.core.messages.requests import LeaderRequest
 from sundog.core.node import Node
-from sundog.daemon._moved_fields import keeps_old_component_names
 
 
 class ControlSocket(Protocol):
@@ -28,7 +27,6 @@ class ControlSocket(Protocol):
     def notify_watchers(self, mark: object = None) -> None: ...
 
 
-@keeps_old_component_names
 class Coordinator(Protocol):
     """A node's identity and core, and the ways to the journal and the leader."""
 

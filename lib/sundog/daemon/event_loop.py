@@ -44,8 +44,6 @@ class StepListener(Protocol):
     def handle_idle(self) -> None:
         """React to the state of the core, now that no event is queued."""
 
-    def before_tick(self, now: float) -> None: ...  # only for old programs
-
     def after_tick(self, now: float) -> None: ...
 
 
@@ -60,7 +58,7 @@ class EventLoop:
         node: Node,
         cluster: Cluster,
         log: Callable[[str, str, str], None],
-        before_effects: Callable[[], None] = lambda: None,
+        before_effects: Callable[[], None],
     ) -> None:
         self._loop = loop
         self._node = node

@@ -81,13 +81,14 @@ class Fencer:
         log: Log,
         start_task: Callable[[Coroutine[Any, Any, None]], None],
         open_device: Optional[DeviceOpener] = None,
-        verification_of: Callable[[str], Optional[Verification]] = lambda node: None,
-        is_ordered: Callable[[str, str], bool] = lambda node, boot_id: False,
-        reports: Callable[[], Mapping[str, NodeReport]] = dict,
-        node_uuids: Callable[[], Mapping[str, str]] = dict,
-        delegate: Optional[Callable[[Fence], Awaitable[Optional[FenceDone]]]] = None,
-        findings: Optional[SharedFindings] = None,
-        has_quorum: Callable[[], bool] = lambda: False,
+        *,
+        verification_of: Callable[[str], Optional[Verification]],
+        is_ordered: Callable[[str, str], bool],
+        reports: Callable[[], Mapping[str, NodeReport]],
+        node_uuids: Callable[[], Mapping[str, str]],
+        delegate: Callable[[Fence], Awaitable[Optional[FenceDone]]],
+        findings: SharedFindings,
+        has_quorum: Callable[[], bool],
     ) -> None:
         self.loop = loop
         self.name = name
@@ -133,7 +134,7 @@ class Fencer:
     async def _fence(self, order: Fence) -> None:
         """Submit exactly one `FenceDone`."""
         cluster = self.cluster()
-        result = await self._delegate(order) if self._delegate else None
+        result = await self._delegate(order)
         if result is None or (
             not result.ok
             and any(must_reach(cluster, self.name, order.node, level) for level in cluster.fence.get(order.node, ()))

@@ -9,7 +9,6 @@ from sundog.core.member import join
 from sundog.core.messages import events
 from sundog.core.messages.requests import ConfirmFence, FenceNode, LeaderRequest, QueryStandbys
 from sundog.core.node import Node
-from sundog.daemon._moved_fields import MovedField
 from sundog.daemon.event_loop import EventLoop
 from sundog.daemon.groups.durations import MethodDurations
 from sundog.daemon.rpc.leader_requests import LeaderClient
@@ -26,9 +25,6 @@ from sundog.messages import msg
 class LocalNode:
     """Implements `Coordinator`. It knows none of the components."""
 
-    # only for old programs
-    requests = MovedField("leader_client")
-
     def __init__(
         self,
         loop: asyncio.AbstractEventLoop,
@@ -37,8 +33,8 @@ class LocalNode:
         name: str,
         boot: events.Boot,
         journal: AuditedJournal,
-        on_held_entry: Callable[[Entry], None] = lambda entry: None,
-        before_effects: Callable[[], None] = lambda: None,
+        on_held_entry: Callable[[Entry], None],
+        before_effects: Callable[[], None],
     ) -> None:
         self.loop = loop
         self.node = node

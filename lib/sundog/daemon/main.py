@@ -30,7 +30,6 @@ from sundog.core.node import Node
 from sundog.daemon._assembly import DaemonPaths as DaemonPaths
 from sundog.daemon._assembly import attach_components
 from sundog.daemon._history.abandoned_records import set_aside_abandoned_records
-from sundog.daemon._moved_fields import MovedField
 from sundog.daemon._readiness.standby_readiness import Readiness
 from sundog.daemon._vote_file.boot_identity import load_boot_id, load_stored_state, set_aside_cloned_vote_file
 from sundog.daemon._vote_file.vote_store import VoteStore
@@ -91,9 +90,6 @@ class DaemonRun:
     """One run of the coordinator on `host`. `types` are the resource types that the configuration may use."""
 
     signals: tuple[int, ...] = (signal.SIGTERM, signal.SIGINT)
-
-    # only for old programs
-    racks = MovedField("device_registry")
 
     def __init__(
         self, paths: DaemonPaths, host: HostOperations, types: Mapping[str, type], name: Optional[str] = None

@@ -8,7 +8,6 @@ import math
 from dataclasses import replace
 from typing import Callable, Optional
 
-from sundog._old_keywords import accepts_old_keywords
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
 from sundog.core.group.service_verdict import FAILED, SERVING, CheckEvidence, Stoppage, Verdict, assess_service
@@ -60,7 +59,6 @@ class _Assignment:
 
 
 class ServiceVerdicts:
-    @accepts_old_keywords("_reset_at")
     def __init__(
         self,
         daemon: Coordinator,
@@ -68,7 +66,7 @@ class ServiceVerdicts:
         checks: HealthTracker,
         recorder: HistoryRecorder,
         defects: InternalErrors,
-        reset_at: Callable[[], Optional[float]] = lambda: None,
+        reset_at: Callable[[], Optional[float]],
     ) -> None:
         self._daemon = daemon
         self._group_runner = execution
@@ -139,10 +137,6 @@ class ServiceVerdicts:
         if self._is_expected_to_run(group, resource):
             self.examine(group, failure=stoppages.describe_crash(resource))
             self._daemon.loop.call_soon(self.examine, group)
-
-    def record_bad_start(self, group: str, check: str) -> None:  # only for old programs
-        """Record the first bad result of a check that has not passed since its start."""
-        self.examine(group)
 
     def record_outcome(
         self, group: str, resource: str, method: str, ok: bool, error: str, refused: bool = False

@@ -49,7 +49,6 @@ class StepDispatcher:
         self,
         daemon: StepContext,
         effects: EffectRunner,
-        method_server: object,  # only for old programs
         unknown_groups: UnknownGroups,
         history_feed: HistoryFeed,
         follow_config: Callable[[Cluster], None],
@@ -114,9 +113,6 @@ class StepDispatcher:
             self._last_leader = leader
             daemon.heartbeat_links.suspend_polling(daemon.cluster.timing.timeout_s)
         daemon.control.notify_watchers((daemon.node.ledger.version, leader))
-
-    def before_tick(self, now: float) -> None:  # only for old programs
-        """Do nothing."""
 
     def after_tick(self, now: float) -> None:
         for handle in self._tick_handlers:

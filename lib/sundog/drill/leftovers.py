@@ -16,11 +16,6 @@ from sundog.system.run import run
 WAIT_S = 60.0
 
 
-def exist() -> bool:  # only for old programs
-    """Return whether a drill is running or may have left something. This runs no command."""
-    return bool(_list_sites())
-
-
 def _list_sites() -> list[DrillSite]:
     return [DrillSite(dataset) for dataset in list_marked_datasets(drill_site.MARKERS)]
 

@@ -7,7 +7,6 @@ is missing, so status 2 means off only together with the line that all agents pr
 
 import re
 
-from sundog._interfaces.fence_type import FenceType
 from sundog.config.model import FenceLevel
 from sundog.config.schema_shapes import ParsedSection
 from sundog.config.sections import fence_agents
@@ -203,6 +202,3 @@ class AgentDevice(Device):
 def _quote_value(value: str) -> str:
     """Quote a value if necessary: the agents' library strips spaces and one pair of quotes from each value."""
     return f'"{value}"' if value != value.strip() or value[:1] == value[-1:] == '"' else value
-
-
-FenceType.add_old_names(globals())

@@ -10,7 +10,6 @@ password. The timeout for a reply is therefore long, and a refusal after a misse
 import re
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.fence_type import FenceType
 from sundog.config.fields import AbsPath, Address, quoted
 from sundog.config.model import FenceLevel
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector
@@ -215,6 +214,3 @@ def _may_be_wrong_cipher(result: CommandResult) -> bool:
     other_causes = (*_NO_RESPONSE_MESSAGES, *_LATE_REPLY_MESSAGES, _NO_SESSION_MESSAGE)
     has_other_cause = any(phrase in result.said for phrase in other_causes)
     return _LOGIN_FAILED_MESSAGE in result.said and not has_other_cause and not _find_refusal(result)
-
-
-FenceType.add_old_names(globals())

@@ -11,7 +11,6 @@ from functools import partial
 from typing import Annotated, Callable, Iterable, NamedTuple, Optional, TypeVar
 
 from sundog import runtime
-from sundog._interfaces.fence_type import FenceType
 from sundog.config.fields import AbsPath, Field, strangers
 from sundog.config.model import FenceLevel
 from sundog.config.schema_shapes import ParsedSection
@@ -302,6 +301,3 @@ class LibvirtDevice(Device):
 
 def _now() -> float:
     return runtime.current().monotonic()
-
-
-FenceType.add_old_names(globals())

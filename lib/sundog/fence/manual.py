@@ -2,7 +2,6 @@
 
 from typing import NamedTuple
 
-from sundog._interfaces.fence_type import FenceType
 from sundog.config.model import FenceLevel
 from sundog.fence.parts.device import UNKNOWN, Device, OperatorNeeded
 from sundog.messages import msg
@@ -32,6 +31,3 @@ class ManualDevice(Device):
 
     def on(self, timeout_s: float) -> None:
         """Do nothing: the operator who powered the node off also powers it on."""
-
-
-FenceType.add_old_names(globals())

@@ -14,7 +14,6 @@ import time
 from typing import Annotated, Any, NamedTuple
 from urllib.parse import quote
 
-from sundog._interfaces.fence_type import FenceType
 from sundog.config.fields import AbsPath, Field, quoted
 from sundog.config.model import FenceLevel
 from sundog.config.schema_shapes import ParsedSection
@@ -392,6 +391,3 @@ class ProxmoxDevice(Device):
 
 def _halfway_to(deadline: float) -> float:
     return (time.monotonic() + deadline) / 2
-
-
-FenceType.add_old_names(globals())

@@ -21,7 +21,6 @@ import time
 from typing import Annotated, Any, Mapping, NamedTuple, Optional
 from urllib.parse import urljoin, urlsplit
 
-from sundog._interfaces.fence_type import FenceType
 from sundog.config.fields import AbsPath, Address, Field
 from sundog.config.model import FenceLevel
 from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, LoginRefused, NoAnswer, read_password
@@ -467,6 +466,3 @@ def _error_message(text: bytes) -> str:
     )
     messages = [item for item in (*parts, error.get("message")) if isinstance(item, str) and item]
     return quote_trusted(" ".join(messages[: len(parts)] or messages), 400) or quote_trusted(text, 200)
-
-
-FenceType.add_old_names(globals())

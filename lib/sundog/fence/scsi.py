@@ -7,7 +7,6 @@ reserved and none has its key. The disks themselves then refuse each of its writ
 import os
 
 from sundog import runtime
-from sundog._interfaces.fence_type import FenceType
 from sundog.config.model import FenceLevel
 from sundog.config.sections import scsi_fencing
 from sundog.fence.parts.device import OFF, ON, Device, FenceFailed
@@ -107,6 +106,3 @@ class ScsiDevice(Device):
             disk.preempt(
                 self.own_key, self.victim_key, self.params.method == scsi_fencing.PREEMPT_ABORT, seconds_until(deadline)
             )
-
-
-FenceType.add_old_names(globals())

@@ -11,7 +11,6 @@ import threading
 import time
 from typing import Annotated, NamedTuple, Optional, Union
 
-from sundog._interfaces.fence_type import FenceType
 from sundog.config.fields import AbsPath
 from sundog.config.model import FenceLevel
 from sundog.config.schema_shapes import ParsedSection
@@ -329,6 +328,3 @@ class VsphereDevice(Device):
             ),
             question or None,
         )
-
-
-FenceType.add_old_names(globals())

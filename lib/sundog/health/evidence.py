@@ -4,7 +4,6 @@ from typing import Any, Callable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.hypervisors import VirtualMachine
 from sundog.config.model import Cluster
-from sundog.core.cause.codes import Cause
 from sundog.core.group.service_verdict import Verdict
 from sundog.core.ledger.ledger import Ledger
 from sundog.health.problem import Problem
@@ -113,11 +112,9 @@ class Evidence(NamedTuple):
     layout_failures: Sequence[Mapping[str, Any]] = ()  # as in the status
     virtual_machines: Mapping[str, VirtualMachine] = {}  # by node, from its last report, however old that is
     rebooted: frozenset[str] = frozenset()  # the members whose reboot is not in the ledger yet
-    failures: Mapping[str, Cause] = {}  # only for old programs
     observer: str = ""  # the node that has this evidence
     has_listened: bool = True  # False: its coordinator has just started, so silence means nothing yet
     missing_votes: tuple[str, ...] = ()  # as in the status
-    relayed_node: Optional[str] = None  # only for old programs
     #: The node and the command that show why something has failed (resource/_callers/inspections.py).
     find_inspection: Callable[..., Optional[tuple[str, str]]] = lambda *failure: None
     takeover: str = ""  # the state of the observer's last takeover, from _takeover_state.py; "" if there was none

@@ -34,7 +34,6 @@ class Outage(NamedTuple):
     first: int = 0  # the positions of its first and last record in the history
     last: int = 0
     is_presumed: bool = False  # only a node without quorum reports it so far
-    failure: Optional[codes.Cause] = None  # only for old programs
     min_s: Optional[float] = None  # the bounds of the downtime; None if there is none, as before format 6
     max_s: Optional[float] = None
 

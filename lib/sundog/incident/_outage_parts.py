@@ -21,10 +21,8 @@ _RECOVERY_CODES = ("RESOURCE-ILL", "RESTARTING", "RESOURCE-WELL")
 
 
 def find_all_outages(history: Sequence[Entry], now: float) -> list[Outage]:
-    """Return the outages of groups and applications. A running daemon of 0.5.0 loads this module late."""
-    if any(entry["code"] == APPLICATION_RECORD for entry in history):
-        return outage_record.find_outages(history, now, True)
-    return outage_record.find_outages(history, now)
+    """Return the outages of groups and applications."""
+    return outage_record.find_outages(history, now, with_applications=True)
 
 
 class Part:

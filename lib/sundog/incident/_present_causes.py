@@ -66,7 +66,7 @@ class RootCauses:
 
     def _has_application_of(self, incident: Incident, problem: Problem) -> bool:
         """Return whether the problem's resource keeps an application of this incident down, and not of another."""
-        affected = [item for item in getattr(incident, "applications", ()) if item["group"] == problem["group"]]
+        affected = [item for item in incident.applications if item["group"] == problem["group"]]
         states = self._groups.get(problem["group"], {}).get("applications", {})
         names = [item["application"] for item in affected if not item["ended"]]
         down = [states.get(name, {"resource": name}) for name in names]  # it has the name of its main resource

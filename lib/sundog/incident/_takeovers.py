@@ -11,14 +11,11 @@ from typing import Any, Iterator, Sequence
 
 from sundog.incident import model
 from sundog.incident.double_runs import DoubleRunEvidence, collect_runs
-from sundog.incident.entry_fields import QUORUM_LOST, names_in
+from sundog.incident.entry_fields import QUORUM_LOST, SITE_TAKEOVER, names_in
 from sundog.incident.history_merge import record_position, version
 from sundog.incident.model import OFF, SERVES, DoubleRun, Entry, Incident
 from sundog.incident.quorum_losses import ELECTION_S
 from sundog.incident.timestamps import parse_timestamp
-
-#: A running coordinator of 0.4.0 loads this module late, beside its own entry_fields.py and model.py.
-SITE_TAKEOVER = "SITE-TAKEOVER"
 
 
 def refile_abandoned(records: Sequence[Entry], generation: int, ledger: int) -> Iterator[Entry]:

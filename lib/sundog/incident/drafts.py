@@ -10,8 +10,8 @@ from sundog.incident.timestamps import format_timestamp, parse_timestamp
 
 
 def _add_bounds(outages: Sequence[Outage], name: str) -> Any:
-    """A running coordinator of 0.4.0 loads this module late, and its outages have no bounds."""
-    bounds = [getattr(outage, name, None) for outage in outages]
+    """Return the sum of the bound `name`, or None unless every outage has one."""
+    bounds = [getattr(outage, name) for outage in outages]
     return None if None in bounds or not bounds else round(sum(filter(None, bounds), 0.0), 3)
 
 

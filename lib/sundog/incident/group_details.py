@@ -55,8 +55,7 @@ def add_group_details(incidents: Sequence[Incident], history: Sequence[Entry]) -
             result, periods.find_incident(run.group, parse_timestamp(time)), run.group, "double_runs", run._asdict()
         )
     result = merge_takeovers(result, history, double_runs)
-    # A running coordinator of 0.4.0 loads this module late, and its incidents have no takeover.
-    takeovers = filter(None, (getattr(detailed, "takeover", None) for detailed in result))
+    takeovers = filter(None, (detailed.takeover for detailed in result))
     told = [run for takeover in takeovers for run in takeover.double_runs]
     for evidence in (double_run for double_run in double_runs if double_run.run not in told):
         earlier = (index for index, detailed in enumerate(result, 1) if detailed.began <= evidence.run.until)

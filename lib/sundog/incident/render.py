@@ -57,7 +57,7 @@ def incident_kinds(incident: Incident, followed: bool = False) -> frozenset[str]
             return frozenset({WARNING})
         return frozenset({WELL if incident.ended else AWAY})
     served = [item for item in incident.groups if item.state == SERVES]
-    outcomes = _name_applications(served, _list_applications(incident))  # the move of their group is another incident
+    outcomes = _name_applications(served, incident.applications)  # the move of their group is another incident
     result = {MOVED if item.was and item.node != item.was else WELL for item in outcomes}
     if incident.leaderless or any(item.state not in (SERVES, OFF) for item in incident.groups):
         result.add(AWAY)
@@ -130,7 +130,7 @@ def render_headline(incident: Incident) -> str:
         parts = _describe_quorum_loss(incident)
     for state in (UNKNOWN,) if incident.leaderless else _WORST_FIRST:
         names_by_outcome: dict[tuple[str, str], list[str]] = {}
-        for item in _name_applications(incident.groups, _list_applications(incident)):
+        for item in _name_applications(incident.groups, incident.applications):
             if item.state == state:
                 names_by_outcome.setdefault(classify_outcome(item, incident.asked), []).append(item.group)
         parts += [describe_groups(kind, node, names) for (kind, node), names in names_by_outcome.items()]
@@ -145,11 +145,6 @@ def render_headline(incident: Incident) -> str:
     if with_loss:
         parts.append(msg("{groups} may have lost writes", groups=join_names(with_loss)))
     return join("; ", parts)
-
-
-def _list_applications(incident: Incident) -> list[Mapping[str, Any]]:
-    """A running daemon of 0.5.0 may load this module late, and its incidents have no applications."""
-    return list(getattr(incident, "applications", ()))
 
 
 def _name_applications(
@@ -441,7 +436,7 @@ def as_json(incident: Incident, causes: Sequence[Mapping[str, Any]] = ()) -> dic
         "leaderless": incident.leaderless,
         "missing_votes": list(incident.missing_votes),
         "groups": [outcome_as_json(outcome) for outcome in incident.groups],
-        "applications": _list_applications(incident),
+        "applications": list(incident.applications),
         "data_risks": list(_iter_data_risks(incident)),
         "double_run": incident.double_run._asdict() if incident.double_run else None,
         "takeover": _takeover_as_json(incident.takeover) if incident.takeover else None,

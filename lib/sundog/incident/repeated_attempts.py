@@ -125,7 +125,7 @@ class _Trouble:
 class RepeatedAttempts:
     """Passes entries on to `write`. `remind` gets a group whose attempts are left out: at once, and then hourly."""
 
-    def __init__(self, write: Callable[[Entry], None], remind: Callable[[str], None] = lambda group: None) -> None:
+    def __init__(self, write: Callable[[Entry], None], remind: Callable[[str], None]) -> None:
         self._write = write
         self._remind = remind
         self._troubles: dict[str, _Trouble] = {}

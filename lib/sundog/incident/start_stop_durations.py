@@ -73,11 +73,6 @@ def _find_planned_downtime_s(outages: Sequence[Outage]) -> Optional[float]:
     return median([item.downtime_s for item in planned[-RECENT_MOVES:] if not item.is_lower_bound])
 
 
-def read_durations(folder: str, groups: Iterable[str]) -> dict[str, GroupDurations]:  # only for old programs
-    """Measure the durations from the history in a directory. Raises ConfigProblem if there is no history."""
-    return measure_durations(history_files.read_history(folder), groups)
-
-
 def measure_durations(entries: Iterable[Entry], groups: Iterable[str]) -> dict[str, GroupDurations]:
     own: dict[str, list[Entry]] = {name: [] for name in groups}
     for entry in entries:

@@ -58,9 +58,6 @@ class SystemdCommands(ServiceCommands):
     def enable_sundog(self) -> str:
         return "systemctl enable --now sundog" if _is_installed("sundog") else "sundog init --single"
 
-    def disable_sundog(self) -> str:  # only for old programs
-        return "systemctl disable --now sundog"
-
     def describe_start(self, is_configured: bool) -> str:
         if _is_installed("sundog-pacemaker") and not is_configured:
             return msg(

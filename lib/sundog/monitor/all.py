@@ -5,7 +5,6 @@ It runs no check of its own; see monitor/parts/any_all_results.py.
 
 from typing import Annotated, NamedTuple
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Name
 
 TITLE = "all of several monitors"
@@ -19,6 +18,3 @@ class Params(NamedTuple):
 def count_needed_members(params: Params) -> int:
     """Return the number of members that must be good."""
     return len(params.of)
-
-
-MonitorType.add_old_names(globals())

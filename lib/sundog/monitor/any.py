@@ -5,7 +5,6 @@ It runs no check of its own; see monitor/parts/any_all_results.py.
 
 from typing import Annotated, NamedTuple
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Name
 from sundog.config.monitor_fields import Count
 from sundog.messages import msg
@@ -30,6 +29,3 @@ def find_key_conflict(params: Params, zone: str) -> str:
         if 1 <= int(params.least) <= len(params.of)
         else msg("'least' must be from 1 to the number of monitors in 'of'")
     )
-
-
-MonitorType.add_old_names(globals())

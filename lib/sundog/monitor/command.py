@@ -5,7 +5,6 @@ Exit status 0 is good, 1 to 125 is bad, and anything else is unknown. `good_stat
 
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Boolean
 from sundog.config.monitor_fields import User
 from sundog.config.script_files import ScriptCommand, ScriptEnvironment
@@ -109,6 +108,3 @@ def probe(p: Params, call: CheckContext) -> str:
     if reason:
         call.report_unavailable("reported", reason)
     return summary
-
-
-MonitorType.add_old_names(globals())

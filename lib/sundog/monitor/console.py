@@ -10,7 +10,6 @@ import signal
 import time
 from typing import Annotated, Any, NamedTuple
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Field
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
@@ -111,6 +110,3 @@ def _wait_for_prompt(params: Params, call: CheckContext, console: Any) -> str:
 
 def find_key_conflict(params: Params, zone: str) -> str:
     return "" if zone else msg("'zone: NAME' is required")
-
-
-MonitorType.add_old_names(globals())

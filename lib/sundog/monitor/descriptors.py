@@ -6,7 +6,6 @@ The files are counted in /proc, because pfiles(1) and plimit(1) would stop the p
 import os
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.monitor_fields import Count
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckInconclusive
@@ -50,6 +49,3 @@ def _judge(p: Params, call: CheckContext, pids: list[str]) -> str:
         )
     most, pid = max(counts)
     return apply_thresholds(call, msg("process {pid} has {most} open files", pid=pid, most=most), most, p.warn, p.bad)
-
-
-MonitorType.add_old_names(globals())

@@ -2,7 +2,6 @@
 
 from typing import Annotated, Callable, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import AbsPath, Duration, RawPartition
 from sundog.messages import join, msg
 from sundog.monitor.parts import disk_io
@@ -43,6 +42,3 @@ def _read_and_write(p: Params, call: CheckContext, read: Callable[[CheckContext,
 
 def find_key_conflict(params: Params, zone: str) -> str:
     return "" if params.read or params.write else msg("'read: DEVICE', 'write: DIRECTORY' or both are required")
-
-
-MonitorType.add_old_names(globals())

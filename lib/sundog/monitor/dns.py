@@ -5,7 +5,6 @@ Use a name from the server's own zones, because any other name can fail with the
 
 from typing import Annotated, Iterator, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Address
 from sundog.config.monitor_fields import Port, ServerHost
 from sundog.messages import msg
@@ -123,11 +122,8 @@ def query_over_tcp(params: Params, call: CheckContext, query: bytes) -> bytes:
     )
 
 
-def iter_addresses(reply: bytes, at: int = 0) -> Iterator[str]:
-    """Yield the addresses in the answer section. `at` is ignored. Raises MalformedMessage."""
+def iter_addresses(reply: bytes) -> Iterator[str]:
+    """Yield the addresses in the answer section. Raises MalformedMessage."""
     from sundog import dns_messages
 
     yield from dns_messages.parse_addresses(reply, _A, _AAAA)
-
-
-MonitorType.add_old_names(globals())

@@ -3,7 +3,6 @@
 import re
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Field, Word
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed
@@ -50,6 +49,3 @@ def probe(p: Params, call: CheckContext) -> str:
         raise CheckFailed(summary)
     call.warn(summary)
     return summary
-
-
-MonitorType.add_old_names(globals())

@@ -2,7 +2,6 @@
 
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
 from sundog.messages import msg
@@ -59,6 +58,3 @@ def probe(p: Params, call: CheckContext) -> str:
         remedy = msg("correct directory and user")
         raise TargetMissing(what, remedy) if entered.startswith(b"550") else CheckInconclusive(what, remedy, tells=True)
     return msg("login as {user} succeeded", user=p.user) if p.user else msg("the server sent its greeting")
-
-
-MonitorType.add_old_names(globals())

@@ -3,7 +3,6 @@
 from contextlib import suppress
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, HttpStatus, PasswordFile, ServerHost, TextPattern, Url
 from sundog.messages import msg
@@ -113,6 +112,3 @@ def evaluate_page(params: Params, call: CheckContext, page: HttpPage, host_heade
             )
         )
     return summary
-
-
-MonitorType.add_old_names(globals())

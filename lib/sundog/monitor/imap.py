@@ -2,7 +2,6 @@
 
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
 from sundog.messages import msg
@@ -54,6 +53,3 @@ def probe(p: Params, call: CheckContext) -> str:
 
 def quote_string(text: str) -> str:
     return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"'
-
-
-MonitorType.add_old_names(globals())

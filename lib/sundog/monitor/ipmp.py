@@ -3,7 +3,6 @@
 import re
 from typing import Annotated, NamedTuple
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, TargetMissing
 from sundog.monitor.parts.connection import CheckContext
@@ -43,6 +42,3 @@ def probe(p: Params, call: CheckContext) -> str:
     if state != "ok":
         call.warn(summary)
     return summary
-
-
-MonitorType.add_old_names(globals())

@@ -2,7 +2,6 @@
 
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
 from sundog.messages import msg
@@ -170,6 +169,3 @@ def read_message(conn: ServerConnection) -> tuple[int, list[tuple[int, bytes]]]:
     except (IndexError, ValueError):
         raise wrong_protocol_error(start, "LDAP") from None
     return kind, parts
-
-
-MonitorType.add_old_names(globals())

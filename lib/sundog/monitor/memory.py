@@ -3,7 +3,6 @@
 import mmap
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.linux import host_statistics
 from sundog.messages import msg
 from sundog.monitor.parts.connection import CheckContext
@@ -51,6 +50,3 @@ def probe_on_linux(p: Params, call: CheckContext) -> str:
 def _read_linux_memory() -> tuple[int, int]:
     memory = host_statistics.read_memory()
     return memory["MemTotal"], memory["MemAvailable"] + host_statistics.read_releasable_zfs_cache()
-
-
-MonitorType.add_old_names(globals())

@@ -4,7 +4,6 @@ own table.
 
 from typing import Annotated, Any, Iterator, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Duration, Field, quoted
 from sundog.config.monitor_fields import CertificatePolicy, DatabaseLevel, PasswordFile, Port, ServerHost
 from sundog.errors import SundogError
@@ -219,6 +218,3 @@ class MySQL(InProcessDatabase):
         number, message = error.args
         cause = next((cause for cause, numbers in CAUSES.items() if number in numbers), SqlErrorKind.SETUP)
         return DatabaseError(cause, number, str(message))
-
-
-MonitorType.add_old_names(globals())

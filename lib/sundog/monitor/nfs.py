@@ -7,7 +7,6 @@ cannot.
 from contextlib import suppress
 from typing import Annotated, Callable, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import AbsPath, Field, Word
 from sundog.config.monitor_fields import FileLevel, Port, ServerHost
 from sundog.errors import SundogError
@@ -279,6 +278,3 @@ def raise_for_status(status: int, what: str) -> None:
             remedy,
             tells=True,
         )
-
-
-MonitorType.add_old_names(globals())

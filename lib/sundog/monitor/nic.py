@@ -2,7 +2,6 @@
 
 from typing import Annotated, NamedTuple
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.linux import network_links
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing
@@ -62,6 +61,3 @@ def probe_on_linux(p: Params, call: CheckContext) -> str:
         if state != "up":
             call.warn(msg("port {port} of {link} is {state}", port=port, link=p.link, state=state))
     return msg("link {link} is up", link=p.link)
-
-
-MonitorType.add_old_names(globals())

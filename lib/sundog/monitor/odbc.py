@@ -4,7 +4,6 @@ import re
 from contextlib import suppress
 from typing import Annotated, Any, Iterator, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Duration, Field
 from sundog.config.monitor_fields import DatabaseLevel, PasswordFile, Port, ServerHost
 from sundog.messages import msg, msg_in
@@ -190,6 +189,3 @@ class Driver:
 def quote_value(value: str) -> str:
     """Quote a value for a connection string, so that it cannot end its attribute or add another."""
     return value if re.fullmatch(r"[\w.@-]+", value) else "{" + value.replace("}", "}}") + "}"
-
-
-MonitorType.add_old_names(globals())

@@ -3,7 +3,6 @@
 import re
 from typing import Annotated, Any, Iterator, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Duration, Field, Word, quoted, strangers
 from sundog.config.monitor_fields import DatabaseLevel, PasswordFile, Port, ServerHost
 from sundog.messages import msg
@@ -175,6 +174,3 @@ class Driver:
         causes = [cause for cause, known in CAUSES.items() if numbers.intersection(known)]
         causes += [cause for text, cause in DRIVER_CAUSES.items() if text in message]
         return causes[0] if causes else SqlErrorKind.SETUP, "", message
-
-
-MonitorType.add_old_names(globals())

@@ -3,7 +3,6 @@
 from concurrent.futures import ThreadPoolExecutor
 from typing import Annotated, Callable, NamedTuple
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Address
 from sundog.config.monitor_fields import Count
 from sundog.messages import msg
@@ -74,6 +73,3 @@ def find_key_conflict(params: Params, zone: str) -> str:
         if 1 <= int(params.least) <= len(params.targets)
         else msg("'least' must be 1 to {count}", count=len(params.targets))
     )
-
-
-MonitorType.add_old_names(globals())

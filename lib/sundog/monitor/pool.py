@@ -4,7 +4,6 @@ import re
 import time
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog._warning_codes import POOL_FILLING
 from sundog.config.fields import Duration
 from sundog.messages import join, msg, msg_in
@@ -96,6 +95,3 @@ def _check_health(pool: str, call: CheckContext) -> str:
     if problems:
         call.warn(msg("{command}: {problems}", command=f"zpool status {pool}", problems=join(", ", problems)))
     return state
-
-
-MonitorType.add_old_names(globals())

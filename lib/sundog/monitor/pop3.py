@@ -5,7 +5,6 @@ A login locks the mailbox, so the monitor needs a mailbox of its own.
 
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
 from sundog.messages import msg
@@ -42,6 +41,3 @@ def probe(p: Params, call: CheckContext) -> str:
             send_login(conn, POP3, f"PASS {read_password(p.password_file) if p.password_file else ''}", b"+OK")
         log_out(conn, POP3)
     return msg("login as {user} succeeded", user=p.user) if p.user else msg("the server sent its greeting")
-
-
-MonitorType.add_old_names(globals())

@@ -3,7 +3,6 @@
 import re
 from typing import Annotated, Any, Iterable, Iterator, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Boolean, Duration, Field, quoted
 from sundog.config.monitor_fields import CertificatePolicy, DatabaseLevel, PasswordFile, Port, ServerHost
 from sundog.errors import SundogError
@@ -179,6 +178,3 @@ class PostgreSQL(InProcessDatabase):
         causes = [cause for cause, pattern in POOLER_CAUSES.items() if state == "08P01" and re.search(pattern, message)]
         causes += [cause for cause, states in CAUSES.items() if state.startswith(states)]
         return DatabaseError(causes[0] if causes else SqlErrorKind.FAILURE, state, message)
-
-
-MonitorType.add_old_names(globals())

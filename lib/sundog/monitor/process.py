@@ -2,7 +2,6 @@
 
 from typing import Annotated, NamedTuple
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.monitor_fields import Count
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed
@@ -47,6 +46,3 @@ def _judge(p: Params, count: int) -> str:
             )
         )
     return msg("{count} running", count=count)
-
-
-MonitorType.add_old_names(globals())

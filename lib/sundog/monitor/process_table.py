@@ -2,7 +2,6 @@
 
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.linux import host_statistics
 from sundog.messages import msg
 from sundog.monitor.parts.connection import CheckContext
@@ -36,6 +35,3 @@ def probe_on_linux(p: Params, call: CheckContext) -> str:
     used, size = read_linux(host_statistics.count_tasks)
     summary = msg("{used} of at most {size} processes and threads are running", used=used, size=size)
     return apply_thresholds(call, summary, percent(used, size), p.warn, p.bad)
-
-
-MonitorType.add_old_names(globals())

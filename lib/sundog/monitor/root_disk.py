@@ -4,7 +4,6 @@ import os
 import re
 from typing import Annotated, Callable, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Duration
 from sundog.linux import host_statistics
 from sundog.messages import join, msg
@@ -103,6 +102,3 @@ def _list_disks(params: Params, call: CheckContext) -> list[str]:
 def _list_linux_disks() -> list[str]:
     """Return the devices below the root file system. A container sees them in /sys, but has no files for them."""
     return list(filter(os.path.exists, (f"/dev/{name}" for name in read_linux(host_statistics.list_root_devices))))
-
-
-MonitorType.add_old_names(globals())

@@ -6,7 +6,6 @@ On Linux it checks that no systemd unit has failed. Sundog's own services are ig
 import re
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Field
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
@@ -67,6 +66,3 @@ def probe_on_linux(p: Params, call: CheckContext) -> str:
     if failed:
         raise CheckFailed(msg("unit {unit} has failed", unit=failed[0]))
     return msg("no unit has failed")
-
-
-MonitorType.add_old_names(globals())

@@ -4,7 +4,6 @@ import os
 from typing import Annotated, Any, NamedTuple, Optional, Sequence
 
 from sundog import _facets
-from sundog._interfaces.monitor_type import MonitorType
 from sundog._missing_facet import MissingFacet
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import FileLevel, PasswordFile, Port, ServerHost
@@ -191,6 +190,3 @@ def negotiate(params: Params, call: CheckContext, dialects: Sequence[int]) -> st
 
 def pack_uint16(*words: int) -> bytes:
     return b"".join(word.to_bytes(2, "little") for word in words)
-
-
-MonitorType.add_old_names(globals())

@@ -4,7 +4,6 @@ import re
 from contextlib import suppress
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.monitor_fields import CertificatePolicy, Port, ServerHost, TlsMode
 from sundog.messages import msg
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
@@ -81,6 +80,3 @@ def offer_sender(conn: ServerConnection) -> bytes:
 def is_policy_refusal(reply: bytes) -> bool:
     """Return whether a temporary refusal applies only to this client: greylisting, a rate limit or a demand for TLS."""
     return reply.startswith((b"450", b"454")) or reply[4:8] == b"4.7."
-
-
-MonitorType.add_old_names(globals())

@@ -7,7 +7,6 @@ vm.overcommit_memory=2, so there the swap space in use counts otherwise.
 import re
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.linux import host_statistics
 from sundog.messages import msg
 from sundog.monitor.parts.connection import CheckContext
@@ -63,6 +62,3 @@ def _read_linux_swap() -> tuple[int, int, bool]:
     if host_statistics.is_overcommit_strict():
         return memory["Committed_AS"], memory["CommitLimit"], True
     return memory["SwapTotal"] - memory["SwapFree"], memory["SwapTotal"], False
-
-
-MonitorType.add_old_names(globals())

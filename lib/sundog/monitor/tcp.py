@@ -5,7 +5,6 @@ Without `expect`, a hung server goes unnoticed, because the kernel accepts conne
 
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, Port, ServerHost, TextPattern
 from sundog.messages import msg
@@ -65,6 +64,3 @@ def probe(p: Params, call: CheckContext) -> str:
 
 def _classify_refusal(reply: bytes) -> Optional[UnavailableCode]:
     return next((code for start, code in _REDIS_REFUSALS.items() if reply.startswith(start)), None)
-
-
-MonitorType.add_old_names(globals())

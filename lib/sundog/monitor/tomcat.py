@@ -2,7 +2,6 @@
 
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Url
 from sundog.messages import msg
@@ -48,6 +47,3 @@ def probe(p: Params, call: CheckContext) -> str:
             msg("the server has no application {path}", path=path), msg("deploy it, or correct application")
         )
     return msg("application {path} is running", path=path)
-
-
-MonitorType.add_old_names(globals())

@@ -2,7 +2,6 @@
 
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Url
 from sundog.messages import msg
@@ -61,6 +60,3 @@ def probe(p: Params, call: CheckContext) -> str:
     elif overall != "ok":
         call.warn(msg("the health of a subsystem is {health}", health=quote_output(overall)))
     return msg("the server is running")
-
-
-MonitorType.add_old_names(globals())

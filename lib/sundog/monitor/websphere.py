@@ -2,7 +2,6 @@
 
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Field, Word
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Url
 from sundog.messages import msg
@@ -66,6 +65,3 @@ def check_snoop_servlet(params: Params, call: CheckContext) -> str:
     if b"snoop" not in page.body.lower():
         raise page.unexpected("WebSphere")
     return msg("the snoop servlet responds")
-
-
-MonitorType.add_old_names(globals())

@@ -2,7 +2,6 @@
 
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.fields import Field
 from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Url
 from sundog.messages import msg
@@ -73,6 +72,3 @@ def check_deployment(params: Params, call: CheckContext, name: str) -> str:
             tells=True,
         )
     return msg("deployment {name} is running", name=name)
-
-
-MonitorType.add_old_names(globals())

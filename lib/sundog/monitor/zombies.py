@@ -3,7 +3,6 @@
 from collections import Counter
 from typing import Annotated, NamedTuple, Optional
 
-from sundog._interfaces.monitor_type import MonitorType
 from sundog.config.monitor_fields import Count
 from sundog.linux import host_statistics
 from sundog.messages import msg
@@ -55,6 +54,3 @@ def _judge(p: Params, call: CheckContext, parents: list[str]) -> str:
         p.warn,
         p.bad,
     )
-
-
-MonitorType.add_old_names(globals())

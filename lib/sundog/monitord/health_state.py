@@ -125,7 +125,7 @@ UNVERIFIED_PREFIX = msg("it has found nothing good since it was configured")
 DOUBTED = "?"
 
 
-def as_unverified(result: ProbeResult, of_group: bool) -> ProbeResult:
+def as_unverified(result: ProbeResult) -> ProbeResult:
     """Turn a result that is not good into an unknown one with a warning, because the new monitor may itself
     be wrong.
     """

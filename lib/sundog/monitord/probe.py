@@ -11,7 +11,7 @@ from typing import Any, Callable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog import fmris, platforms
 from sundog._interfaces.monitor_type import load_monitor_type
-from sundog._interfaces.resource_type import ResourceType, as_resource_type, load_type
+from sundog._interfaces.resource_type import ResourceType, load_type
 from sundog._plugin_type import PluginType
 from sundog.errors import SundogError
 from sundog.kinds import Condition
@@ -303,9 +303,9 @@ def _is_identity_due(kind: ResourceType, host: Host, params: Any, order: CheckOr
     return order.identify or bool(kind.has_other_identity(host, params, order.identity))
 
 
-def read_identity(kind: object, host: Host, params: Any) -> Optional[dict[str, str]]:
+def read_identity(kind: ResourceType, host: Host, params: Any) -> Optional[dict[str, str]]:
     """Return the resource identity, or None if it cannot be read now."""
     try:
-        return dict(as_resource_type(kind).read_identities(host, params))
+        return dict(kind.read_identities(host, params))
     except SundogError:
         return None

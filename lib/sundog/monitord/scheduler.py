@@ -12,7 +12,7 @@ from typing import Any, Iterable, Mapping, NamedTuple, Optional
 
 from sundog._interfaces.monitor_type import MonitorType, load_monitor_type
 from sundog._interfaces.resource_type import load_type_or_defaults
-from sundog.kinds import RESTART
+from sundog.kinds import BOOT_PREFIX, RESTART
 from sundog.messages import msg
 from sundog.monitor import PATIENT
 from sundog.monitord import result_history
@@ -39,8 +39,6 @@ from sundog.monitord.health_state import (
 )
 from sundog.unavailability import Unavailability
 
-#: As in sundog.kinds. A running monitord of an earlier release has loaded that module without the name.
-_BOOT_PREFIX = "boot "
 #: A check that is still running this long after its timeout is blocked by something other than its commands.
 GRACE_S = 3.0
 #: Delay before a failed check is confirmed, for failures that a restart would not fix and for a server's refusal. A
@@ -252,7 +250,7 @@ class CheckScheduler:
     def _check_after_reboot(self, zone: ScheduledCheck, known: Mapping[str, str], now: float) -> None:
         """If the zone has a new ID, check the resources in it now. Only that shows which of them run again."""
         name = zone.spec.params.get("zone", "")
-        key = _BOOT_PREFIX + name
+        key = BOOT_PREFIX + name
         if key not in known or (zone.identity or {}).get(key, known[key]) == known[key]:
             return
         for item in self.groups[zone.group].items.values():
@@ -573,7 +571,7 @@ class CheckScheduler:
         if result.state == GOOD or item.has_been_good:
             return result
         if item.is_new_monitor:
-            return as_unverified(result, bool(item.group))._replace(timed_out=False)
+            return as_unverified(result)._replace(timed_out=False)
         counts = result.state == BAD or (result.timed_out and item.spec.retry_rules is not None)
         if counts and self._is_starting(item, order, now, result):
             return result._replace(

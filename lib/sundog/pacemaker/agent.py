@@ -87,7 +87,7 @@ class PacemakerAgent:
         self._onsets = Onsets()
         self._recorder = ChangeRecorder(self.journal)
         # alertd follows only a coordinator's own file, `chronicle`. Here it sends problems and failovers instead.
-        self._history = HistoryStore(var, "")
+        self._history = HistoryStore(var, "", is_abandoned=lambda generation: False)
         self._deriver = HistoryDeriver(self._history.load())
         self._clock = ClusterClock()
 

@@ -1,7 +1,6 @@
 """What a problem or error of a check on a group's owner means for the next start of its resource.
 
-A rating is no parameter of `CodedProblem`, because a daemon that runs during an upgrade keeps its own release of that
-class. A certain failure refuses planned work, so resource/_callers/preflight.py assumes little without a rating.
+A certain failure refuses planned work, so resource/_callers/preflight.py assumes little without a rating.
 """
 
 from contextlib import contextmanager

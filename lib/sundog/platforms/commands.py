@@ -39,10 +39,6 @@ class ServiceCommands:
         """Return the command that prints the end of a resource's log."""
         raise NotImplementedError
 
-    def describe_resource_log(self, node: str, group: str, resource: str) -> str:  # only for old programs
-        """Return that command as advice."""
-        return f"on {node}, run '{self.show_resource_log(group, resource)}'"
-
     def show_processes(self, name: str) -> str:
         raise NotImplementedError
 
@@ -67,10 +63,6 @@ class ServiceCommands:
 
     def enable_sundog(self) -> str:
         """Return the command that starts the daemons of a node, now and at every boot."""
-        raise NotImplementedError
-
-    def disable_sundog(self) -> str:  # only for old programs
-        """Return the command that stops the groups and daemons of a node, and keeps them stopped after a boot."""
         raise NotImplementedError
 
     def describe_start(self, is_configured: bool) -> str:

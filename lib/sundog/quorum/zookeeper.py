@@ -72,7 +72,6 @@ class ZooKeeperClient(QuorumDeviceClient):
 
     def __init__(self, holder: ZooKeeperHolder, cluster: str, key: bytes, within_s: float, anew: bool = True) -> None:
         require_client(holder)
-        self.store_id = ""  # In a running coordinator of release 0.1.0, the base class lacks it (pkg/forward.py).
         self.anew = anew
         self.holder = holder
         self.cluster = cluster
@@ -113,11 +112,6 @@ class ZooKeeperClient(QuorumDeviceClient):
                 # The server is silent or down, or has refused the login. Another server may answer.
                 self._ensemble.switch_server()
             raise self._exchange_error(error) from None
-
-    @property
-    def life(self) -> str:
-        """The store ID, under the name that a running coordinator of release 0.1.0 reads (pkg/forward.py)."""
-        return self.store_id
 
     def clear(self) -> None:
         """Delete the blocks, unless they were written since the last exchange. Raises `QuorumDeviceFailed`.

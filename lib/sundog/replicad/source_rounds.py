@@ -7,7 +7,7 @@ import hashlib
 import threading
 import time
 from dataclasses import replace
-from typing import Any, Collection, NamedTuple, Optional
+from typing import Collection, NamedTuple, Optional
 
 from sundog.failfast.server import now
 from sundog.messages import msg
@@ -69,11 +69,6 @@ class SourceRounds:
         self._is_pruned = False
         self._has_room_for_kept_bases = True
         self.read_at = float("-inf")
-
-    def note_inventory(self, standby: str, *positional: Any, **named: Any) -> None:  # only for old programs
-        """The released form of `record_inventory`. 0.2.0 took the `needed` GUIDs, and 0.3.0 the `inventory`."""
-        (given,) = (*positional, *named.values())
-        self.record_inventory(standby, given if isinstance(given, ServiceReply) else ServiceReply(needed=tuple(given)))
 
     def record_inventory(self, standby: str, inventory: ServiceReply) -> None:
         with self._copy.lock:
@@ -176,11 +171,8 @@ class SourceRounds:
         if is_short_of_space(space.used, space.available, space.used):
             self._has_room_for_kept_bases = False
 
-    def give_up_if_short(self, standbys: Collection[str], bytes_behind: Optional[int] = None) -> bool:
-        """Stop keeping snapshots for these standbys if that endangers the pool, and return whether it did.
-
-        Callers of 0.2.0 pass the estimate `bytes_behind`. It is ignored, because the held space is measured.
-        """
+    def give_up_if_short(self, standbys: Collection[str]) -> bool:
+        """Stop keeping snapshots for these standbys if that endangers the pool, and return whether it did."""
         space = self._context.zfs.read_space(self._copy.dataset)
         could_help = is_short_of_space(space.used, space.available, space.used)  # spares a reading of the whole tree
         if not could_help or not is_short_of_space(space.used, space.available, self._read_held_bytes()):

@@ -4,7 +4,6 @@ import posixpath
 import re
 from typing import Any, Collection, Mapping
 
-from sundog._interfaces.resource_type import ResourceType
 from sundog.messages import msg
 from sundog.resource.parts.application._configuration import MAX_FACTS, expand_variables, iterate_lines, read_for_start
 from sundog.resource.parts.application.facts import ServerFacts
@@ -207,6 +206,3 @@ list_format_3_keys = _hooks.list_format_3_keys
 get_start_limit_s = _hooks.get_start_limit_s
 get_stop_limit_s = _hooks.get_stop_limit_s
 get_smf_properties = _hooks.get_smf_properties
-
-
-ResourceType.add_old_names(globals())

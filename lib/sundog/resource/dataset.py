@@ -7,7 +7,6 @@ dataset is not created, because an empty file system in place of a database woul
 import time
 from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
 
-from sundog._interfaces.resource_type import ResourceType
 from sundog.config.fields import Field, Size, strangers
 from sundog.errors import ConfigProblem
 from sundog.kinds import Activity, Condition, Permit, Problem, State
@@ -324,6 +323,3 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
 def describe_released_resource(params: Params, name: str) -> str:
     command = f"zfs set canmount=on {params.dataset}"
     return msg("{name} lasts only until the next reboot; to keep it: {command}", name=name, command=command)
-
-
-ResourceType.add_old_names(globals())

@@ -19,7 +19,6 @@ import time
 from typing import TYPE_CHECKING, AbstractSet, Annotated, Mapping, NamedTuple, Optional
 
 from sundog import platforms
-from sundog._interfaces.resource_type import ResourceType
 from sundog.config.application_fields import ZoneKey
 from sundog.config.fields import AbsPath, Boolean, Command, Duration, Field, strangers
 from sundog.config.script_files import CLUSTERPRO, ScriptCommand, ScriptEnvironment
@@ -57,7 +56,6 @@ from sundog.system import _accounts, process
 from sundog.system._known_secrets import remove_known
 from sundog.system._secret_scope import secrets_of
 from sundog.system.log import log
-from sundog.system.process import wait as wait
 from sundog.system.run import CommandFailed, CommandResult
 from sundog.text import clean
 
@@ -885,6 +883,3 @@ def command_timeout_s(action: str, params: Params) -> float:
     stop_timeout = params.stop_timeout if action == "stop" else None
     timeout = stop_timeout or params.timeout
     return timeout.seconds if timeout is not None else DEFAULT_TIMEOUT_S
-
-
-ResourceType.add_old_names(globals())

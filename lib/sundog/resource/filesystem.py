@@ -7,7 +7,6 @@ exit statuses of fsck are in usr/src/cmd/fs.d/ufs/fsck/main.c.
 import os
 from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
 
-from sundog._interfaces.resource_type import ResourceType
 from sundog.config.fields import AbsPath, Field, Word, strangers
 from sundog.errors import SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
@@ -358,6 +357,3 @@ def is_mounted_at_boot(device: str) -> bool:
     except OSError:
         return False
     return any(len(row) > 5 and row[5] in ("yes", "iscsi") and is_same_disk(row[0], device) for row in rows)
-
-
-ResourceType.add_old_names(globals())

@@ -8,7 +8,6 @@ import time
 from socket import AF_INET
 from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
 
-from sundog._interfaces.resource_type import ResourceType
 from sundog.config.fields import DIGITS, LETTERS, Cidr, Field, ZoneName, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Activity, Condition, Permit, Problem, State
@@ -681,6 +680,3 @@ def _prefix_problems(params: Params, addresses: list[AddressObject]) -> list[Pro
             NextStart.UNHARMED,
         )
     ]
-
-
-ResourceType.add_old_names(globals())

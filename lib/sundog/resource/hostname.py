@@ -24,7 +24,6 @@ from contextlib import suppress
 from typing import Annotated, Mapping, NamedTuple, Optional, Sequence
 
 from sundog import runtime
-from sundog._interfaces.resource_type import ResourceType
 from sundog.config.fields import AbsPath, Address, Duration, Field, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition, Permit, Problem, State
@@ -239,7 +238,7 @@ def _read_record(params: Params) -> tuple[list[str], bool]:
     kind = AAAA if ":" in target_address(params) else A
     reply = _query(params.server, params.name, kind, False, params.key_file)
     # The type, class and TTL of a record are adjacent (RFC 1035, 4.1.3).
-    return addresses(reply, 0, kind, params.server), struct.pack(">HHI", kind, 1, _find_ttl_s(params) + 1) in reply
+    return addresses(reply, kind, params.server), struct.pack(">HHI", kind, 1, _find_ttl_s(params) + 1) in reply
 
 
 def _find_ttl_s(params: Params) -> int:
@@ -423,7 +422,7 @@ def query_addresses(
     server: str, name: str, kind: int, is_urgent: bool = False, key_file: Optional[str] = None
 ) -> list[str]:
     """Query a server and return the addresses that it has for a name. Raises DnsQueryFailed."""
-    return addresses(_query(server, name, kind, is_urgent, key_file), 0, kind, server)
+    return addresses(_query(server, name, kind, is_urgent, key_file), kind, server)
 
 
 def _query(server: str, name: str, kind: int, is_urgent: bool, key_file: Optional[str]) -> bytes:
@@ -444,7 +443,7 @@ def _query(server: str, name: str, kind: int, is_urgent: bool, key_file: Optiona
     if signed:
         with suppress(DnsReplyUnusable):
             reply = _exchange(server, name, signed, is_urgent)
-            addresses(reply, 0, kind, server)
+            addresses(reply, kind, server)
             return reply
     return _exchange(server, name, unsigned, is_urgent)
 
@@ -467,8 +466,8 @@ def _exchange(server: str, name: str, packet: bytes, is_urgent: bool) -> bytes:
     raise DnsQueryFailed(msg("{host} does not respond to queries for {name}", host=server, name=name))
 
 
-def addresses(answer: bytes, at: int, kind: int, server: str) -> list[str]:
-    """Return the sorted addresses of type `kind` in an authoritative answer. `at` is ignored. Raises DnsQueryFailed."""
+def addresses(answer: bytes, kind: int, server: str) -> list[str]:
+    """Return the sorted addresses of type `kind` in an authoritative answer. Raises DnsQueryFailed."""
     from sundog import dns_messages
 
     try:
@@ -577,6 +576,3 @@ def _test_update(host: Host, params: Params) -> list[CodedProblem]:
 
 def describe_released_resource(params: Params, name: str) -> str:
     return msg("the DNS record of {name} stays as it is", name=params.name)
-
-
-ResourceType.add_old_names(globals())

@@ -8,7 +8,6 @@ import contextlib
 import time
 from typing import Mapping, Optional, Sequence
 
-from sundog._interfaces.resource_type import ResourceType
 from sundog.config.fields import Fmri
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Activity, Condition, Permit, Problem, State, accept
@@ -421,6 +420,3 @@ def _require_volumes(host: Host, params: Params) -> None:
                     file=volume.file,
                 ),
             )
-
-
-ResourceType.add_old_names(globals())

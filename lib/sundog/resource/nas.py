@@ -8,7 +8,6 @@ import re
 import sys
 from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
 
-from sundog._interfaces.resource_type import ResourceType
 from sundog.config.fields import Field
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
 from sundog.messages import msg
@@ -196,6 +195,3 @@ def check_host_prerequisites(
             f"ping {params.source.server}; getent hosts {params.source.server}",
         )
     ]
-
-
-ResourceType.add_old_names(globals())

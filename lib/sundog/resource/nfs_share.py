@@ -17,7 +17,6 @@ import shutil
 import time
 from typing import Annotated, Any, Mapping, NamedTuple, Optional
 
-from sundog._interfaces.resource_type import ResourceType
 from sundog.config.fields import AbsPath, Fmri
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Activity, Condition, Permit, Problem, State
@@ -500,6 +499,3 @@ def _check_highest_version(host: Host) -> list[Problem]:
             is_latent=True,
         )
     ]
-
-
-ResourceType.add_old_names(globals())

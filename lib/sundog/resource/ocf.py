@@ -8,7 +8,6 @@ import time
 from math import ceil
 from typing import Annotated, Any, Mapping, NamedTuple, Optional
 
-from sundog._interfaces.resource_type import ResourceType
 from sundog.config.application_fields import ApplicationTimeout, ZoneKey
 from sundog.config.ocf_fields import (
     OcfAgentName,
@@ -196,6 +195,3 @@ def get_smf_properties(params: Params) -> Mapping[str, Mapping[str, str]]:
         "start method": {"timeout_seconds": f"count: {get_start_limit_s(params)}"},
         "stop method": {"timeout_seconds": f"count: {get_stop_limit_s(params)}"},
     }
-
-
-ResourceType.add_old_names(globals())

@@ -7,7 +7,6 @@ holds other sessions back. Results are recognised by markers and ORA numbers, wh
 import re
 from typing import Annotated, Any, Mapping, NamedTuple, Optional, Sequence
 
-from sundog._interfaces.resource_type import ResourceType
 from sundog.config.application_fields import (
     ApplicationPath,
     ApplicationTimeout,
@@ -401,6 +400,3 @@ list_format_3_keys = _hooks.list_format_3_keys
 get_start_limit_s = _hooks.get_start_limit_s
 get_stop_limit_s = _hooks.get_stop_limit_s
 get_smf_properties = _hooks.get_smf_properties
-
-
-ResourceType.add_old_names(globals())

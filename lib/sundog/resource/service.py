@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Annotated, Iterator, Mapping, NamedTuple, Opti
 
 from sundog import platforms, polling
 from sundog._cautions import interrupting_users
-from sundog._interfaces.resource_type import ResourceType
 from sundog.config.application_fields import ZoneKey
 from sundog.config.fields import Fmri, UnitName
 from sundog.errors import ConfigProblem, SundogError
@@ -726,6 +725,3 @@ def describe_released_resource(params: Params, name: str) -> str:
     enable = f"systemctl enable {params.service}" if params.unit else f"svcadm enable {params.service}"
     command = f"zlogin {params.zone} {enable}" if params.zone else enable
     return msg("{name} lasts only until the next reboot; to keep it: {command}", name=name, command=command)
-
-
-ResourceType.add_old_names(globals())

@@ -6,7 +6,6 @@ host. Clients reconnect automatically after a switchover or failover, but must r
 
 from typing import Annotated, Any, Mapping, NamedTuple, Optional
 
-from sundog._interfaces.resource_type import ResourceType
 from sundog.config.fields import Field, Fmri
 from sundog.errors import ConfigProblem
 from sundog.kinds import Activity, Condition, Permit, Problem, State
@@ -150,6 +149,3 @@ def find_activity(host: Host, params: Params, known: Mapping[str, str]) -> Optio
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     return share_operations.server_problems(host, SERVER, "service/file-system/smb")
-
-
-ResourceType.add_old_names(globals())

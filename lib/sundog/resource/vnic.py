@@ -8,7 +8,6 @@ because a zone configures IP only on a persistent link (ipadm_ngz.c). The coordi
 from typing import Annotated, Mapping, NamedTuple, Optional
 
 from sundog._cautions import after_drain
-from sundog._interfaces.resource_type import ResourceType
 from sundog.config.fields import Field, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
@@ -338,6 +337,3 @@ def describe_released_resource(params: Params, name: str) -> str:
     options = [*(("-m", params.mac) if params.mac else ()), *(("-v", params.vlan) if params.vlan else ())]
     create = " ".join(["dladm", "create-vnic", "-l", params.over, *options, params.vnic])
     return msg("VNIC {vnic} ends with the next reboot; then run: {command}", vnic=params.vnic, command=create)
-
-
-ResourceType.add_old_names(globals())

@@ -8,7 +8,7 @@ alone, unless the permit names it as the original.
 import time
 from typing import Annotated, Any, Iterator, Mapping, NamedTuple, Optional
 
-from sundog._interfaces.resource_type import FOR_DEPENDENTS, ResourceType
+from sundog._interfaces.resource_type import FOR_DEPENDENTS
 from sundog.config.fields import PoolName
 from sundog.config.replica_fields import MaxLoss, ReplicatedDataset, ReplicationLink, RoundInterval, TransferLimit
 from sundog.errors import ConfigProblem, NotPermitted
@@ -322,6 +322,3 @@ def describe_leftovers(params: Params) -> Problem:
             pool=dataset.pool,
         ),
     )
-
-
-ResourceType.add_old_names(globals())

@@ -9,7 +9,6 @@ import time
 from typing import Annotated, ContextManager, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog import fmris, polling
-from sundog._interfaces.resource_type import ResourceType
 from sundog.config.fields import ZoneName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import BOOT_PREFIX, CARRIED, STOPPING_PREFIX, Activity, Condition, Permit, Problem, State
@@ -21,7 +20,6 @@ from sundog.resource.parts._file_comparison import KEY_PATH
 from sundog.resource.parts._lost_links import describe_lost_link
 from sundog.resource.parts._zone import zone_edits, zone_file, zone_update, zone_vnic_cleanup
 from sundog.resource.parts._zone.guest_files import list_guest_files
-from sundog.resource.parts._zone.host_config import CONFIG_COPIES_DIR as CONFIG_COPIES_DIR  # for daemons of 0.5.0
 from sundog.resource.parts._zone.host_config import (
     accept_brand_changes,
     adopt_config,
@@ -773,6 +771,3 @@ def read_edit(host: Host, params: Params, discarded: str = "") -> zone_edits.Zon
             return zone_edits.read_edit(host, params)
         except OSError as error:
             raise SundogError(msg("zone {zone}: {what}", zone=params.zone, what=text_of(error))) from error
-
-
-ResourceType.add_old_names(globals())

@@ -13,7 +13,6 @@ import time
 from typing import TYPE_CHECKING, Annotated, Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog._cautions import stopping_groups
-from sundog._interfaces.resource_type import ResourceType
 from sundog._warning_codes import POOL_FILLING
 from sundog.config.fields import PoolName
 from sundog.directories import RUN, make_directory
@@ -771,6 +770,3 @@ def _find_occupied(host: Host, params: Params, mountpoints: Sequence[str]) -> li
     for error in pool_mounting.find_occupied(host.run, params.pool, mountpoints):
         problems.append(CodedProblem("mountpoint-in-use", error.what, error.remedy))
     return problems
-
-
-ResourceType.add_old_names(globals())

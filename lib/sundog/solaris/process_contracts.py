@@ -158,8 +158,7 @@ def _confirm_contracts(listed: list[Contract]) -> list[Contract]:
             confirmed += [contract for contract in listed if contract.number == number]
         else:
             zone_id = status.zone_id
-            # A daemon of 0.6.0 may load this module after an upgrade, beside its own version of the status.
-            method = status.aux if getattr(status, "fmri_contract", 0) == number else ""
+            method = status.aux if status.fmri_contract == number else ""
             confirmed.append(Contract(zone_id != 0, status.fmri, status.members, method, number, zone_id))
     return confirmed or listed
 

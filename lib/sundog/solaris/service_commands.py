@@ -49,9 +49,6 @@ class SmfCommands(ServiceCommands):
     def enable_sundog(self) -> str:
         return "svcadm enable -r sundog"
 
-    def disable_sundog(self) -> str:  # only for old programs
-        return "svcadm disable -s sundog"
-
     def describe_start(self, is_configured: bool) -> str:
         if is_configured:
             return msg("see 'svcs -x sundog/coordinator'; start it with '{command}'", command=self.enable_sundog())

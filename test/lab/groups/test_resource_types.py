@@ -11,7 +11,6 @@ import pytest
 
 from lab.groups.methods_site import METHOD, Site
 from lab.two_hosts import write_fsynced
-from sundog._compat.smf import cluster_batch
 from sundog.config.load import parse
 from sundog.resource import parameters
 from sundog.resource._callers.smf_instances import deletion_batch, group_fmris, method_line
@@ -20,6 +19,7 @@ from sundog.solaris.smf import SVCCFG, read_states, run_svccfg
 from sundog.system.run import CommandResult
 from sunlab.lab import Lab
 from sunlab.smf.configd import incomplete_instances
+from unit.smf_batches import cluster_batch
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]
 

@@ -10,12 +10,12 @@ import shutil
 from dataclasses import replace
 from types import SimpleNamespace
 
-from sundog._compat.coordinator import find_damage
 from sundog.cli.replica import command as replica_command
 from sundog.config.model import Group, ReplicaSpec, Timing
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.daemon.health_reports import pool_data_errors
+from sundog.daemon.health_reports.pool_data_errors import examine_pools
 from sundog.daemon.replication.peer_reports import NodeReplicas
 from sundog.daemon.replication.replica_status import build_replica_status
 from sundog.health import replica_problems
@@ -48,7 +48,7 @@ def list_problems(replica):
 
 
 def list_damage(replica, node):
-    damage = find_damage(run, {replica.group: replica.name(node=node)})
+    damage, _ = examine_pools(run, {replica.group: replica.name(node=node)}, {})
     if node.pool not in damage:
         return []
     return [pool_data_errors.describe_damage(node.name, node.pool, replica.group, damage[node.pool])]

@@ -19,7 +19,6 @@ import pytest
 
 from lab.replication.relay import Relay
 from lab.replication.zfs_host import IS_OPENZFS
-from sundog._compat.replication import end_ownership, read_local_copy
 from sundog.net.key_files import format_key_file
 from sundog.replication import takeover
 from sundog.replication.duties import (
@@ -34,6 +33,9 @@ from sundog.replication.duties import (
     decode_message,
     encode_message,
 )
+from sundog.replication.execution import read_view
+from sundog.replication.planning.copies import describe_copy
+from sundog.replication.receive_guard import ReceiveGuard
 from sundog.replication.store import store_name
 from sundog.replication.zfs.selection import open_zfs
 from unit.ports import free_port
@@ -244,7 +246,7 @@ class Replica:
     def stop(self):
         """Do what the stop method does, or a reboot."""
         self.unmount(self.name())
-        end_ownership(self.name(), self.source.directory)
+        ReceiveGuard(self.name(), self.source.directory).drop_claim()
 
     def send_final_round(self, *nodes):
         token = f"stop-{next(numbers)}"
@@ -316,7 +318,7 @@ class Replica:
         return next(each for each in self.report().standbys if each.node == (node or self.standby).name)
 
     def kept(self, node=None):
-        return list(read_local_copy(self.name(node=node or self.standby), self.zfs).kept)
+        return list(describe_copy(read_view(self.zfs, self.name(node=node or self.standby))).kept)
 
     def until(self, condition):
         deadline = time.monotonic() + TIMEOUT_S

@@ -23,7 +23,7 @@ from lab.tasks.test_readme import (
     type_commands,
     write,
 )
-from sundog._compat.zones import list_move_commands
+from sundog.console.builder.wizards._zone_moves import list_commands
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
@@ -133,7 +133,7 @@ def test_a_zone_with_two_pools_and_a_vnic_is_added_from_another_node_and_survive
         logs = "add fs; set dir=/logs; set special=/first/web1/logs; set type=lofs; end"
         run(site, "n2", f"zonecfg -z web1 'set bootargs=\"-m verbose\"; {logs}'")
         # A lab host has no root pool, so the zone leaves another pool.
-        for line in list_move_commands("web1", "sparse", "first/web1", run(site, "n2", "zonecfg -z web1 export")):
+        for line in list_commands("web1", "sparse", "first/web1", run(site, "n2", "zonecfg -z web1 export"), ()):
             run(site, "n2", line.replace("POOL", "web"))
         run(site, "n2", "zfs destroy -r first/web1")
         run(site, "n2", EARLIER_ROOT)

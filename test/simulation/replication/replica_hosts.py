@@ -9,7 +9,6 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple, Optional
 
 from simulation.replication.memory_pool import LOCAL_DEFAULTS, PLATFORMS, MemoryPool, split_step
-from sundog._compat.replication import plan_release
 from sundog.replication.execution import plan_around_clones
 from sundog.replication.manifest_codec import decode_manifest, encode_manifest
 from sundog.replication.model import DestroySnapshots, ReceiveSnapshot, TakeSnapshot
@@ -27,6 +26,7 @@ from sundog.replication.planning import (
 from sundog.replication.planning._holds import with_holds
 from sundog.replication.planning.inventory import PoolInventory
 from sundog.replication.planning.names import ROUND_SNAPSHOT
+from sundog.replication.planning.removal import plan_forgetting, plan_retirement
 from sundog.replication.store import store_name
 from sundog.replication.zfs import solaris_encryption
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
@@ -287,7 +287,8 @@ class ReplicaHosts:
         self._serve_from(host)
 
     def release(self, host):
-        return self.run_plans(host, lambda view, _: plan_release(view))
+        yield from self.run_plans(host, lambda view, _: plan_retirement(view))
+        yield from self.run_plans(host, lambda view, _: plan_forgetting(view))
 
     def steps_of(self, host, kind=object):
         return [step for name, step in self.steps if name == host.name and isinstance(step, kind)]

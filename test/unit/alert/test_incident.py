@@ -6,7 +6,6 @@ from typing import Any
 
 import pytest
 
-from sundog._compat.incidents import render_text
 from sundog.cli.main import run
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.daemon._history import cluster_history
@@ -16,6 +15,7 @@ from sundog.incident import render
 from sundog.incident.correlate import Incident, build_incidents, format_timestamp, parse_timestamp
 from sundog.incident.history_files import FILE, read_history
 from sundog.journal.writer import JournalWriter
+from unit.components import make_history_recorder
 
 DATA = Path(__file__).parents[2] / "data/chronicles"
 BEGAN = parse_timestamp("2026-12-21T12:00:00.000Z")
@@ -66,7 +66,7 @@ def test_lost_node_and_the_failover_of_its_group_are_one_incident() -> None:
 def test_rejoining_node_lists_missed_incidents_without_durations() -> None:
     _, missed, _ = recorded("returned")
     assert missed.late and missed.groups[0].away_s is None
-    assert "the reporting node was out of the cluster" in render_text(missed)
+    assert "the reporting node was out of the cluster" in render.render_report(render.as_json(missed), str)
 
 
 def test_unplaceable_group_and_lost_quorum_are_reported_while_they_last() -> None:
@@ -78,7 +78,7 @@ def test_unplaceable_group_and_lost_quorum_are_reported_while_they_last() -> Non
 
     nowhere = until("OFFLINE")
     assert render.render_headline(nowhere) == "web is down: no node can run it; n1 is down" and not nowhere.ended
-    assert render_text(nowhere).splitlines()[0].count("no node can run it") == 1
+    assert render.render_report(render.as_json(nowhere), str).splitlines()[0].count("no node can run it") == 1
     assert render.incident_kinds(nowhere) == {"down", "no-host", "host-lost"}
     assert render.next_steps(nowhere)[0] == "if no node can run the group, run 'sundog explain web' to see why"
     assert (nowhere.groups[0].away_s or 0) > 10
@@ -198,11 +198,11 @@ def ledger(version: int, joined: bool = True, **groups: GroupEntry) -> Ledger:
 
 
 def follow(told: HistoryRecorder, before: Ledger, after: Ledger, leads: bool = True) -> None:
-    told.record_ledger_change(before, after, leads, {}, lambda node: 2.5)
+    told.record_ledger_change(before, after, leads, {}, lambda node: 2.5, lambda entry: {})
 
 
 def test_each_node_records_the_changes_of_the_ledger(tmp_path: Path) -> None:
-    told = HistoryRecorder("n2", str(tmp_path), print, lambda *_: None)
+    told = make_history_recorder("n2", str(tmp_path))
     runs = ledger(4, db=GroupEntry("online", "n1", 1))
     waits = ledger(5, False, db=GroupEntry("online", "n1", 1, reason="waits for fencing of n1"))
     follow(told, runs, waits)
@@ -220,7 +220,7 @@ def test_each_node_records_the_changes_of_the_ledger(tmp_path: Path) -> None:
 
 
 def test_changes_during_a_node_absence_are_marked_as_late(tmp_path: Path) -> None:
-    told = HistoryRecorder("n2", str(tmp_path), print, lambda *_: None)
+    told = make_history_recorder("n2", str(tmp_path))
     one, two, three = (ledger(number, db=GroupEntry("online", f"n{number}", number)) for number in (1, 2, 3))
     follow(told, one, two, leads=False)
     follow(told, two, three, leads=False)
@@ -229,7 +229,7 @@ def test_changes_during_a_node_absence_are_marked_as_late(tmp_path: Path) -> Non
 
 def test_owner_health_checks_are_copied_from_its_journal(tmp_path: Path) -> None:
     journal = JournalWriter(str(tmp_path / "journal"), print)
-    told = HistoryRecorder("n2", str(tmp_path), print, lambda *_: None)
+    told = make_history_recorder("n2", str(tmp_path))
     journal.follow(told.record_journal_entry)
     follow(told, ledger(6), ledger(7))
     journal.add("FENCED", "notice", "n1 is off", "", "n1")
@@ -241,9 +241,9 @@ def test_owner_health_checks_are_copied_from_its_journal(tmp_path: Path) -> None
 
 def test_node_without_quorum_records_that_once_after_a_delay(tmp_path: Path) -> None:
     said: list[tuple[str, ...]] = []
-    told = HistoryRecorder("n2", str(tmp_path), print, lambda *line: said.append(line))
+    told = make_history_recorder("n2", str(tmp_path), lambda *line: said.append(line))
     for at, leader in ((0, ""), (29, ""), (31, ""), (99, ""), (100, "n1"), (125, ""), (129, ""), (130, "n1")):
-        told.check_leader(at, leader, 7, lambda: "2 of 3 votes must agree")
+        told.check_leader(at, leader, 7, lambda: "2 of 3 votes must agree", lambda: True)
     assert [(line[0], line[2]) for line in said] == [
         ("NO-LEADER", f"n2 has had no leader for {cluster_history.NO_LEADER_DELAY_S:g} s: 2 of 3 votes must agree"),
         ("LEADER-BACK", "n1 is the leader"),

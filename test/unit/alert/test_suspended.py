@@ -8,11 +8,11 @@ import pytest
 
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.maintenance import CLUSTER, MaintenanceRecord, record_key
-from sundog.daemon._history.cluster_history import HistoryRecorder
 from sundog.incident import render
 from sundog.incident.correlate import build_incidents
 from sundog.incident.history_files import read_history
 from sundog.journal.writer import make_entry
+from unit.components import make_history_recorder
 
 
 class Owner:
@@ -24,7 +24,7 @@ class Owner:
             groups={"web": GroupEntry("online", "n2", 1)},
             maintenance=dict.fromkeys(suspended, MaintenanceRecord("patches", "root", 0)),
         )
-        self.chronicle = HistoryRecorder("n2", self.folder, print, lambda *_: None, lambda: self.ledger)
+        self.chronicle = make_history_recorder("n2", self.folder, lambda *_: None, lambda: self.ledger)
 
     def says(self, code: str, text: str) -> None:
         self.chronicle.record_journal_entry(make_entry(code, "warning", text, "web", "n2"))
@@ -39,7 +39,7 @@ class Owner:
             groups={"web": GroupEntry(state, "n2", 1)},
             maintenance={name: one for name, one in before.maintenance.items() if name not in resumed},
         )
-        self.chronicle.record_ledger_change(before, self.ledger, True, {}, lambda node: 0.0)
+        self.chronicle.record_ledger_change(before, self.ledger, True, {}, lambda node: 0.0, lambda entry: {})
 
     def ill(self) -> list[str]:
         return [

@@ -1,4 +1,4 @@
-"""What release 686187b offered still works: the launchers in bin/, `request: explain`, and the lab's module paths."""
+"""The launchers in bin/, and the operation `request: explain`."""
 
 import shlex
 import shutil
@@ -95,13 +95,3 @@ def test_request_explain_is_not_journalled_or_counted_as_an_action(tmp_path, mon
         desk.request = leader
         assert client.Control(desk.path).ask(**EXPLAIN)["text"] == "n1 chosen"
         assert (desk.said(), counted) == ([], [])
-
-
-def test_a_moved_lab_module_is_the_same_module_under_its_old_path():
-    """A copy of a module would keep separate state."""
-    program = (
-        "import sunlab.smf.fmri, sunlab.smf.configd.fmri as moved\n"
-        "from sunlab.smf import fmri\n"
-        "assert sunlab.smf.fmri is fmri is moved"
-    )
-    subprocess.run([sys.executable, "-c", program], cwd=TOP / "lib", check=True)

@@ -1,4 +1,4 @@
-"""The pages and anchors to which messages and the console refer, today or in any release, are still in the manual."""
+"""The pages and anchors to which messages and the console refer, today or in the last release, are still in the manual."""
 
 import ast
 import re
@@ -45,7 +45,7 @@ def manual():
     return Manual()
 
 
-@pytest.mark.parametrize("release", [*COMMITS, "today"])
+@pytest.mark.parametrize("release", [max(COMMITS), "today"])
 def test_every_address_leads_to_a_page_and_its_anchor(release, library_of, manual):
     addresses = find_addresses(LIBRARY if release == "today" else library_of(release))
     assert addresses

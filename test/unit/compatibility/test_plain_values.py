@@ -57,7 +57,11 @@ def test_replies_have_plain_strings_unless_the_caller_asks_for_ids(tmp_path):
         assert find_messages(await asyncio.to_thread(Control(node.control).ask, op="status", message_ids=[]))
         peers = node.run.daemon.peers
         assert find_messages(await peers.ask("n2", {"op": "status"}))
-        assert_plain(await PeerClient(peers.cluster, "n1", peers._key).ask_all({"op": "status"}, ["n2", "unknown"]))
+        assert_plain(
+            await PeerClient.without_heartbeats(peers.cluster, "n1", peers._key, message_ids=False).ask_all(
+                {"op": "status"}, ["n2", "unknown"]
+            )
+        )
 
     run_on_three_nodes(tmp_path, scene)
 
@@ -74,7 +78,9 @@ def test_the_clients_own_errors_have_ids_only_on_request(tmp_path, message_ids):
 
 @pytest.mark.parametrize("message_ids", [False, True])
 def test_the_error_that_no_peer_replied_has_ids_only_on_request(message_ids):
-    peers = PeerClient(lambda: Cluster("shop", "", {}, {}, {}), "n1", b"key", message_ids=message_ids)
+    peers = PeerClient.without_heartbeats(
+        lambda: Cluster("shop", "", {}, {}, {}), "n1", b"key", message_ids=message_ids
+    )
     with pytest.raises(Unreachable) as raised:
         asyncio.run(peers.ask_any({"op": "status"}))
     assert bool(find_messages(raised.value.answer())) == message_ids
@@ -85,8 +91,8 @@ def test_sundogs_own_clients_decide_whether_they_need_ids():
     undecided = []
     for path in (TOP / "lib/sundog").rglob("*.py"):
         text = path.read_text(encoding="utf-8")
-        for node in ast.walk(ast.parse(text)) if "Control(" in text or "PeerClient(" in text else ():
-            is_client = isinstance(node, ast.Call) and getattr(node.func, "id", "") in ("Control", "PeerClient")
+        for node in ast.walk(ast.parse(text)) if "Control(" in text else ():
+            is_client = isinstance(node, ast.Call) and getattr(node.func, "id", "") == "Control"
             if is_client and "message_ids" not in [keyword.arg for keyword in node.keywords]:
                 undecided.append(f"{path}:{node.lineno}")
     assert undecided == [], "add message_ids=True"

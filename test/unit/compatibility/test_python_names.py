@@ -1,4 +1,4 @@
-"""The Python names that the manual of the last release shows exist at their real paths. Aliases are off in tests."""
+"""The Python names that the manual of the last release shows exist at their real paths."""
 
 import inspect
 from pkgutil import resolve_name

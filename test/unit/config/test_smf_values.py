@@ -4,7 +4,6 @@ import json
 
 import pytest
 
-from sundog._compat.smf import cluster_batch
 from sundog.config.load import parse, validate
 from sundog.config.validation_errors import ERROR, WARNING
 from sundog.errors import SundogError
@@ -12,6 +11,7 @@ from sundog.resource import names, parameters
 from sundog.resource._callers.smf_instances import service_batch
 from sundog.solaris.svccfg import run_batch
 from sundog.system.run import CommandResult
+from unit.smf_batches import cluster_batch
 
 TEXT = """
 cluster: shop

@@ -6,9 +6,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from sundog._compat.configuration import with_key_renamed
 from sundog.config.membership_edits import CannotEdit
-from sundog.config.yaml_editor import line_of, parse_root, path_at, value_of, with_value
+from sundog.config.yaml_editor import line_of, parse_root, path_at, value_of, with_renames, with_value
 
 TEXT = """\
 # 店 A
@@ -141,9 +140,9 @@ def test_every_entry_can_be_removed():
 
 
 def test_a_name_changes_unless_it_is_taken():
-    assert with_key_renamed(TEXT, ["groups", "web"], "www") == TEXT.replace("web", "www")
+    assert with_renames(TEXT, [(["groups", "web"], "www")], []) == TEXT.replace("web", "www")
     with pytest.raises(CannotEdit, match="n2 is taken"):
-        with_key_renamed(TEXT, ["nodes", "n1"], "n2")
+        with_renames(TEXT, [(["nodes", "n1"], "n2")], [])
 
 
 def test_positions_and_paths_convert_both_ways():

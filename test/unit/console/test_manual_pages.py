@@ -38,13 +38,8 @@ def test_the_ips_package_has_every_page_and_their_links_work(tmp_path):
 
 def test_addresses_that_released_messages_print_lead_to_the_current_pages():
     manual = Manual()
-    for old, new in (
-        ("choose-votes.html", "quorum.html"),
-        ("configuration.html", "reference/configuration.html"),
-        ("witness.html", "reference/witness.html"),
-    ):
-        assert f'<meta http-equiv="refresh" content="0; url={new}">' in manual.read(old).decode()
-        assert "http-equiv" not in manual.read(new).decode()
+    assert '<meta http-equiv="refresh" content="0; url=quorum.html">' in manual.read("choose-votes.html").decode()
+    assert "http-equiv" not in manual.read("quorum.html").decode()
 
 
 def test_a_numbered_list_keeps_its_first_number(tmp_path):

@@ -8,14 +8,14 @@ import time
 from pathlib import Path
 from types import SimpleNamespace
 
-from sundog._compat.incidents import sum_outages
 from sundog.console import main
 from sundog.console.grafana_dashboard import build_dashboard
 from sundog.console.metrics import METRICS, ScrapeCollector
 from sundog.console.settings import ApiToken
 from sundog.daemon.operations import history
-from sundog.incident.downtime_statistics import read_outages
-from sundog.incident.model import SERVES, GroupOutcome
+from sundog.incident.downtime_statistics import read_outages, sum_totals
+from sundog.incident.downtime_totals import add_outages
+from sundog.incident.outage_record import Outage
 from sundog.incident.timestamps import format_timestamp
 from unit.console.console_server import serve
 from unit.console.scrapes import make_replies, problem, values
@@ -127,15 +127,11 @@ def test_a_group_without_an_incident_has_zeros():
     assert list(values(parts, "group_availability_ratio").values()) == [0.995]
 
 
-def test_only_an_unplanned_change_of_node_is_a_failover():
-    def incident(age_s, asked, *nodes):
-        return SimpleNamespace(
-            asked=asked,
-            groups=[GroupOutcome("web", SERVES, "n1", "", format_timestamp(1e9 - age_s), 2, "", "")],
-            entries=[{"code": "GROUP-ONLINE", "group": "web", "node": one} for one in nodes],
-        )
+def test_downtime_and_failovers_are_summed_for_each_window():
+    def outage(age_s, is_planned, failovers):
+        return Outage("web", "", format_timestamp(1e9 - age_s), 2.0, False, is_planned, failovers)
 
-    sums = sum_outages([incident(9e4, False, "n2", "n1"), incident(9, True, "n2"), incident(9, False, "n1")], 1e9)
+    sums = sum_totals(add_outages({}, [outage(9e4, False, 2), outage(9, True, 0), outage(9, False, 0)], 1e9), 1e9)
     assert sums == {
         "1d": {"web": {"failovers": 0, "planned_s": 2.0, "unplanned_s": 2.0}},
         "30d": {"web": {"failovers": 2, "planned_s": 2.0, "unplanned_s": 4.0}},

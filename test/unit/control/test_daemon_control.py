@@ -15,6 +15,7 @@ from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.errors import NotPermitted
 from sundog.failfast.server import FailfastState
 from sundog.journal.writer import JournalWriter
+from unit.components import ignore
 
 
 class RecordingDaemon:
@@ -322,6 +323,7 @@ def run_keeper_scene(tmp_path, scene: Callable[[DeadlineKeeper, Failfast, list[s
             100,
             lambda code, severity, text: told.append(code),
             lambda: told.append("RESET"),
+            on_other_reply=ignore,
         )
         try:
             await scene(keeper, failfast, told)

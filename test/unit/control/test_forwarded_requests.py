@@ -18,7 +18,9 @@ def run_with_forwarder(tmp_path, scene, receiver=None):
 
     async def main():
         async with Peer(tmp_path / "n2") as forwarder, receiver or Peer(tmp_path / "n3") as final:
-            client = peer_requests.PeerClient(lambda: SimpleNamespace(nodes=("n1", "n2", "n3")), "n2", KEY)
+            client = peer_requests.PeerClient.without_heartbeats(
+                lambda: SimpleNamespace(nodes=("n1", "n2", "n3")), "n2", KEY, message_ids=False
+            )
             client._list_ports = lambda node: dict([final.address])
             forwarder.relay = PeerRelay(forwarder.path, client)
             await scene(lambda request: peer_requests.exchange("n2", [forwarder.address], KEY, request, 60), final)

@@ -8,7 +8,6 @@ import pytest
 from sundog import message_codec
 from sundog.config import size_limits
 from sundog.control import message_transport
-from sundog.daemon._history.history_store import HistoryStore
 from sundog.daemon.offload.child_process import ChildRunner
 from sundog.incident.entry_messages import encode_entry, is_from_earlier_release
 from sundog.incident.entry_parser import parse_entry
@@ -16,6 +15,7 @@ from sundog.journal.audit_journal import AuditedJournal
 from sundog.journal.writer import make_entry
 from sundog.language.translation import translate
 from sundog.messages import msg
+from unit.components import make_history_store
 from virtual.three_nodes import run_on_three_nodes
 
 FULL = msg("pool {pool} is full", pool="tank")
@@ -80,13 +80,13 @@ def test_history_passes_ids_on_and_its_digests_ignore_them(tmp_path):
     stores = []
     for node in ("n1", "n2", "n3"):
         (tmp_path / node).mkdir()
-        stores.append(HistoryStore(str(tmp_path / node), "c"))
+        stores.append(make_history_store(str(tmp_path / node), "c"))
     author, peer, without_ids = stores
     author.add([record])
     peer.merge(author.page(list(author.digests()), 0)[0])
     without_ids.merge([json.dumps(record)])
     assert author.digests() == peer.digests() == without_ids.digests()
-    assert has_id(HistoryStore(str(tmp_path / "n2"), "c").load()[0]["text"])
+    assert has_id(make_history_store(str(tmp_path / "n2"), "c").load()[0]["text"])
 
 
 def test_ids_are_left_out_of_a_reply_that_they_would_make_too_large(monkeypatch):

@@ -23,7 +23,9 @@ def test_coordinator_queries_its_peers_and_learns_why_one_does_not_reply(tmp_pat
             with pytest.raises(Refused, match="only for local clients"):
                 await own.ask("n2", {"op": local, "group": "web"}, 30)
         with pytest.raises(peer_requests.Unreachable, match="another key"):
-            await peer_requests.PeerClient(own.cluster, "n1", bytes(32)).ask("n2", STATUS, 30)
+            await peer_requests.PeerClient.without_heartbeats(own.cluster, "n1", bytes(32), message_ids=False).ask(
+                "n2", STATUS, 30
+            )
 
         cluster["n2"].run.daemon.rollout.server.requests = None
         cluster["n3"].kill()

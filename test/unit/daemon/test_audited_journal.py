@@ -5,12 +5,11 @@ import tracemalloc
 
 import pytest
 
-from sundog._compat.incidents import read_journal_file
 from sundog.cli.main import run
 from sundog.control.rights import ALL_RIGHTS, Rights
 from sundog.daemon._clients.user_request_rate_limits import RateLimited, RateLimiter
 from sundog.incident import journal_entries, journal_order
-from sundog.incident.journal_entries import EntryFilter
+from sundog.incident.journal_entries import EntryFilter, iter_journal_file
 from sundog.journal.audit_journal import AuditedJournal
 
 START = 1_800_000_000.0
@@ -48,7 +47,7 @@ def test_flood_of_user_entries_displaces_neither_events_nor_audit_entries(opened
         journal = opened() if number % 10 == 0 else journal
         journal.add(code, "notice", str(number), fields=fields)
     assert texts(journal_entries.read_local_journal(journal.path))[:3] == ["event", "audit", "0"]
-    assert texts(read_journal_file(str(tmp_path / "audit"))) == ["audit"]
+    assert texts(list(iter_journal_file(str(tmp_path / "audit")))) == ["audit"]
     everything = ["event", "audit", *map(str, range(300))]
     assert texts(journal_entries.iter_journal_with_audit(journal.path)) == texts(opened().last(1000)) == everything
 

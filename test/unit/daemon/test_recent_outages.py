@@ -31,9 +31,11 @@ def test_a_long_stored_history_is_cut_to_the_latest_outages():
         recent.add(record)
     recent.log_ended(False, 2.0)
     assert sum(map(len, recent._of_groups.values())) < 10
-    assert recent.failed_checks() == {"db": {"page"}, "web": {"page"}}
-    for outage in (one for one in find_outages(stored, 0) if not one.ended):
-        assert recent.find_open(outage.group).began == outage.began
+    still_open = [outage for outage in find_outages(stored, 0) if not outage.ended]
+    assert {outage.group for outage in still_open} == {"db", "web"}
+    for outage in still_open:
+        latest = recent._fold(outage.group)[1][-1]
+        assert (latest.began, latest.ended, latest.failed_checks) == (outage.began, "", {"page"})
 
 
 def test_records_are_trimmed_without_a_leader(tmp_path):

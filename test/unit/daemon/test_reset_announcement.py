@@ -14,6 +14,7 @@ from sundog.core.messages.frames import Resetting
 from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.daemon.reset_announcement import announce_and_reset
 from sundog.failfast.server import FailfastState, listen
+from unit.components import ignore
 
 
 @pytest.mark.parametrize("failfast", ["current", "earlier release", "stalled"])
@@ -32,7 +33,17 @@ def test_the_announcement_follows_the_acknowledgement(failfast: str) -> None:
 
         with (
             closing(listen(f"{run}/failfast")) as server,
-            closing(DeadlineKeeper(loop, f"{run}/coordinator", f"{run}/failfast", 1, lambda *_: None)) as keeper,
+            closing(
+                DeadlineKeeper(
+                    loop,
+                    f"{run}/coordinator",
+                    f"{run}/failfast",
+                    1,
+                    lambda *_: None,
+                    expire=ignore,
+                    on_other_reply=ignore,
+                )
+            ) as keeper,
         ):
             server.settimeout(60)
             if failfast != "stalled":

@@ -1,37 +1,14 @@
 """The coordinator's components stay independent of `Daemon`. mypy checks each one against its own protocol."""
 
 import ast
-import math
 import re
 from pathlib import Path
 
-import pytest
-
-from sundog.daemon.components import Daemon
-from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
 
 SUNDOG = Path(__file__).parents[3] / "lib/sundog"
 #: The code that builds the daemon, and the handlers that pass requests on to its components.
 MAY_IMPORT_DAEMON = ("daemon/main.py", "daemon/_assembly.py", "daemon/control_server.py", "daemon/operations/")
-MAY_BE_OMITTED = {
-    "ConfigHistory.superseded_by",  # the files are also opened before the coordinator exists
-    "HistoryFeed.is_verifying",  # it is never called
-    "HistoryStore.is_abandoned",  # a Pacemaker cluster has no generations
-    "SharedFindings.ledger",  # for a `Fencer` of an old program
-    "StandbySearch.cpu_clock",  # the default is the real clock
-}
-RELEASED_METHODS = {
-    Daemon: """
-        attach check_strays_before close explain fence lease links log members permit quorum record_devices
-        record_identities record_outcome replica_statuses request set_replica_orders shut_down_gracefully standbys
-        start start_task status submit test_fence_devices
-    """,
-    ConfigRollout: """
-        catch_up check_base_version close difference live_groups open parse_config prepare propose
-        propose_removal_step save_to_history start_rollout validate_change wait_for_layout wait_until_active
-    """,
-}
 
 
 def read_sources():
@@ -66,38 +43,26 @@ def test_no_callback_is_a_placeholder_or_is_filled_in_later():
 
 
 def list_default_callbacks(constructor):
-    """Return the position and name of each parameter that is a function with a default."""
+    """Return the name of each parameter that is a function with a default."""
     signature = constructor.args
-    positional = signature.args[1:]
-    optional = list(enumerate(positional))[len(positional) - len(signature.defaults) :]
-    optional += [(math.inf, parameter) for parameter in signature.kwonlyargs]
-    return [
-        (position, parameter.arg)
-        for position, parameter in optional
-        if ast.unparse(parameter.annotation).startswith(("Callable", "LinkStates"))
-    ]
+    optional = signature.args[len(signature.args) - len(signature.defaults) :]
+    optional += [parameter for parameter, default in zip(signature.kwonlyargs, signature.kw_defaults) if default]
+    return [item.arg for item in optional if ast.unparse(item.annotation).startswith(("Callable", "LinkStates"))]
 
 
-def test_coordinator_leaves_no_callback_to_its_default():
+def test_no_constructor_has_a_default_callback():
+    """A default would answer a question, such as whether there is quorum, that nobody has connected."""
     sources = [*read_sources().values(), (SUNDOG / "peer_requests.py").read_text(encoding="utf-8")]
-    trees = [ast.parse(source) for source in sources]
     callbacks = {
         owner.name: list_default_callbacks(member)
-        for tree in trees
-        for owner in tree.body
+        for source in sources
+        for owner in ast.parse(source).body
         if isinstance(owner, ast.ClassDef)
         for member in owner.body
         if getattr(member, "name", "") == "__init__"
     }
-    calls = [node for tree in trees[:-1] for node in ast.walk(tree) if isinstance(node, ast.Call)]
-    omitted = {
-        f"{call.func.id}.{name}"
-        for call in calls
-        for position, name in callbacks.get(getattr(call.func, "id", ""), ())
-        if position >= len(call.args) and name not in [keyword.arg for keyword in call.keywords]
-    }
-    assert callbacks["HistoryRecorder"]
-    assert omitted == MAY_BE_OMITTED
+    assert "HistoryRecorder" in callbacks
+    assert {name: defaults for name, defaults in callbacks.items() if defaults} == {}
 
 
 def test_shared_interface_offers_no_component():
@@ -117,8 +82,3 @@ def test_components_declare_only_what_they_use():
 def test_no_cast_hides_a_missing_member():
     pattern = r'cast\(\s*"?(Daemon|Coordinator|ControlBackend|\w+Context|\w+Call)\b'
     assert [name for name, source in read_sources().items() if re.search(pattern, source)] == []
-
-
-@pytest.mark.parametrize("owner", RELEASED_METHODS)
-def test_released_methods_remain(owner):
-    assert [name for name in RELEASED_METHODS[owner].split() if not callable(getattr(owner, name, None))] == []

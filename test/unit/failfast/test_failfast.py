@@ -306,7 +306,6 @@ def test_failfast_imports_only_the_standard_library_and_a_few_modules(tmp_path):
     )
     assert done.stdout.split() == [
         "sundog",
-        "sundog.aliases",
         "sundog.directories",
         "sundog.failfast",
         "sundog.failfast.host_reset",

@@ -12,6 +12,7 @@ import pytest
 from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.failfast import sockets
 from sundog.failfast.server import listen
+from unit.components import ignore
 
 
 @pytest.fixture
@@ -39,7 +40,15 @@ def test_callers_get_a_standard_socket_by_default(run):
 
 def test_a_new_coordinator_hides_an_earlier_failfast_and_has_its_deadline_acknowledged(run):
     async def scene(failfast):
-        keeper = DeadlineKeeper(asyncio.get_running_loop(), f"{run}/coordinator", f"{run}/failfast", 1, lambda *_: None)
+        keeper = DeadlineKeeper(
+            asyncio.get_running_loop(),
+            f"{run}/coordinator",
+            f"{run}/failfast",
+            1,
+            lambda *_: None,
+            expire=ignore,
+            on_other_reply=ignore,
+        )
         with closing(keeper):
             keeper.set(10.0)
             asked, sender = failfast.recvfrom(100)

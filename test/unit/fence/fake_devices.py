@@ -9,6 +9,7 @@ from sundog.core.messages.events import FenceDone
 from sundog.daemon.fencing import Fencer
 from sundog.fence.ipmi import Params as Ipmi
 from sundog.fence.parts.device import OFF, ON, Device, FenceFailed, NoAnswer
+from unit.components import make_fencer
 from virtual import threads
 
 
@@ -75,7 +76,7 @@ class FenceEnvironment:
 
     def fencer(self, name: str = "n9", **callbacks: Any) -> Fencer:
         self.loop = asyncio.get_running_loop()
-        return Fencer(
+        return make_fencer(
             self.loop,
             name,
             lambda: self.cluster,

@@ -4,13 +4,18 @@ import json
 
 import pytest
 
-from sundog._compat.health import find_group_check_problems
 from sundog.config.model import Cluster, Group, Monitor, Resource
+from sundog.core.cause import codes
+from sundog.core.group.service_verdict import CheckEvidence, Stoppage, Verdict, assess_service
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.maintenance import MaintenanceRecord, record_key
+from sundog.core.messages.check_result import BAD, CheckResult
+from sundog.core.messages.service_assessment import ServiceAssessment
 from sundog.health import evidence_codec, health_check_problems
 from sundog.health.evidence import FenceTest, NodeReport
+from sundog.health.group_problems import describe_online_group
 from sundog.health.problem import Problem
+from sundog.health.service_state import read_verdict
 
 PAGE = Monitor("page", "http", (), "app")
 WEB = Group("web", ("n1",), (Resource("app", "task", (), ()),), monitors=(PAGE,))
@@ -25,27 +30,48 @@ def paused(*names):
 
 
 @pytest.mark.parametrize(
-    ("state", "page", "maintenance", "online_s", "expected"),
+    ("page", "maintenance", "online_s", "expected"),
     [
-        ("online", row("good"), (), 900, []),
-        ("online", row("bad"), (), 900, [("group-unhealthy", False)]),
-        ("maintenance", row("good"), (), 900, [("group-unhealthy", False)]),
-        ("offline*", row("good"), (), 900, [("group-in-transition", False)]),
-        ("online", row("bad", acts=False), (), 900, [("check-failed", False)]),
-        ("online", row("bad"), ("web.page",), 900, [("check-failed", True)]),
-        ("disabled", row("bad"), ("web.app",), 900, [("check-failed", True)]),
-        ("disabled", row("bad"), ("web",), 900, [("check-failed", True)]),
-        ("online", row("unknown"), (), 900, [("check-unknown", False)]),
-        ("online", row("unknown"), (), 5, [("check-unknown", True)]),
-        ("online", row("waiting"), (), 900, []),
-        ("online", row("waiting", for_s=900.0), (), 5, []),
-        ("online", row("waiting", for_s=900.0), (), 900, [("check-unknown", False)]),
-        ("online", row("good", warning="96 % full"), (), 900, [("check-warning", False)]),
+        (row("good"), (), 900, []),
+        (row("bad"), (), 900, []),  # the group's verdict reports it
+        (row("bad", acts=False), (), 900, [("check-failed", False)]),
+        (row("bad"), ("web.page",), 900, [("check-failed", True)]),
+        (row("bad"), ("web.app",), 900, [("check-failed", True)]),
+        (row("bad"), ("web",), 900, [("check-failed", True)]),
+        (row("unknown"), (), 900, [("check-unknown", False)]),
+        (row("unknown"), (), 5, [("check-unknown", True)]),
+        (row("waiting"), (), 900, []),
+        (row("waiting", for_s=900.0), (), 5, []),
+        (row("waiting", for_s=900.0), (), 900, [("check-unknown", False)]),
+        (row("good", warning="96 % full"), (), 900, [("check-warning", False)]),
     ],
 )
-def test_the_problems_of_an_online_group(state, page, maintenance, online_s, expected):
-    found = find_group_check_problems(WEB, "n1", paused(*maintenance), {"app": state}, {"page": page}, online_s)
+def test_the_problems_of_a_checks_result(page, maintenance, online_s, expected):
+    found = health_check_problems.find_result_problems(WEB, "n1", paused(*maintenance), {"page": page}, online_s)
     assert [(one.code, one.planned) for one in found] == expected
+
+
+FAILED_PAGE = CheckEvidence("page", result=CheckResult(BAD, "so it says"), is_confirmed_bad=True)
+
+
+def stoppage(code, is_paused=False):
+    return Stoppage(codes.Cause(code, resource="app"), is_paused)
+
+
+@pytest.mark.parametrize(
+    ("stoppages", "checks", "expected"),
+    [
+        ([], [], None),
+        ([], [FAILED_PAGE], ("group-unhealthy", False)),
+        ([stoppage(codes.RESOURCE_FAILED)], [], ("group-unhealthy", False)),
+        ([stoppage(codes.RESOURCE_IN_TRANSITION)], [], ("group-in-transition", False)),
+        ([stoppage(codes.RESOURCE_FAILED, is_paused=True)], [], None),
+    ],
+)
+def test_the_problem_of_an_online_group(stoppages, checks, expected):
+    found = assess_service(ServiceAssessment(), stoppages, checks)
+    problem = describe_online_group("web", "n1", read_verdict(Verdict(found.state, found.cause, 0)))
+    assert (problem and (problem.code, problem.planned)) == expected
 
 
 @pytest.mark.parametrize(

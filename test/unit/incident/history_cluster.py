@@ -5,12 +5,11 @@ from dataclasses import replace
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
-from sundog.daemon._history.cluster_history import HistoryRecorder
-from sundog.daemon._history.history_store import HistoryStore
 from sundog.incident import queries
 from sundog.incident.cluster_clock import ClusterClock
 from sundog.incident.entry_fields import check_result_fields
 from sundog.journal.writer import make_entry
+from unit.components import make_history_recorder, make_history_store
 
 NAMES = ("n1", "n2", "n3")
 BEGAN = 1_700_000_000.0
@@ -46,27 +45,25 @@ class Node:
         self.clock = ClusterClock(
             "", lambda: self.cluster.now - booted_at, lambda: BEGAN + self.cluster.now + self.wall_offset_s
         )
-        self.chronicle = HistoryRecorder(
-            self.name,
-            str(self.folder),
-            print,
-            lambda *line: self.told.append(line),
-            lambda: self.ledger,
-            self.clock,
-            "shop",
+        self.chronicle = make_history_recorder(
+            self.name, str(self.folder), lambda *line: self.told.append(line), lambda: self.ledger, self.clock, "shop"
         )
         self.chronicle.bad_monitors = lambda: self.bad_monitors
-        self.store = HistoryStore(str(self.folder), "shop")
+        self.store = make_history_store(str(self.folder), "shop")
         self.store.load()
         self.chronicle.on_written = lambda entry: self.store.add([entry])
 
     def learns(self, ledger, leaving=()):
         before = self.ledger
         self.ledger = ledger
-        self.chronicle.record_ledger_change(before, ledger, self.cluster.leader == self.name, leaving, lambda node: 3.0)
+        self.chronicle.record_ledger_change(
+            before, ledger, self.cluster.leader == self.name, leaving, lambda node: 3.0, lambda entry: {}
+        )
 
     def looks(self, leader):
-        self.chronicle.check_leader(self.cluster.now, leader, self.ledger.version, lambda: "2 of 3 votes must agree")
+        self.chronicle.check_leader(
+            self.cluster.now, leader, self.ledger.version, lambda: "2 of 3 votes must agree", lambda: True
+        )
 
     def says(self, code, group="", failing_s=0.0, **found):
         """Log an entry whose text is nonsense, so that only its fields can have an effect."""

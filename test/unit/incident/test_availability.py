@@ -6,13 +6,13 @@ import time
 
 import pytest
 
-from sundog._compat.incidents import compute_availability
 from sundog.cli.main import run
 from sundog.cli.parts.availability_table import format_percent
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.incident.availability import DAY_S, read_availability
-from sundog.incident.model import DOWN, SERVES, GroupOutcome, Incident
+from sundog.incident.availability import DAY_S, read_availability, tally_outages
+from sundog.incident.model import DOWN, SERVES
+from sundog.incident.outage_record import Outage
 from unit.incident.history_cluster import Cluster
 from virtual.three_nodes import run_on_three_nodes
 
@@ -24,9 +24,9 @@ def stamp(seconds_ago):
 
 
 def figures(ended_ago_s, downtime_s, state=SERVES, first_seen_ago_s=40 * DAY_S):
-    outcome = GroupOutcome("db", state, "n1", "n2", stamp(ended_ago_s), downtime_s, "", "")
-    incident = Incident("1", "", "", "", False, "", (outcome,), (), "", False, False, ())
-    return compute_availability(["db"], [{"group": "db", "time": stamp(first_seen_ago_s)}], [incident], NOW)["db"]
+    ended = stamp(ended_ago_s) if state == SERVES else ""
+    outage = Outage("db", "", ended, downtime_s or 0.0, downtime_s is None)
+    return tally_outages(["db"], [{"group": "db", "time": stamp(first_seen_ago_s)}], [outage], NOW)["db"]
 
 
 def test_an_outage_over_midnight_counts_on_both_days():
@@ -48,7 +48,7 @@ def test_an_open_outage_counts_until_now_and_a_new_group_only_for_its_age():
 def test_availability_is_unknown_without_evidence():
     found = figures(100, None)
     assert (found["unmeasured"], found["percent"]) == (1, None)
-    assert compute_availability(["new"], [], [], NOW)["new"]["percent"] is None
+    assert tally_outages(["new"], [], [], NOW)["new"]["percent"] is None
 
 
 def test_a_short_outage_is_not_rounded_away():

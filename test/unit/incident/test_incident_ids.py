@@ -2,8 +2,8 @@
 
 import pytest
 
-from sundog.daemon._history.history_store import HistoryStore
 from sundog.incident import history_merge, queries
+from unit.components import make_history_store
 from unit.incident.long_history import LongHistory
 
 
@@ -11,6 +11,6 @@ from unit.incident.long_history import LongHistory
 def test_the_oldest_incidents_keep_their_ids_when_earlier_ones_are_rotated_out(tmp_path, monkeypatch, later):
     monkeypatch.setattr(history_merge, "MAX_RECORDS", 200)
     past = LongHistory(1_700_000_000.0)
-    HistoryStore(str(tmp_path), "shop").add(past.flap("web", 150) + past.start("app") + past.flap("app", later))
+    make_history_store(str(tmp_path), "shop").add(past.flap("web", 150) + past.start("app") + past.flap("app", later))
     listed = [one["id"] for one in queries.incidents(str(tmp_path), 999, group="web")["incidents"]]
     assert listed == [f"0-n1+{number}" for number in range(51 + later, 150)]

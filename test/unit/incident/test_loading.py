@@ -10,6 +10,7 @@ from sundog.daemon._history_feeds.history_sync import HistorySync
 from sundog.daemon.health_reports.exception_guard import InternalErrors
 from sundog.journal.writer import make_entry
 from sundog.peer_requests import PeerClient
+from unit.components import make_history_store
 
 
 def test_stored_records_reach_the_chronicle_though_the_first_round_is_cancelled(tmp_path):
@@ -20,7 +21,7 @@ def test_stored_records_reach_the_chronicle_though_the_first_round_is_cancelled(
         "order": 7.0,
         "by": "n1",
     }
-    HistoryStore(str(tmp_path), "shop").add([record])
+    make_history_store(str(tmp_path), "shop").add([record])
     has_read = threading.Event()
     may_return = threading.Event()
     learned = []
@@ -36,10 +37,10 @@ def test_stored_records_reach_the_chronicle_though_the_first_round_is_cancelled(
     async def scene():
         loop = asyncio.get_running_loop()
         ledger = Ledger(version=5)
-        peers = PeerClient(lambda: SimpleNamespace(nodes=["n1"]), "n1", b"")
+        peers = PeerClient.without_heartbeats(lambda: SimpleNamespace(nodes=["n1"]), "n1", b"", message_ids=False)
         sync = HistorySync(
             loop,
-            SlowStore(str(tmp_path), "shop"),
+            SlowStore(str(tmp_path), "shop", is_abandoned=lambda generation: False),
             SimpleNamespace(on_written=[], track_record=learned.append, track_order=ordered.append),
             peers,
             lambda: ledger,

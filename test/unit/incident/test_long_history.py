@@ -21,6 +21,7 @@ from sundog.incident.availability import DAY_S, read_availability
 from sundog.incident.checkpoint import RECENT, SEALED
 from sundog.incident.downtime_statistics import read_outages
 from unit.alert.alertd_cluster import BEGAN, Site
+from unit.components import make_history_store
 from unit.control.test_history import wait_until_settled
 from unit.incident.history_cluster import fetch
 from unit.incident.long_history import LongHistory
@@ -40,7 +41,7 @@ def past(monkeypatch):
 
 def open_store(folder, *batches):
     folder.mkdir(exist_ok=True)
-    store = HistoryStore(str(folder), "shop")
+    store = make_history_store(str(folder), "shop")
     store.load()
     for records in batches:
         store.add(records)

@@ -5,10 +5,11 @@ import json
 
 import pytest
 
-from sundog._compat.incidents import sum_by_window
 from sundog.daemon.operations.method_logs import MAX_LINE_LENGTH, MAX_LINES, _last_lines
 from sundog.incident.availability import DAY_S, tally_outages
 from sundog.incident.correlate import build_incidents
+from sundog.incident.downtime_statistics import sum_totals
+from sundog.incident.downtime_totals import add_outages
 from sundog.incident.history_files import read_history
 from sundog.incident.outage_record import Outage, find_outages
 from sundog.incident.timestamps import format_timestamp, parse_timestamp
@@ -178,7 +179,7 @@ def test_outage_is_split_at_midnight():
 
 @pytest.mark.parametrize("outage", [outage_until(MIDNIGHT - 60, 40 * DAY_S), Outage("web", "", "", 40 * DAY_S)])
 def test_window_holds_no_more_downtime_than_its_length(outage):
-    sums = sum_by_window([outage], MIDNIGHT)
+    sums = sum_totals(add_outages({}, [outage], MIDNIGHT), MIDNIGHT)
     assert sums["1d"]["web"]["unplanned_s"] <= DAY_S
     assert sums["30d"]["web"]["unplanned_s"] == tally([outage], MIDNIGHT)["unplanned_s"]
 

@@ -15,6 +15,7 @@ from sundog.core.ledger.maintenance import MaintenanceRecord, record_key
 from sundog.daemon._history import history_store
 from sundog.incident import history_merge
 from sundog.incident.downtime_statistics import read_outages
+from unit.components import make_history_store
 from unit.incident.history_cluster import NAMES, Cluster, Node
 
 HANGS = Cause(codes.FAILOVER, "n2", resource="sql", monitor="query", detail="no answer")
@@ -354,7 +355,7 @@ def test_incidents_of_a_ledger_that_was_lost_stay_apart_from_those_of_the_new_on
     cluster.present = ["n2"]
     node.boot()
     cluster.commit(members={name: Member("new", 1, name) for name in NAMES})
-    node.store = history_store.HistoryStore(str(node.folder), "shop")
+    node.store = make_history_store(str(node.folder), "shop")
     node.store.load(new_ledger_at=(0, 1))
     cluster.start("db", "n1", Cause(codes.FIRST_START))
     members = {**cluster.ledger.members, "n1": replace(cluster.ledger.members["n1"], joined=False)}

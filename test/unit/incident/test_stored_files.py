@@ -13,10 +13,10 @@ from pathlib import Path
 import pytest
 
 from sundog.cli.main import run
-from sundog.daemon._history.history_store import HistoryStore
 from sundog.incident import queries
 from sundog.incident.downtime_statistics import read_outages
 from sundog.incident.timestamps import format_timestamp
+from unit.components import make_history_store
 from unit.incident.history_cluster import BEGAN, NAMES, fetch
 
 DATA = Path(__file__).parents[2] / "data/chronicles"
@@ -32,7 +32,7 @@ STORED_IDS = {
 
 def upgraded(folder):
     shutil.copytree(DATA / "f176ad1", folder, dirs_exist_ok=True)
-    stores = [HistoryStore(str(folder / name), "shop") for name in NAMES]
+    stores = [make_history_store(str(folder / name), "shop") for name in NAMES]
     for store in stores:
         store.load()
     return stores
@@ -127,7 +127,7 @@ def test_damaged_history_is_rebuilt_from_the_other_nodes(tmp_path):
     fetch(one, two)
     whole = queries.incidents(str(tmp_path / "n1"), 20)
     (tmp_path / "n1/history").write_text("[" * 1000)
-    one = HistoryStore(str(tmp_path / "n1"), "shop")
+    one = make_history_store(str(tmp_path / "n1"), "shop")
     one.load()
     fetch(one, two)
     assert queries.incidents(str(tmp_path / "n1"), 20) == whole

@@ -4,9 +4,9 @@ import asyncio
 from types import SimpleNamespace
 
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon._history.history_store import HistoryStore
 from sundog.daemon._history_feeds.history_sync import HistorySync
 from sundog.daemon.health_reports.exception_guard import InternalErrors
+from unit.components import make_history_store
 
 
 class LoopWithClock:
@@ -44,7 +44,7 @@ def run_round(tmp_path, leader, seconds_later, work=HistorySync._sync_after_elec
         loop = asyncio.get_running_loop()
         sync = HistorySync(
             LoopWithClock(loop, lambda: view.now),
-            HistoryStore(str(tmp_path), "shop"),
+            make_history_store(str(tmp_path), "shop"),
             SimpleNamespace(on_written=[], track_record=print, clock=SimpleNamespace(follow=print)),
             peers,
             lambda: ledger,

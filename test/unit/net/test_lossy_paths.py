@@ -160,7 +160,9 @@ async def until(condition):
 
 
 def create_client(port, addresses):
-    client = peer_requests.PeerClient(lambda: SimpleNamespace(nodes=["n1", "n2"]), "n1", KEY)
+    client = peer_requests.PeerClient.without_heartbeats(
+        lambda: SimpleNamespace(nodes=["n1", "n2"]), "n1", KEY, message_ids=False
+    )
     client._list_ports = lambda node: dict.fromkeys(addresses, port)
     return client
 

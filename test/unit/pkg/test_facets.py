@@ -38,15 +38,6 @@ LATE_IMPORTS = {
     "cli.init": "linux",
     "support.host_check": "linux",
 }
-#: The facets of 0.5.0 that every node now has, and a file of each.
-FACETS_OF_0_5 = {
-    "sundog.backup": "sundog/backup/create.py",
-    "sundog.rehearsal": "sundog/rehearsal/__init__.py",
-    "sundog.support-bundle": "sundog/trial/anonymise.py",
-    "sundog.driver.dns": "dns/name.py",
-    "sundog.driver.serial": "serial/__init__.py",
-    "sundog.driver.zookeeper": "kazoo/client.py",
-}
 CLUSTER = """
 cluster: shop
 nodes: {n1: {addresses: [10.0.0.1]}, n2: {addresses: [10.0.0.2]}}
@@ -233,36 +224,6 @@ def test_a_part_is_off_until_pkg_has_installed_all_its_files(all_off: Path, monk
 
     Installation(all_off).change([manifest], [], fetch)
     assert not _facets.is_off(_facets.SMB)
-
-
-@pytest.mark.parametrize("settings", [["sundog.*"], list(FACETS_OF_0_5)], ids=["by a pattern", "by their names"])
-def test_an_update_installs_the_former_facets_that_a_host_has_turned_off(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, settings: list[str]
-) -> None:
-    """pkg ignores a setting that no action names. A daemon of 0.5.0 takes a part as missing without its link."""
-    monkeypatch.syspath_prepend(TOP / "pkg")
-    import layout
-    import pkgfmt
-
-    def build(version: str, actions: list[Any]) -> Manifest:
-        lines = [f"set name=pkg.fmri value=pkg:/thing@{version}", *map(pkgfmt.line, actions)]
-        return Manifest.parse("\n".join(lines))
-
-    files = {facet: layout.file_action(f"{layout.LIBRARY}/{path}") for facet, path in FACETS_OF_0_5.items()}
-    old = [layout.with_facets(action, [facet]) for facet, action in files.items()]
-    old += [link for link, _ in layout.facet_files(files)]
-    new = [layout.with_facets(action, _facets.find_facets(layout.dotted_name(action))) for action in files.values()]
-    new += [link for link, _ in layout.facet_files(_facets.FACETS, _facets.FORMER_FACETS.split())]
-    release = layout.file_action("usr/lib/sundog/release")
-    monkeypatch.setattr(_facets, "TOP", str(tmp_path / "usr/lib/sundog"))
-    host = Installation(tmp_path)
-    host.planned_facets = {f"facet.{name}": False for name in settings}
-
-    host.change([build("0.5.0", [release, *old])], [], lambda _: b"")
-    assert all(map(_facets.is_off, files))
-    host.change([build("0.6.0", [release, *new])], [], lambda _: b"")
-    assert not any(map(_facets.is_off, files))
-    assert all((tmp_path / action.payload).exists() for action in files.values())
 
 
 def test_no_resource_type_or_fence_device_needs_an_optional_part() -> None:

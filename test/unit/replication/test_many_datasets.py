@@ -227,7 +227,10 @@ def make_standby(top, count):
 
 @pytest.mark.parametrize(
     "job",
-    [lambda run: pool_mounting.mount_missing(run, ROOT), lambda run: replica_pool.mountpoint_problems(Host(run), ROOT)],
+    [
+        lambda run: pool_mounting.mount_missing(run, ROOT, ()),
+        lambda run: replica_pool.mountpoint_problems(Host(run), ROOT),
+    ],
     ids=["mounting", "standby check"],
 )
 def test_the_work_on_mount_points_is_linear(tmp_path, monkeypatch, job):

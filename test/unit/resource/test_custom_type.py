@@ -13,6 +13,7 @@ from sundog.config.model import Cluster
 from sundog.daemon.groups.host_operations import LocalHostOperations
 from sundog.errors import ConfigProblem, SundogError
 from sundog.method_args import build_params
+from unit.readiness_checks import find_groups_without_network, find_unready_groups
 from unit.scripted import host
 
 pytestmark = pytest.mark.slow
@@ -56,9 +57,9 @@ def test_coordinator_survives_a_defect_and_checks_the_other_groups(cluster: Clus
     here = LocalHostOperations()
     here._check_host = host(dladm=(0, "net0:phys:down:\n", ""))[0]
     assert here.came_up(cluster) == ()
-    unfit = here.find_unready_groups(cluster, "n1", ())
+    unfit = find_unready_groups(here, cluster, "n1", ())
     assert "type own is defective" in unfit["web"] and "link net0, which shop0 needs, is down" in unfit["net"]
-    assert here.find_groups_without_network(cluster, "n1", ()) == {"net": unfit["net"]}
+    assert find_groups_without_network(here, cluster, "n1", ()) == {"net": unfit["net"]}
     for asked in (here.stop_directly, here.holders):
         with pytest.raises(SundogError, match="line 6"):
             asked(cluster.groups["web"], "app")

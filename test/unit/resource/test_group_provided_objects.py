@@ -5,7 +5,6 @@ from typing import Any
 
 import pytest
 
-from sundog._compat.readiness import run_preflight
 from sundog.config.fields import Command, PoolName
 from sundog.config.load import validate
 from sundog.daemon.groups.host_operations import LocalHostOperations
@@ -15,6 +14,7 @@ from sundog.resource.parts._zone import host_config, zone_requirements
 from sundog.solaris.storage import comstar
 from sundog.support.host import system_checks
 from sundog.system.run import CommandFailed
+from unit.readiness_checks import find_groups_without_network, find_unready_groups, run_preflight
 from unit.scripted import host
 
 NOTHING = (0, "", "")
@@ -115,7 +115,9 @@ def standby(release: str = "omnios-r151050-1a", zones: str = "") -> Any:
 @pytest.mark.parametrize(("link", "unfit"), [("shop0", []), ("shop1", ["zone"])])
 def test_standby_needs_no_link_that_the_group_creates(file: Path, link: str, unfit: list[str]) -> None:
     file.write_text(f"create -b; set ip-type=exclusive; add net; set physical={link}; end")
-    assert [name for name, _ in run_preflight(standby(), examine_config(NIC, "").cluster.groups["web"])] == unfit
+    assert [
+        found.resource for found in run_preflight(standby(), examine_config(NIC, "").cluster.groups["web"])
+    ] == unfit
 
 
 @pytest.mark.parametrize(
@@ -142,7 +144,7 @@ def test_exclusive_ip_zone_needs_no_address_on_the_standby(
     this = LocalHostOperations()
     this._check_host = standby(release, zones)
     assert (not run_preflight(this._check_host, cluster.groups["web"])) is fits
-    assert (not this.find_groups_without_network(cluster, "n2", ())) is fits
+    assert (not find_groups_without_network(this, cluster, "n2", ())) is fits
 
 
 def test_address_of_shared_ip_zone_must_be_in_a_host_network() -> None:
@@ -196,11 +198,11 @@ def test_former_owner_reconfigures_the_zone_when_its_administrators_change(
     cluster = examine_config("", "").cluster
     asked = this._check_host.run.asked
     with zone.zone_lock("web1", wait=True):  # as a start does
-        this.find_unready_groups(cluster, "n2", ())
-    this.find_unready_groups(cluster, "n2", ("web",))
+        find_unready_groups(this, cluster, "n2", ())
+    find_unready_groups(this, cluster, "n2", ("web",))
     assert not [line for line in asked if "delete" in line]
     for _ in range(2):
-        this.find_unready_groups(cluster, "n2", ())
+        find_unready_groups(this, cluster, "n2", ())
     assert [line for line in asked if line.startswith("zonecfg") and "info" not in line] == (
         ["zonecfg -z web1 delete -F", f"zonecfg -z web1 -f {file}"] if anew else []
     )

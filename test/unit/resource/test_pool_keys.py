@@ -65,7 +65,7 @@ def test_partly_received_dataset_does_not_fail_the_start() -> None:
             '-s", which can be resumed with "zfs send -t"\n',
         ),
     )
-    pool_mounting.mount_missing(here.run, "tank")
+    pool_mounting.mount_missing(here.run, "tank", ())
 
 
 def test_preflight_reports_a_missing_key_file(tmp_path: Path) -> None:

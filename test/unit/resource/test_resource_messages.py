@@ -5,13 +5,13 @@ from types import SimpleNamespace
 import pytest
 
 from sundog import resource
-from sundog._compat.applications import explain_failure
-from sundog._compat.readiness import run_preflight
-from sundog.messages import msg
+from sundog.messages import join, msg
 from sundog.method_args import build_params
 from sundog.resource import oracle, zpool
 from sundog.resource.parts import exec_shell, mount_operations, pending_update, pidfile
 from sundog.resource.parts._pool import pool_keys
+from sundog.resource.parts.application.server_log import explain_from_output
+from unit.readiness_checks import run_preflight
 from unit.scripted import host
 from unit.untranslated import untranslated
 
@@ -43,14 +43,14 @@ def test_missing_pid_file(tmp_path, monkeypatch):
 def test_preflight_puts_the_group_into_a_command(monkeypatch):
     monkeypatch.setattr(resource, "platform_problems", lambda *_: [zpool.wrong_guid_error(POOL, "1", "2")])
     group = SimpleNamespace(name="shop", resources=[SimpleNamespace(name="data", type="zpool", params=POOL)])
-    [(_, problem)] = run_preflight(host()[0], group)
-    assert untranslated(problem) == "tank sundog group accept shop"
+    [finding] = run_preflight(host()[0], group)
+    assert untranslated(finding.advice) == "tank sundog group accept shop"
 
 
 def test_oracle_translates_its_title_but_not_the_name_of_its_files():
     params = build_params(oracle.Params, {"home": "/u01", "sid": "SHOP", "listener": "FRONT"})
     server = oracle.OracleServer(None, params)
-    error = explain_failure(server, msg("has failed"), "ORA-01102: cannot mount")
+    error = explain_from_output(server, join(" ", (server.title, msg("has failed"))), "ORA-01102: cannot mount", "")
     assert untranslated(str(error)) == "Oracle SHOP FRONT ORA cannot mount"
     assert (type(server.subject), server.subject) == (str, "instance SHOP and listener FRONT")
 

@@ -7,13 +7,13 @@ from dataclasses import replace
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sundog._compat.smf import cluster_batch
 from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.method_args import build_params, decode_value, encode_value, parse_args
 from sundog.resource import module, parameters
 from sundog.resource._callers.smf_instances import method_line
 from sundog.solaris.smf import quote_value
+from unit.smf_batches import cluster_batch
 
 TEXT = """
 cluster: shop

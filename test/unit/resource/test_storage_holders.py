@@ -7,17 +7,15 @@ from dataclasses import replace
 
 import pytest
 
-from sundog._compat.stop_probes import is_command_stopped
 from sundog.config.fields import PoolName, ZoneName
 from sundog.config.model import Group, Resource
 from sundog.daemon.groups._stop.stop_forces import LocalStopForces
 from sundog.daemon.groups.host_operations import LocalHostOperations
 from sundog.method_args import build_params
 from sundog.resource import dataset, filesystem, nas, zfs_replica, zone, zpool
-from sundog.resource import exec as exec_type
 from sundog.resource.parts import _storage_holders, _zone_holders
 from sundog.solaris.storage import _kernel_users, _open_files, _zfs_transfers, comstar, fuser
-from sundog.system.run import CommandResult, run
+from sundog.system.run import run
 from unit.scripted import contract, host
 
 NOTHING = (0, "", "")
@@ -419,24 +417,6 @@ def test_mount_point_that_has_become_a_link_is_neither_searched_nor_unmounted(si
     list(dataset.end_holders(here, params))
     list(dataset.force_unmount(here, params))
     assert not [line for line in script.asked if "/link" in line]
-
-
-@pytest.mark.parametrize(
-    ("keys", "probe_status", "is_stopped"),
-    [
-        ({"stop": "/down"}, 0, False),
-        ({"stop": "/down", "probe": "/ask"}, 1, False),
-        ({"stop": "/down", "probe": "/ask"}, 0, False),
-        ({"stop": "/down", "probe": "/ask"}, 127, False),
-        ({"stop": "/down", "probe": "/ask"}, -signal.SIGKILL, False),
-        ({"probe": "/ask"}, 0, True),
-        ({"stop": "/down", "probe": "/ask", "oneshot": "true"}, 1, False),
-    ],
-)
-def test_killed_command_has_stopped_only_if_nothing_of_it_can_remain(keys, probe_status, is_stopped):
-    here, _ = host()
-    here.run_as = lambda user, argv, timeout_s: CommandResult(tuple(argv), probe_status, "", "", False, 0.0)
-    assert is_command_stopped(here, exec_type.Params("/up", **keys)) is is_stopped
 
 
 def make_host_with_child_dataset(tmp_path, monkeypatch, state):

@@ -5,7 +5,6 @@ from unittest.mock import Mock
 
 import pytest
 
-from sundog._compat.storage import create_views
 from sundog.config.fields import Cidr, Fmri
 from sundog.resource import exec as exec_type
 from sundog.resource import filesystem, floating_ip, service, zone, zpool
@@ -27,7 +26,6 @@ CHECKS = {
     "terminals": lambda host: fuser.select_interactive(host.run, [312]),
     "logical units": lambda host: comstar.logical_units_of_pool(host.run, "tank"),
     "views": lambda host: views.list_views(host, "600144F0"),
-    "old views": lambda host: create_views(host, None, "600144F0", 0),
     "properties": lambda host: smf.read_property_of_instances(host.run, "sundog/zone", "svc:/a"),
     "restarts": lambda host: smf.read_restarter_properties(host.run, ["svc:/a"]),
     "mount points": lambda host: mount_conflicts.find_mount_conflicts(host.run, "tank", ["/tank"]),

@@ -74,8 +74,6 @@ class SmtpClient(smtplib.SMTP):
             raise smtplib.SMTPDataError(code, text)
         return refused
 
-    _deliver = deliver  # a running alertd of 0.5.0 loads this module late
-
     def address_literal(self) -> str:
         """Return this end's address, which RFC 5321, 4.1.4 wants in the greeting of a host without a domain name."""
         assert self.sock is not None

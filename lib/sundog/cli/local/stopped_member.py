@@ -124,7 +124,9 @@ def _ask_running_nodes(configurations: Sequence[Cluster], request: Mapping[str, 
 
 
 def _ask_all(cluster: Cluster, request: Mapping[str, Any]) -> dict[str, Answer]:
-    peers = PeerClient(lambda: cluster, os.uname().nodename.split(".")[0], load_key(cluster.key_file), message_ids=True)
+    peers = PeerClient.without_heartbeats(
+        lambda: cluster, os.uname().nodename.split(".")[0], load_key(cluster.key_file), message_ids=True
+    )
     return {node: answer for node, answer in runtime.current().run_loop(peers.ask_all(request)).items() if answer["ok"]}
 
 

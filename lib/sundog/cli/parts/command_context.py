@@ -72,8 +72,8 @@ class Session(ProcedureSession):
 
         return timeout_extension_s(groups)
 
-    def print_result(self, text: str, answer: Any, is_localised: bool = False) -> None:
-        """Print `text` or, with --json, `answer`. `is_localised` is accepted for earlier callers, and ignored."""
+    def print_result(self, text: str, answer: Any) -> None:
+        """Print `text` or, with --json, `answer`."""
         self.close()
         if "changed" in self.facts and answer is not None:
             answer = {**answer, "changed": self.facts["changed"]}

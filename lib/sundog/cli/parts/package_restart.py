@@ -12,7 +12,6 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Callable, Optional
 
 from sundog import polling, runtime
-from sundog._old_keywords import accepts_old_keywords
 from sundog.cli.parts.command_context import Session
 from sundog.cli.parts.timeout_multiplier import find_multiplier, set_multiplier, timeouts_of
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER
@@ -58,7 +57,6 @@ def _read_coordinator_pid() -> str:
     return ""
 
 
-@accepts_old_keywords("_lease_s")
 def restart_with_long_leases(session: Session, restart: Callable[[], None], lease_s: float = LEASE_S) -> None:
     """Call `restart` under a timeout multiplier, and remove the multiplier when the new coordinator has a lease."""
     own_stretch = None

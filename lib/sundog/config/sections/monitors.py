@@ -4,7 +4,6 @@ from dataclasses import replace
 from typing import Mapping, Optional, Sequence
 
 from sundog._interfaces.monitor_type import MonitorType, load_monitor_type
-from sundog._old_keywords import accepts_old_keywords
 from sundog.config.fields import Duration, Name, ZoneName, quoted
 from sundog.config.model import Monitor, Resource, Steps, Watch
 from sundog.config.schema_shapes import Key, ParsedSection, ProblemCollector, Scalar, closest_match
@@ -147,7 +146,6 @@ def _check_host_monitors(top: ParsedSection, report: ProblemCollector) -> None:
             )
 
 
-@accepts_old_keywords("_files")
 def build(
     section: ParsedSection, resources: Sequence[Resource] = (), files: Mapping[str, str] = {}
 ) -> tuple[Monitor, ...]:

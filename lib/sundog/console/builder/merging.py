@@ -78,12 +78,6 @@ def merge(base: Draft, mine: Draft, theirs: Draft, choices: Sequence[Conflict] =
     return Merged(files, undecided)
 
 
-def merge_drafts(base: Draft, mine: Draft, theirs: Draft) -> tuple[Draft, int]:  # only for old programs
-    """Merge without choices. Return the result and the number of conflicts."""
-    draft, undecided = merge(base, mine, theirs)
-    return draft, len(undecided)
-
-
 def _read_mapping(text: str) -> Optional[dict[str, Any]]:
     """Return the values of a YAML mapping, or None if the text is something else or repeats a key."""
     try:

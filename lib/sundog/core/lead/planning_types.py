@@ -4,7 +4,6 @@ from collections import defaultdict
 from dataclasses import field
 from typing import Mapping, Optional
 
-from sundog._old_keywords import accepts_old_keywords
 from sundog.config.model import Cluster
 from sundog.core.lead import split_brain
 from sundog.core.lead.backoff import GroupBackoff
@@ -36,7 +35,6 @@ class Departure:
     blocked_at: Optional[float] = None  # since when the removal has been blocked
 
 
-@accepts_old_keywords("_admitted_at")
 @dataclass(frozen=True)
 class LeaderView:
     """The leader's knowledge beyond the ledger.
@@ -55,8 +53,6 @@ class LeaderView:
     leaving: Mapping[str, float] = field(default_factory=dict)  # node -> when it announced its shutdown
     # for groups whose graceful stop was aborted
     in_use_backoff: GroupBackoff = field(default_factory=GroupBackoff)
-    failover_backoff: GroupBackoff = field(default_factory=GroupBackoff)  # only for old programs
-    retry_backoff: GroupBackoff = field(default_factory=GroupBackoff)  # only for old programs
     #: Groups that an operator has placed: the epoch, and when this leader first saw it.
     operator_placed: dict[str, tuple[int, float]] = field(default_factory=dict)
     configured_s: float = 0.0  # `timing.timeout` as configured; `cluster` has the active value
@@ -111,8 +107,6 @@ class PlanDraft:
     refuted: dict[BootKey, str] = field(default_factory=dict)  # boots that were reported as off but are still heard
     ordered: set[BootKey] = field(default_factory=set)  # boots that an operator wants fenced
     stop_aborted: set[str] = field(default_factory=set)  # groups whose graceful stop was aborted
-    failed_over: set[str] = field(default_factory=set)  # only for old programs
-    failed: set[str] = field(default_factory=set)  # only for old programs
     windows: set[str] = field(default_factory=set)  # groups whose failback window is open
     vacated: set[str] = field(default_factory=set)  # nodes that are about to be removed from the cluster
     waits: str = ""  # the reason why a change of the voters has to wait

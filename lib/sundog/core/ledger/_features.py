@@ -104,7 +104,6 @@ class Feature:
     HOST_PANICS = 7  # a node reports a kernel panic, which counts against the groups that were online there
     USED_MOVES = 7  # the ledger records that a group has moved for a resource's failure
     ZONE_EDITS = 7  # every node reports its changes with zonecfg under a code of their own
-    FAILOVER_NOTICES = 7  # the leader tells the standbys of a silent owner, so that they prepare its methods
     POWER_OFF_HOSTS = 7  # the record of a power-off names the hypervisor, so that any node can start the guest there
     LOCAL_SNAPSHOTS = 7  # the snapshots that a user has taken on a standby stay in its live tree
     VOTES_SET_ASIDE = 7  # an even set of voters does without the vote of a silent one

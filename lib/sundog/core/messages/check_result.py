@@ -34,25 +34,6 @@ class CheckResult(NamedTuple):
         return "".join(letter for letter in self.warning if not letter.isdigit())
 
 
-class _DataclassAttribute:
-    """Lets `dataclasses.replace`, `asdict` and `fields` work on CheckResult, which was released as a dataclass.
-
-    A real dataclass would cost monitord a megabyte of imports.
-    """
-
-    def __init__(self, name: str) -> None:
-        self._name = name
-
-    def __get__(self, instance: object, owner: type[CheckResult]) -> object:
-        from dataclasses import make_dataclass
-
-        return getattr(make_dataclass(owner.__name__, owner.__annotations__.items(), frozen=True), self._name)
-
-
-for _name in ("__dataclass_fields__", "__dataclass_params__"):
-    setattr(CheckResult, _name, _DataclassAttribute(_name))
-
-
 def failed_check(reason: str, action: str = RESTART) -> CheckResult:
     """Return a bad result with this reason and recovery action."""
     return CheckResult(BAD, reason, action)

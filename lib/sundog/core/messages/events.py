@@ -331,7 +331,6 @@ class StraysFound:
     """All groups that have resources active on this node without a permit. Replaces the previous list."""
 
     reports: tuple[StrayReport, ...]
-    _has_spared: bool = False  # only for old programs
 
 
 @dataclass(frozen=True)

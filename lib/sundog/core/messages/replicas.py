@@ -47,10 +47,6 @@ class ReplicaOrder:
     final_name: str = ""  # if set, attempts with this name send the same snapshot while the dataset is unchanged
     lacks_pool: bool = False  # the copy is on a shared pool that is not online here, so the service must not touch it
 
-    def accepts_stream(self, sender: str, epoch: int) -> bool:  # only for old programs
-        """Return whether this node may receive a round that `sender` has taken at `epoch`."""
-        return self.role == STANDBY and (sender, epoch) == (self.source, self.epoch)
-
 
 @dataclass(frozen=True)
 class LocalCopy:

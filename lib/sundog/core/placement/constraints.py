@@ -12,7 +12,6 @@ planned move must also leave every serving application able to start (_start_out
 from dataclasses import field, replace
 from typing import Container, Mapping, Optional, Sequence
 
-from sundog._old_keywords import accepts_old_keywords
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
@@ -21,7 +20,6 @@ from sundog.core.ledger._node_readiness import (
     NO_FACTS,
     NO_OBJECTIONS,
     NodeReadiness,
-    decode_by_node,
 )
 from sundog.core.ledger._start_facts import StartFacts
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
@@ -35,7 +33,6 @@ from sundog.messages import join, msg
 from sundog.records import dataclass
 
 
-@accepts_old_keywords("_last_arrivals")
 @dataclass(frozen=True)
 class NodeConditions:
     """The state of the nodes, as placement sees it.
@@ -61,11 +58,6 @@ class NodeConditions:
     failing_copies: tuple[tuple[str, str], ...] = ()  # each running group with a node that no final round would reach
     accepts_outage: bool = False  # an operator lets planned work stop an application that would not start again
     is_drain: bool = False  # the move is part of a drain that the ledger does not have yet
-
-    def __post_init__(self) -> None:
-        # A program for an earlier release passes the encoded entries.
-        if not all(type(readiness) is NodeReadiness for readiness in self.not_ready.values()):
-            object.__setattr__(self, "not_ready", decode_by_node(self.not_ready))
 
     def are_separated(self, node: str, other: Optional[str]) -> bool:
         """Return whether the leader has a link to only one of the two, so that neither can check the other."""

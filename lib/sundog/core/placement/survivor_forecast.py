@@ -9,7 +9,6 @@ have a quorum on their links.
 from dataclasses import field
 from typing import AbstractSet, Iterable, Iterator, Mapping, Optional
 
-from sundog._old_keywords import accepts_old_keywords
 from sundog.config.fields import quoted
 from sundog.config.model import Cluster, DiskHolder, SerialLink
 from sundog.config.schema_shapes import closest_match
@@ -29,7 +28,6 @@ CUT_OFF = "cut-off"
 NO_QUORUM = "no-quorum"
 
 
-@accepts_old_keywords("_distrusted_nodes")
 @dataclass(frozen=True)
 class ClusterCondition:
     """The current leader, and the voters, paths and fence devices that have already failed."""

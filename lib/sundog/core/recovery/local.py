@@ -45,7 +45,6 @@ class ResourceFailure:
     result: CheckResult
     is_reported: bool = False  # the failure is reported to the leader
     restart_at: float = _NEVER  # the earliest restart; until then the leader may fail the group over
-    healthy_at: Optional[float] = None  # only for old programs
     #: Set when a fault that may explain the failure has ended. The health checks have until then to pass, and restarts
     #: are tried before a failover.
     grace_until: Optional[float] = None

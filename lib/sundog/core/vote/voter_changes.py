@@ -49,7 +49,6 @@ class VoterPresence:
     nodes: frozenset[str] = frozenset()  # the nodes in the leader's configuration
     locations: VoterLocations = NO_LOCATIONS  # those that the leader uses
     silent: frozenset[str] = frozenset()  # the voters that have acknowledged nothing for a timeout
-    relayed: frozenset[str] = frozenset()  # only for old programs
 
     @property
     def findings(self) -> Findings:

@@ -363,9 +363,6 @@ class Voting:
                 self._write_idle_block(now, name)
         self.handle_resignation(now, self.run, self.writer.next_block(self.leads, beats=False))
 
-    def yield_to_owner(self, now: float, owner: str) -> None:  # only for old programs
-        self.make_way(now)
-
     def defer_candidacy(self) -> None:
         """Let the other nodes become candidates first when the current leader is gone."""
         self._turn.ready_at = max(self._turn.ready_at, self.quiet_until + 2 * self._timing.beat_s)

@@ -25,7 +25,7 @@ class ApplicationRecords:
     def __init__(self, owner: OwnerContext, group: str) -> None:
         self._owner = owner
         self._group = group
-        self._attempts = RepeatedAttempts(self._accept)
+        self._attempts = RepeatedAttempts(self._accept, remind=lambda group: None)
         self._pending: list[Entry] = []
         self._serials: dict[str, int] = {}
         self._names: list[str] = []  # as last written

@@ -68,7 +68,7 @@ class OutageFindings:
         daemon = self._owner.daemon
         earlier = self._waits.get(check.name)
         if earlier is not None or check.name not in self._waits:
-            wait = find_planned_wait(daemon, None, self._group, cause, earlier)
+            wait = find_planned_wait(daemon, self._group, cause, earlier)
             group = self._owner.group_runner.snapshots.latest[self._group].group
             periods = (recheck_period_s(group, item) for item in group.resources if item.name == cause.resource)
             if wait or not earlier or daemon.loop.time() > earlier.seen_at + max(periods, default=0.0):

@@ -13,12 +13,11 @@ from sundog.daemon.coordinator_interface import Coordinator
 
 class PlannedWait(NamedTuple):
     group: str  # the required group
-    was_suspended: bool  # only for old programs
     seen_at: float  # when the work was last seen, on the loop's clock
 
 
 def find_planned_wait(
-    daemon: Coordinator, outages: object, group: str, failure: Cause, earlier: Optional[PlannedWait] = None
+    daemon: Coordinator, group: str, failure: Cause, earlier: Optional[PlannedWait] = None
 ) -> Optional[PlannedWait]:
     """Return the work that explains a failed check now. `earlier` is the last result for that check."""
     groups = daemon.cluster.groups
@@ -29,4 +28,4 @@ def find_planned_wait(
         return None
     if awaited.state is DependencyState.INTERRUPTED and earlier is None and retry_periods_s(groups[awaited.name]):
         return None  # retries interrupt a group without an outage
-    return PlannedWait(awaited.name, False, daemon.loop.time())
+    return PlannedWait(awaited.name, daemon.loop.time())

@@ -23,7 +23,9 @@ def set_aside_abandoned_records(var: str, stored: VoteState) -> None:
     if not generations:
         return
     try:
-        ConfigHistory(os.path.join(var, "configurations")).discard_after(stored.ledger.config_version)
+        ConfigHistory(os.path.join(var, "configurations"), superseded_by=lambda: 0).discard_after(
+            stored.ledger.config_version
+        )
         own = os.path.join(var, history_files.FILE)
         _move_records(own, generations, stored.ledger, _move_records(f"{own}.1", generations))
         _move_records(os.path.join(var, history_files.HISTORY), generations)

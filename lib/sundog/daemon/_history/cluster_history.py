@@ -63,21 +63,21 @@ class HistoryRecorder:
         directory: str,
         log_line: Callable[[str], None],
         log: Callable[..., None],
-        ledger: Callable[[], Ledger] = Ledger,
-        clock: Optional[ClusterClock] = None,
-        cluster: str = "",
-        failing_for_s: Callable[[str, str], float] = lambda group, resource: 0.0,
-        bad_monitors: Callable[[], Iterable[str]] = tuple,
-        last_round_at: Callable[[str], int] = lambda group: 0,
-        describe_proof: Callable[[str, GroupEntry, float], dict[str, Any]] = lambda group, entry, heard_s: {},
-        is_stopped: Callable[[str], bool] = lambda group: False,
+        ledger: Callable[[], Ledger],
+        clock: ClusterClock,
+        cluster: str,
+        failing_for_s: Callable[[str, str], float],
+        bad_monitors: Callable[[], Iterable[str]],
+        last_round_at: Callable[[str], int],
+        describe_proof: Callable[[str, GroupEntry, float], dict[str, Any]],
+        is_stopped: Callable[[str], bool],
     ) -> None:
         self._file = JournalWriter(os.path.join(directory, FILE), log_line, MAX_FILE_BYTES, 0)
-        self._attempts = RepeatedAttempts(self._store)
+        self._attempts = RepeatedAttempts(self._store, remind=lambda group: None)
         self._node = node
         self._log = log
         self._ledger = ledger
-        self.clock = clock or ClusterClock()
+        self.clock = clock
         self._cluster = cluster
         #: Called with each entry that is written.
         self.on_written: Listeners[Callable[[Entry], None]] = Listeners()
@@ -147,11 +147,6 @@ class HistoryRecorder:
         if supports(self._ledger().format, Feature.OUTAGE_EVIDENCE):
             age = {} if self._changed_at is None else {"ledger_s": round(self.clock.monotonic() - self._changed_at, 3)}
             self._write_local({**entry, **age})
-
-    def record_last_heard(self, *released: object, **arguments: object) -> None:
-        """Does nothing. `record_ledger_change` dates the loss of an owner."""
-
-    record_reboot = record_last_heard
 
     def record_quorum_loss(self, entry: Entry, is_certain: bool) -> None:
         """Record a loss of quorum. It is not certain while an election may only be slow."""
@@ -246,7 +241,7 @@ class HistoryRecorder:
         leads: bool,
         leaving: Collection[str],
         silent_s: Callable[[str], float],
-        describe_loss: Callable[[GroupEntry], Mapping[str, Any]] = lambda entry: {},
+        describe_loss: Callable[[GroupEntry], Mapping[str, Any]],
     ) -> None:
         """Record the changes between two ledgers.
 
@@ -306,8 +301,7 @@ class HistoryRecorder:
         leader: str,
         version: int,
         waits: Callable[[], str],
-        speaks: Callable[[], bool] = lambda: True,
-        owners: object = None,
+        speaks: Callable[[], bool],
     ) -> None:
         """Report the loss or the return of a leader. Called periodically.
 

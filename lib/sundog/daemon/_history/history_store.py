@@ -32,7 +32,7 @@ TOTALS_BUCKET = "totals"
 
 
 class HistoryStore:
-    def __init__(self, directory: str, cluster: str, is_abandoned: Callable[[int], bool] = lambda _: False) -> None:
+    def __init__(self, directory: str, cluster: str, is_abandoned: Callable[[int], bool]) -> None:
         #: The newest local entry of each node that `load` has found.
         self.newest_entries: dict[str, Entry] = {}
         self._is_abandoned = is_abandoned  # takes a generation of the ledger

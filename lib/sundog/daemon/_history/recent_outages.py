@@ -51,25 +51,11 @@ class RecentOutages:
             self._of_groups.setdefault(group, []).append(record)
             self._due[group] = float("-inf")
 
-    def find_latest(self, group: str) -> Optional[Outage]:
-        return next(reversed(self._fold(group)[1]), None)
-
-    def find_open(self, group: str) -> Optional[Outage]:
-        outage = self.find_latest(group)
-        return None if outage is None or outage.ended else outage
-
     def find_last_evidence(self, group: str, owner: str) -> Optional[float]:
         """Return when the group's ledger entry last changed or its owner reported, in seconds since 1970."""
         return max((parse_timestamp(event["time"]) for event in self._of_groups.get(group, ())), default=None)
 
-    def failed_checks(self) -> dict[str, frozenset[str]]:  # only for old programs
-        """Return by group the checks that must pass to end an unplanned outage."""
-        outages = filter(None, map(self.find_open, self._of_groups))
-        return {
-            outage.group: outage.failed_checks for outage in outages if outage.failed_checks and not outage.is_planned
-        }
-
-    def log_ended(self, leads: bool, settle_s: float, owners: object = None) -> None:
+    def log_ended(self, leads: bool, settle_s: float) -> None:
         """Log each outage that has ended, once. Later evidence can only narrow its bounds.
 
         Any node may be the next leader, so each follows an outage until the history says that it has been logged.

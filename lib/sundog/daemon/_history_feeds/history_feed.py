@@ -30,8 +30,7 @@ class HistoryFeed:
         defects: InternalErrors,
         explain_no_leader: Callable[[], str],
         reset_at: Callable[[], Optional[float]],
-        is_verifying: Callable[[str, str], bool] = lambda group, node: False,
-        check_quorum: Callable[[float, bool], None] = lambda now, is_resetting: None,
+        check_quorum: Callable[[float, bool], None],
     ) -> None:
         self.contacts = BootContacts()
         #: Called periodically with the time, and with whether this host is about to be reset.
@@ -129,9 +128,6 @@ class HistoryFeed:
             down_s = max((heard_s - wait_s) * decides, self.contacts.find_replaced_s(owner, entry.boot_id, now))
             fields["down_s"] = round(now - began_at if owner == self._daemon.name else down_s, 3)
         return fields
-
-    def record_silent_owners(self) -> None:  # only for old programs
-        """Does nothing. The node that takes a group from its owner dates that loss."""
 
     def check_leader(self, now: float) -> None:
         daemon = self._daemon

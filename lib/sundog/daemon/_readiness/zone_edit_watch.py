@@ -35,7 +35,7 @@ class ZoneEditContext(Coordinator, Protocol):
     rollout: ConfigRollout
 
 
-def describe_edit(group: str, zone: Resource, node: str) -> Finding:
+def describe_edit(zone: Resource, node: str) -> Finding:
     name = zone.params.zone
     text = msg("zone {zone} was changed with zonecfg on {node} only", zone=name, node=node)
     command = f"sundog zone add {name} --from {node}"
@@ -82,7 +82,7 @@ class ZoneEditWatch:
 
     def _list_findings(self, group: str) -> list[Finding]:
         edited = (zone for zone in self._list_zones(group) if self._is_edited.get(zone.params.zone))
-        return [describe_edit(group, zone, self._daemon.name) for zone in edited]
+        return [describe_edit(zone, self._daemon.name) for zone in edited]
 
     async def _check(self, names: list[str]) -> None:
         def read_all(zones: list[Resource]) -> dict[str, bool]:

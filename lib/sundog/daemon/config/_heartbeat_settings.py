@@ -41,7 +41,7 @@ def find_replacement(
     ordered = offline_change.load(var)
     if ledger.config_digest in ("", loaded.digest) or (ordered is not None and ordered.matches(loaded)):
         return None
-    history = ConfigHistory(os.path.join(var, "configurations"))
+    history = ConfigHistory(os.path.join(var, "configurations"), superseded_by=lambda: 0)
     record = history.get(ledger.config_version)
     # The history lacks the version with which the node was set up.
     bundle = Bundle(record["source"], record["files"]) if record else bundles.get(ledger.config_digest)

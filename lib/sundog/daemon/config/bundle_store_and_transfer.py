@@ -22,7 +22,6 @@ from sundog.config.install import file_mode, install, path_inside
 from sundog.config.model import Cluster
 from sundog.config.script_files import file_bytes
 from sundog.config.size_limits import MAX_MESSAGE_BYTES
-from sundog.daemon._moved_fields import MovedField
 from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import SundogError
 from sundog.messages import msg, strerror
@@ -149,8 +148,6 @@ class BundleStore:
 
 class BundleServer:
     """Serves bundles to other nodes over TCP, and passes their control requests to `requests`."""
-
-    shelf = MovedField("bundle_store")  # only for old programs
 
     def __init__(
         self,

@@ -80,7 +80,7 @@ class ConfigHistory:
     `superseded_by` returns the ledger's generation if quorum was forced without this node, and otherwise 0.
     """
 
-    def __init__(self, folder: str, superseded_by: Callable[[], int] = lambda: 0) -> None:
+    def __init__(self, folder: str, superseded_by: Callable[[], int]) -> None:
         self._directory = folder
         self._replaced_path = f"{folder}.replaced"
         self._lock = threading.RLock()

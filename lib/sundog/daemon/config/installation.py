@@ -5,7 +5,6 @@ import threading
 from typing import Callable, Sequence
 
 from sundog import _incident_imports
-from sundog._old_keywords import accepts_old_keywords
 from sundog.config.diff import ConfigDiff
 from sundog.config.install import PREVIOUS_SUBDIR, install
 from sundog.config.model import Cluster
@@ -60,13 +59,12 @@ class ConfigInstaller:
             self._bundles.install(bundle)
         return True
 
-    @accepts_old_keywords("_added")
     async def get_bundle(
         self,
         active: Cluster,
         order: FetchConfig,
-        added: Sequence[tuple[str, int]] = (),
-        list_forwarders: Callable[[str], list[str]] = lambda node: [],
+        added: Sequence[tuple[str, int]],
+        list_forwarders: Callable[[str], list[str]],
     ) -> Bundle:
         """Return the bundle that `order` names. Raises FetchFailed.
 

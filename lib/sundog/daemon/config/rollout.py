@@ -30,7 +30,6 @@ from sundog.core.ledger.ledger import STOPPING, Ledger
 from sundog.core.messages.effects import FetchConfig
 from sundog.core.messages.events import Configured, Event, RolloutFailed
 from sundog.daemon._clients.zone_parts import PartTimes
-from sundog.daemon._moved_fields import MovedField
 from sundog.daemon.config import change_validation, retries
 from sundog.daemon.config.bundle_store_and_transfer import (
     Bundle,
@@ -70,9 +69,6 @@ class ConfigRollout:
     `cluster` is the active configuration. `define_units` blocks, and `ask` sends a request to the leader.
     """
 
-    # only for old programs
-    execution = MovedField("group_runner")
-
     def __init__(
         self,
         loop: asyncio.AbstractEventLoop,
@@ -88,12 +84,12 @@ class ConfigRollout:
         define_units: Callable[[Cluster], None],
         happen: Callable[[Event], None],
         tell: LogFunction,
-        link_states: LinkStates = lambda peer: {},
-        list_forwarders: Callable[[str], list[str]] = lambda peer: [],
-        list_added_endpoints: Callable[[], list[tuple[str, int]]] = list,
-        on_failures_changed: Callable[[], None] = lambda: None,
-        on_groups_changed: Callable[[set[str]], None] = lambda groups: None,
-        serve_request: Optional[RequestServer] = None,
+        link_states: LinkStates,
+        list_forwarders: Callable[[str], list[str]],
+        list_added_endpoints: Callable[[], list[tuple[str, int]]],
+        on_failures_changed: Callable[[], None],
+        on_groups_changed: Callable[[set[str]], None],
+        serve_request: Optional[RequestServer],
     ) -> None:
         self.loop = loop
         self.pool = pool

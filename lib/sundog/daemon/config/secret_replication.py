@@ -45,7 +45,7 @@ class SecretReplicator:
         peers: PeerClient,
         members: Callable[[], Mapping[str, Member]],
         tell: Callable[[str, str, str], None],
-        on_changed: Callable[[], None] = lambda: None,
+        on_changed: Callable[[], None],
     ) -> None:
         self.store = store
         self._loop = loop

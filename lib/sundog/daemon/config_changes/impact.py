@@ -10,9 +10,6 @@ from sundog.config.model import Cluster, Group, Resource
 from sundog.config.zone_config_field import ZoneDescription
 from sundog.core.lead import cluster_stop, failback
 from sundog.core.lead._dry_run import complete_conditions
-from sundog.core.ledger._node_readiness import (
-    decode_by_node,
-)
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.placement import pending_restart_marks
 from sundog.core.placement.constraints import NodeConditions, assume_repaired
@@ -83,11 +80,10 @@ def forecast_impacts(
     ledger: Ledger,
     extended: Collection[str],
     times: Mapping[str, GroupDurations],
-    not_ready: Mapping[str, Mapping[str, str]] = {},  # only for old programs
     conditions: Optional[NodeConditions] = None,
 ) -> list[ImpactForecast]:
     """Return the impact on each affected group, the most disruptive first. `conditions` are the leader's."""
-    known = conditions or NodeConditions(not_ready=decode_by_node(not_ready))
+    known = conditions or NodeConditions()
     stopped = groups_to_stop(change, ledger, extended)
     waiting = running_dependents(old, ledger, stopped)
     displaced = [

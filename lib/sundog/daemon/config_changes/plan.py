@@ -13,7 +13,6 @@ each node compares the new configuration with the one that it has, which may be 
 from dataclasses import replace
 from typing import Any, Collection, Mapping, Optional, Sequence
 
-from sundog._old_keywords import accepts_old_keywords
 from sundog.config.diff import ConfigDiff, resources_to_stop
 from sundog.config.model import Cluster
 from sundog.core.lead import _releases, ledger_size, operator_requests
@@ -37,7 +36,6 @@ from sundog.records import dataclass
 LinkStatesByNode = Mapping[str, Mapping[str, str]]
 
 
-@accepts_old_keywords("_keep", "_resources")
 @dataclass(frozen=True)
 class ChangePlan:
     """The steps needed to get from the active configuration `old` to `new`."""
@@ -96,13 +94,10 @@ class ChangePlan:
     def impacts(
         self,
         times: Mapping[str, GroupDurations],
-        not_ready: Mapping[str, Mapping[str, str]] = {},  # only for old programs
         conditions: Optional[NodeConditions] = None,
     ) -> list[impact.ImpactForecast]:
         """Forecast the effect on each group. This is slow in a large cluster, so call it in a thread."""
-        found = impact.forecast_impacts(
-            self.old, self.new, self.diff, self.ledger, self.live_groups, times, not_ready, conditions
-        )
+        found = impact.forecast_impacts(self.old, self.new, self.diff, self.ledger, self.live_groups, times, conditions)
         return [correct_impact(uncorrected, self.resources) for uncorrected in found]
 
     def list_releases(self) -> dict[str, GroupRelease]:
@@ -136,7 +131,6 @@ class ChangePlan:
         return {node: reason for node, reason in reasons.items() if reason}
 
 
-@accepts_old_keywords("_keep")
 def make_plan(
     rollout: ConfigRollout,
     old: Cluster,

@@ -48,7 +48,7 @@ class DeviceAccess:
         name: str,
         open_device: Callable[[FenceLevel, str], Device],
         reports: Callable[[], Mapping[str, NodeReport]],
-        on_sighting: Callable[[str, FenceLevel, GuestSighting], None] = lambda node, level, sighting: None,
+        on_sighting: Callable[[str, FenceLevel, GuestSighting], None],
     ) -> None:
         self.loop = loop
         self.name = name

@@ -4,7 +4,7 @@ import asyncio
 import hashlib
 import math
 from dataclasses import replace
-from typing import Callable, Mapping, Optional, Sequence
+from typing import Callable, Mapping, Sequence
 
 from sundog.config.model import Cluster, FenceLevel
 from sundog.core.member.power_readings import READ_OFF_WHILE_HEARD
@@ -39,13 +39,13 @@ class DeviceTrust:
         access: DeviceAccess,
         cluster: Callable[[], Cluster],
         last_heard: Callable[[str], Mapping[str, float]],
-        findings: Optional[SharedFindings] = None,
+        findings: SharedFindings,
     ) -> None:
         self.loop = access.loop
         self.cluster = cluster
         self.last_heard = last_heard
         self._access = access
-        self.findings = findings or SharedFindings()
+        self.findings = findings
         # For each device that has read "on" in a power reading: the time until which its "off" counts.
         self.believed_until: dict[DeviceKey, float] = {}
         self.reading_s: dict[DeviceKey, float] = {}  # the duration of the last successful reading

@@ -16,8 +16,8 @@ from sundog.errors import NotPermitted
 class SharedFindings:
     def __init__(
         self,
-        ledger: Callable[[], Ledger] = Ledger,
-        request: Optional[Callable[[RecordFenceFindings], Awaitable[object]]] = None,
+        ledger: Callable[[], Ledger],
+        request: Callable[[RecordFenceFindings], Awaitable[object]],
     ) -> None:
         self.ledger = ledger
         self._request = request
@@ -46,7 +46,7 @@ class SharedFindings:
 
     async def send(self) -> None:
         """Send the changes of each member in their order, each as soon as the ledger shows the one before it."""
-        if self._request is None or not self.can_send:
+        if not self.can_send:
             return
         self._is_sending = True
         try:

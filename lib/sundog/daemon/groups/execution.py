@@ -38,7 +38,6 @@ from sundog.daemon.groups._stop.stop_ladder import is_in_zone_of
 from sundog.daemon.groups.external_stops import active_dependents
 from sundog.daemon.groups.host_service_watch import HostServiceWatch
 from sundog.daemon.groups.readiness_queries import ReadinessQueries
-from sundog.daemon.groups.restart_tracking import HAS_STOPPED
 from sundog.daemon.groups.shutdown_query import ShutdownQuery
 from sundog.daemon.groups.state_machine import (
     ACTIVATING,
@@ -60,7 +59,6 @@ from sundog.daemon.groups.state_machine_types import (
     ResourcesResumed,
     ServiceAwaited,
     Wording,
-    with_dependents,
 )
 from sundog.daemon.groups.state_poller import StatePoller
 from sundog.daemon.groups.unit_requests import RequestQueue
@@ -273,13 +271,6 @@ class GroupRunner:
     ) -> None:
         self.variables.record_restart(track.group.name, cause)
         self.stop_first_layer(track, track.restart(epoch, resource, others))
-
-    def stop_suspended(self, group: str, epoch: int, resource: str) -> None:  # only for old programs
-        """Stop a suspended resource with its suspended dependents. This is a restart that leaves them stopped."""
-        track = self.tracks[group]
-        for name in sorted(with_dependents(track.group, resource)):
-            track.withhold(name, HAS_STOPPED)
-        self._begin_restart(track, epoch, resource, codes.OFFLINE_REQUESTED)
 
     def repeat_stops(self, group: str, resources: Collection[str]) -> None:
         """Run the stops of these resources again, if they are off on request."""

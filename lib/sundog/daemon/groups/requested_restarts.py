@@ -27,10 +27,10 @@ class RequestedRestarts:
         self._group_runner.restart(effects.Restart(group, epoch, resource, reason), codes.RESTART_REQUESTED)
         return ended
 
-    def begin_switch(self, group: str, epoch: int, resource: str, is_stop: bool) -> "asyncio.Future[str]":
-        """Begin the stop or the start of a suspended resource. Return a future as `begin` does."""
+    def begin_start(self, group: str, epoch: int, resource: str) -> "asyncio.Future[str]":
+        """Begin the start of a suspended resource. Return a future as `begin` does."""
         ended = self._expect(group, resource)
-        (self._group_runner.stop_suspended if is_stop else self._group_runner.start_suspended)(group, epoch, resource)
+        self._group_runner.start_suspended(group, epoch, resource)
         return ended
 
     def _expect(self, group: str, resource: str) -> "asyncio.Future[str]":

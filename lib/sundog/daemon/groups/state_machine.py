@@ -15,7 +15,6 @@ from typing import AbstractSet, Collection, Mapping, Optional
 
 from sundog.config.model import Group
 from sundog.core.messages import events
-from sundog.daemon._moved_fields import MovedField
 from sundog.daemon.groups._group_commands import GroupCommands
 from sundog.daemon.groups._operations import Change, Operation, Progress, Restart, Start, Stop, SwitchOff
 from sundog.daemon.groups._partial_group import PartialGroup
@@ -46,20 +45,6 @@ _STOP_ARRIVES_S = 30.0
 
 class GroupStateMachine(PartialGroup):
     """The state of one group on this node."""
-
-    # only for old programs
-    stopped_on_request = MovedField("on_request.names")
-    off = MovedField("on_request.off")
-    resuming = MovedField("on_request.resuming")
-    left_disabled = MovedField("on_request.left_disabled")
-    stop_failures = MovedField("on_request.failures")
-    unaccepted = MovedField("start_requests.unaccepted")
-    is_disable_reported = MovedField("disable.is_reported")
-    adding = MovedField("additions.pending")
-    never_started = MovedField("additions.never_started")
-    is_wanted = MovedField("facts.is_wanted")
-    has_newest_ledger = MovedField("facts.has_newest_ledger")
-    is_stopped_by_host = MovedField("shutdown.is_stopping_units")
 
     def __init__(self, group: Group, wording: Wording = NEUTRAL_WORDING) -> None:
         super().__init__(group, wording)
@@ -152,11 +137,6 @@ class GroupStateMachine(PartialGroup):
     @property
     def phase(self) -> str:
         return self._resting_phase if self._operation is None else self._operation.phase
-
-    @phase.setter
-    def phase(self, phase: str) -> None:  # only for old programs
-        """Drop the operation."""
-        self._rest(phase)
 
     @property
     def is_stopping(self) -> bool:

@@ -47,8 +47,6 @@ class DirectStop:
     group: str
     epoch: int
     resources: tuple[str, ...]
-    never_started: tuple[str, ...] = ()  # only for old programs
-    stranded: tuple[str, ...] = ()  # only for old programs
 
 
 @dataclass(frozen=True)

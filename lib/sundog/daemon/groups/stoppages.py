@@ -3,7 +3,7 @@
 A polled state may be old. A stop therefore counts as a failure only if the unit has failed, or a method confirms it.
 """
 
-from typing import AbstractSet, Optional, Union
+from typing import AbstractSet, Optional
 
 from sundog import platforms
 from sundog.core.cause import codes
@@ -12,7 +12,6 @@ from sundog.core.group.service_verdict import Stoppage
 from sundog.daemon.groups._phases import ACTIVATING, ACTIVE, DEACTIVATING, HELD, RESTARTING, RETURNING
 from sundog.daemon.groups._snapshots import GroupSnapshot
 from sundog.daemon.groups.restart_tracking import HAS_STOPPED
-from sundog.daemon.groups.state_machine import GroupStateMachine
 from sundog.daemon.groups.state_poller import POLL_INTERVAL_S
 from sundog.messages import msg
 from sundog.scripts.variables import GROUP_RESTART, RESOURCE_RESTART, SMF_RESTART
@@ -22,8 +21,6 @@ from sundog.units import FAILED, STOPPED, WAITING, Unit, UnitStatus
 #: For this long after a method has run, the polled state of its unit may be from before it.
 _STALE_S = 2 * POLL_INTERVAL_S
 _JUST_STARTED_S = 2.0
-#: Programs for earlier releases pass the state machine.
-_Track = Union[GroupSnapshot, GroupStateMachine]
 
 
 def describe_failure(resource: str, detail: str) -> Cause:
@@ -59,10 +56,9 @@ class StoppageFinder:
         return now < self._incomplete_at + _JUST_STARTED_S
 
     def list_stoppages(
-        self, now: float, track: _Track, suspended: AbstractSet[str], restart_reason: str, has_begun: bool
+        self, now: float, track: GroupSnapshot, suspended: AbstractSet[str], restart_reason: str, has_begun: bool
     ) -> list[Stoppage]:
         """Return the stoppages. `has_begun` is false while an ordered stop may not have reached any resource."""
-        track = track if isinstance(track, GroupSnapshot) else track.take_snapshot()
         self.has_run = self.has_run or track.phase == ACTIVE
         stopped = self._find_stopped(now, track)
         found = [Stoppage(_describe_failed_stop(name, reason)) for name, reason in track.stop_failures.items()]
@@ -123,7 +119,7 @@ class StoppageFinder:
             return describe_failure(name, HAS_STOPPED)
         return Cause(codes.RESOURCE_IN_TRANSITION, resource=name)
 
-    def is_adopted_in_part(self, track: _Track) -> bool:
+    def is_adopted_in_part(self, track: GroupSnapshot) -> bool:
         """Return whether a new coordinator has found the online group incomplete."""
         return self.has_run and track.phase in (HELD, ACTIVATING)
 

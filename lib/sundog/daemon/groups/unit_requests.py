@@ -25,7 +25,7 @@ class RequestQueue:
         tasks: TaskSet,
         on_failure: Callable[[str, SundogError, bool], None],
         on_end: Callable[[str], None],
-        on_stop_accepted: Callable[[str, float], None] = lambda group, ago_s: None,
+        on_stop_accepted: Callable[[str, float], None],
     ) -> None:
         self._loop = loop
         self._pool = pool

@@ -4,7 +4,6 @@ import math
 from typing import Collection, Mapping, Optional
 
 from sundog.config.model import Group
-from sundog.daemon._moved_fields import MovedField
 from sundog.daemon.groups import progress
 from sundog.daemon.groups._state_parts import NodeShutdown, OutsideFacts, ServiceReading, StartRequests
 from sundog.daemon.groups.state_machine_types import Wording
@@ -19,14 +18,6 @@ STUCK_S = 5.0
 class GroupUnits:
     """The units of one group. Times are seconds on the clock that the polls give."""
 
-    # only for old programs
-    zone_stop_limit_s = MovedField("shutdown.zone_stop_limit_s")
-    is_reset_near = MovedField("shutdown.is_reset_near")
-    is_stop_requested = MovedField("facts.is_stop_requested")
-    marked = MovedField("facts.marked")
-    enabling = MovedField("start_requests.enabling")
-    is_reading_services = MovedField("services.is_awaited")
-
     def __init__(self, group: Group, wording: Wording) -> None:
         self.wording = wording
         self.timeout_multiplier = 1.0  # the current timeout multiplier
@@ -40,10 +31,6 @@ class GroupUnits:
         self._transitions: dict[Unit, tuple[UnitStatus, float]] = {}
         self.set_group(group)
         self.reset_timers(())
-
-    @property
-    def service_problems(self) -> Optional[Mapping[Unit, HostServiceProblem]]:  # only for old programs
-        return self.services.problems if self.services.has_result else None
 
     def set_group(self, group: Group) -> None:
         self.group = group

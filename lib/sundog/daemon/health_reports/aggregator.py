@@ -11,7 +11,7 @@ from sundog import runtime
 from sundog.config.fence_offers import offer_devices
 from sundog.config.hypervisors import VirtualMachine
 from sundog.control.replies.status import ClusterHealth, HealthProblem, NodeReportAge
-from sundog.core.cause.codes import CHECK_INCONCLUSIVE, CHECK_PENDING, NODE_REBOOTED, PART_SUSPENDED
+from sundog.core.cause.codes import NODE_REBOOTED
 from sundog.core.ledger.incarnation import first_start_of_boot
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.daemon._downtime.service_meter import find_proof_lag_s
@@ -96,7 +96,7 @@ class HealthAggregator:
         self._onsets = Onsets()
         self.services = ServiceTimes(daemon.history_recorder.outages.find_last_evidence)
         self.applications = ServiceTimes(lambda group, owner: None)  # by `name_subject`
-        self._standbys = StandbySearch(self._clock)
+        self._standbys = StandbySearch(self._clock, runtime.current().thread_time)
         self._latest: Optional[Assessment] = None
 
     @property
@@ -111,11 +111,6 @@ class HealthAggregator:
     def current_reports(self) -> dict[str, NodeReport]:
         now = self._clock()
         return {name: item.report for name, item in self._reports.items() if self._is_current(name, item, now)}
-
-    def is_verifying(self, group: str, node: str) -> bool:
-        """Return whether the node's checks of the group run, and have neither passed nor failed."""
-        verdicts = self.current_reports().get(node, NodeReport()).verdicts or {}
-        return group in verdicts and verdicts[group].cause.code in (CHECK_PENDING, CHECK_INCONCLUSIVE, PART_SUSPENDED)
 
     def _keep_reports(self, reports: Mapping[str, ReceivedReport]) -> None:
         """Store reports, and remember their proofs of service beyond the loss of their nodes."""
@@ -184,7 +179,6 @@ class HealthAggregator:
             last_reports={name: item.report for name, item in self._reports.items()},
             rebooted=rebooted,
             observer=self._name,
-            relayed_node=min(relayed, default=None),
             relayed_nodes=tuple(relayed),
             is_outside=bool(node.list_other_side(now)),
             find_inspection=find_inspection,

@@ -6,7 +6,6 @@ when one of its inputs has changed, and a slow search only after a pause.
 
 from typing import Callable, Mapping
 
-from sundog import runtime
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.placement.constraints import NodeConditions
@@ -21,9 +20,7 @@ _MAX_PAUSE_S = 10.0
 class StandbySearch:
     """`clock` is the event loop's clock, and `cpu_clock` measures the duration of the search."""
 
-    def __init__(
-        self, clock: Callable[[], float], cpu_clock: Callable[[], float] = lambda: runtime.current().thread_time()
-    ) -> None:
+    def __init__(self, clock: Callable[[], float], cpu_clock: Callable[[], float]) -> None:
         self._clock = clock
         self._cpu_clock = cpu_clock
         self._inputs: tuple[object, ...] = ()

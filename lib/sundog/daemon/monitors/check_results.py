@@ -25,7 +25,7 @@ class CheckResults:
         self,
         clock: Callable[[], float],
         log: Callable[..., None],
-        find_silence_s: Callable[[Key], float] = lambda key: 0.0,
+        find_silence_s: Callable[[Key], float],
     ) -> None:
         self._clock = clock
         self._log = log

@@ -56,8 +56,6 @@ from sundog.system._listeners import Listeners
 #: A failed health check is deferred at most this long while SMF runs a method: the method may hang in the kernel.
 METHOD_GRACE_S = 300.0
 _RECONSIDER_S = 1.0
-#: monitord has its list of checks within this time after it has connected.
-_FIRST_LIST_S = 0.5
 #: A failed health check waits at most this long for svcs to show whether a method is running.
 SVCS_GRACE_S = 2.0
 _STOPPED_ROW = {"state": OFF, "said": msg("it is stopped on request"), "for_s": 0.0}
@@ -99,8 +97,8 @@ class HealthTracker:
         ledger: Callable[[], Ledger],
         submit: Callable[[Event], None],
         log: Callable[..., None],
-        look_if_older: Callable[[float, Callable[[], None]], bool] = lambda at, then: False,
-        find_silence_s: Callable[[tuple[str, str]], float] = lambda key: 0.0,
+        look_if_older: Callable[[float, Callable[[], None]], bool],
+        find_silence_s: Callable[[tuple[str, str]], float],
     ) -> None:
         self._poll_if_older = look_if_older
         self._loop = loop
@@ -481,10 +479,6 @@ class HealthTracker:
         self._results.revision += 1
         self.on_result(group)
 
-    def follow_silence(self, find_silence_s: Callable[[tuple[str, str]], float]) -> None:  # only for old programs
-        """Date failures by this function, which says for how long a resource's network has been silent."""
-        self._results.find_silence_s = find_silence_s
-
     def set_network_faults(self, faults: Mapping[tuple[str, str], NetworkFault]) -> None:
         """Replace the faults that daemon/reachability has found, by group and resource."""
         for group, resource in self._results.replace_network_faults(faults):
@@ -653,11 +647,6 @@ class HealthTracker:
             return self._loop.time()
         return self._results.passed_at(self._online[group], name) if group in self._online else None
 
-    def has_failed_unwatched(self, group: str, resource: str) -> bool:
-        """Return whether a resource's check has failed ever since monitord began, and so perhaps for longer."""
-        began_s = self._loop.time() - self.failing_for_s(group, resource) - self._connection.changed_at
-        return 0 <= round(began_s, 2) < _FIRST_LIST_S  # monitord rounds its durations
-
     def failing_for_s(self, group: str, resource: str) -> float:
         """Return the seconds since the check that makes a resource unhealthy was last good, or 0 if there is no such
         check.
@@ -673,10 +662,6 @@ class HealthTracker:
         checks = self.list_evidence(group) if checks is None else checks
         failed = (check.name for check in checks if check.failure and not check.is_ignored)
         return max((self._results.failing_for_s(self._online[group], name) for name in failed), default=0.0)
-
-    def date_failure(self, group: str, failure: Cause) -> tuple[float, bool]:  # only for old programs
-        """Return how many seconds ago a check's failure began, and whether it may have begun unseen before that."""
-        return self.find_failing_s(group), self.has_failed_unwatched(group, failure.resource)
 
     def _is_deferred(self, online: OnlineRun, resource: str, check: str) -> bool:
         """Return whether SMF is stopping or starting the resource or one of its dependencies, as after `svcadm

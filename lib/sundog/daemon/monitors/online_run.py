@@ -18,8 +18,6 @@ class OnlineRun(NamedTuple):
     since: float
     restart_runs: Mapping[str, int] = {}  # by resource or monitor: the run number of its last restart by SMF
     reset_at: Mapping[str, float] = {}  # by resource or monitor: when its check was last added, changed or restarted
-    previous_run: int = 0  # only for old programs
-    continued: frozenset[str] = frozenset()  # only for old programs
     paused: frozenset[str] = frozenset()  # the resources and monitors whose checks await a start
 
     def with_reset_checks(self, names: Iterable[str], now: float) -> "OnlineRun":

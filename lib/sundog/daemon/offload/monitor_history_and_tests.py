@@ -29,7 +29,7 @@ class MonitorQueries:
         loop: asyncio.AbstractEventLoop,
         node: str,
         ask_all: AskAll,
-        is_verified: Callable[[str, Monitor], bool] = lambda group, monitor: False,
+        is_verified: Callable[[str, Monitor], bool],
     ) -> None:
         self._is_verified = is_verified
         self._loop = loop

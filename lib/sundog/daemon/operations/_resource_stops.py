@@ -179,7 +179,7 @@ async def _await_result(daemon: Daemon, group: str, resource: str, is_stop: bool
 
 
 async def _start_suspended(daemon: Daemon, group: str, resource: str) -> None:
-    if not await daemon.requested_restarts.begin_switch(group, _find_entry(daemon, group).epoch, resource, False):
+    if not await daemon.requested_restarts.begin_start(group, _find_entry(daemon, group).epoch, resource):
         # Otherwise the end of the suspension would start a recovery before the first health check.
         daemon.health_tracker.record_started_again(group, resource)
 

@@ -94,7 +94,7 @@ async def _describe_other_nodes(call: ClientCall, group: Group, zone: Resource, 
         with suppress(SundogError):  # health reports a node that is down, with its last known edits
             edit = await _ask_node(call, node, group.name, zone.params.zone)
             if edit["text"]:
-                warnings.append(describe_edit(group.name, zone, node).advice)
+                warnings.append(describe_edit(zone, node).advice)
             elif edit["is_manual"]:
                 text = msg(
                     "zone {zone} was configured by hand on {node}, which therefore ignores the zone's file; "

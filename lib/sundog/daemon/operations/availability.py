@@ -4,7 +4,6 @@ import os
 from typing import Mapping, Sequence
 
 from sundog import runtime
-from sundog._old_keywords import accepts_old_keywords
 from sundog.control.rights import Rights
 from sundog.daemon.operations import Answer, ClientCall, SharedCall
 from sundog.daemon.operations.history import check_range
@@ -26,7 +25,6 @@ async def report_availability(call: ClientCall, days: int = PERIOD_DAYS, removed
     return await read_figures(call, groups, standbys, days, removed, applications)
 
 
-@accepts_old_keywords("_removed")
 async def read_figures(
     call: SharedCall,
     groups: list[str],

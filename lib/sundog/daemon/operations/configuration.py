@@ -5,7 +5,6 @@ from contextlib import suppress
 from functools import partial
 from typing import Optional, Sequence
 
-from sundog._old_keywords import accepts_old_keywords
 from sundog.config.model import Cluster
 from sundog.control._change_effects import describe_effects
 from sundog.core.cause import codes
@@ -116,7 +115,6 @@ async def diff_config(
     }
 
 
-@accepts_old_keywords("_adopted")
 async def apply_config(
     call: ClientCall,
     source: str,

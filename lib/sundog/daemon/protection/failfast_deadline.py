@@ -6,7 +6,6 @@ from typing import Callable, Optional
 
 from sundog import platforms, runtime
 from sundog.failfast import sockets
-from sundog.failfast.host_reset import reset_host
 from sundog.failfast.server import RECORDED, REQUESTED, MappedDeadline
 from sundog.messages import msg, strerror
 from sundog.system import host_speed
@@ -37,8 +36,8 @@ class DeadlineKeeper:
         peer: str,
         first_id: int,
         log: LogFunction,
-        expire: Callable[[], None] = reset_host,
-        on_other_reply: Callable[[list[bytes]], None] = lambda words: None,
+        expire: Callable[[], None],
+        on_other_reply: Callable[[list[bytes]], None],
     ) -> None:
         self.loop = loop
         self.own = own

@@ -66,7 +66,7 @@ class HostHealth:
         active: Callable[[], bool],
         condemn: Callable[[], None],
         changed: Callable[[], None],
-        arm_reset: Callable[[], None] = lambda: None,
+        arm_reset: Callable[[], None],
     ) -> None:
         self.loop = loop
         self.protection = protection

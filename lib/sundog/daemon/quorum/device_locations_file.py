@@ -6,7 +6,6 @@ A ledger before format 5 has no locations, so a file keeps them across a restart
 import dataclasses
 import json
 from contextlib import suppress
-from dataclasses import replace
 from pathlib import Path
 from typing import Any, Iterable, Mapping
 
@@ -39,18 +38,6 @@ class QuorumDeviceRegistry:
                 msg("{path}: damaged", path=path),
                 msg("remove {path}: it is recreated from the configuration", path=path),
             ) from None
-
-    def with_retired(self, cluster: Cluster) -> Cluster:  # only for old programs
-        """Return the configuration that this node starts with, with the devices of earlier configurations
-        as `retired`.
-        """
-        earlier = {
-            name: device
-            for name, device in self.devices.items()
-            if name not in cluster.holders and name not in cluster.heartbeat_disks
-        }
-        self.update(cluster, earlier)
-        return replace(cluster, retired=earlier)
 
     def update(self, cluster: Cluster, keep: Iterable[str]) -> None:
         """Record the devices of `cluster`, and keep those other devices that `keep` names.

@@ -10,7 +10,6 @@ import contextlib
 import os
 from typing import Callable, Mapping, NamedTuple, Optional, Protocol
 
-from sundog._old_keywords import accepts_old_keywords
 from sundog.config.model import Cluster
 from sundog.core.group.readiness import Finding
 from sundog.core.member.membership import NEVER
@@ -76,13 +75,12 @@ def _name_network(key: str) -> str:
 class NetworkWatch:
     """`list_next_hops` and `list_links_down` block. `directory` survives a reboot."""
 
-    @accepts_old_keywords("_list_links_down")
     def __init__(
         self,
         daemon: NetworkWatchContext,
         list_next_hops: Callable[[], list[NextHop]],
         directory: str,
-        list_links_down: ListLinksDown = lambda resources: {},
+        list_links_down: ListLinksDown,
     ) -> None:
         self._daemon = daemon
         self._list_next_hops = list_next_hops

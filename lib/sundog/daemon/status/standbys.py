@@ -34,12 +34,6 @@ def build_standby_roles(
     }
 
 
-def build_standby_role(  # only for old programs
-    node: str, evidence: Evidence, replicas: Mapping[str, ReplicaInfo], problems: Sequence[Problem]
-) -> StandbyRole:
-    return build_standby_roles(evidence, replicas, problems).get(node, {"count": 0, "groups": []})
-
-
 def _describe(
     name: str, node: str, evidence: Evidence, replicas: Mapping[str, ReplicaInfo], problems: Sequence[Problem]
 ) -> StandbyGroup:

@@ -61,9 +61,6 @@ class StraySurvey:
         self._scanner = scanner
         self._peers = peers
 
-    async def wait_for_configuration(self, version: int) -> None:  # only for old programs
-        """Return at once, because a reply says what this node has checked."""
-
     async def check_here(self, group: str, resources: Sequence[str] = ()) -> dict[str, Any]:
         """Check one group on this host, or all groups for "". `resources` limits the check to these."""
         names = [group] if group else list(self._daemon.rollout.cluster.groups)

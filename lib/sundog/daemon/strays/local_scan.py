@@ -64,7 +64,7 @@ class StrayScanner:
         host: HostOperations,
         probes: StandbyProbes,
         path: str,
-        changed: Callable[[], None] = lambda: None,
+        changed: Callable[[], None],
     ) -> None:
         self._daemon = daemon
         self._host = host

@@ -44,9 +44,6 @@ class BootContacts:
         if len(boots) > _BOOTS_KEPT:
             del boots[min(boots, key=boots.__getitem__)]
 
-    def has_heard(self, node: str) -> bool:  # only for old programs
-        return node in self._heard
-
     def heard_at(self, node: str, boot_id: str) -> float:
         """Return when this node itself last got a frame from that boot."""
         return self._heard.get(node, {}).get(boot_id, _NEVER)

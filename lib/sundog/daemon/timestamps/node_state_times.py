@@ -31,9 +31,6 @@ class NodeTimestamps:
     def recently_seen(self, now: float) -> list[str]:
         return [name for name, at in self._last_seen.items() if now - at <= self.timeout_s]
 
-    def silent_for_s(self, name: str, now: float) -> float:
-        return now - self._last_seen.get(name, self.began_at)
-
     def since_s(self, name: str, up: bool, now: float) -> float:
         """Return how long the node has been reachable (if `up`) or silent."""
         times = self._up_since if up else self._last_seen

@@ -20,7 +20,6 @@ from sundog.messages import msg
 from sundog.records import dataclass
 from sundog.replication._store_properties import ACCEPT_DAMAGE_PROPERTY as ACCEPT_DAMAGE_PROPERTY
 from sundog.replication._store_properties import HEAD_PROPERTY as HEAD_PROPERTY
-from sundog.replication._store_properties import is_standby_head as is_standby_head
 from sundog.replication._user_hold import UserHold
 from sundog.replication.manifest_codec import decode_round
 from sundog.replication.model import (

@@ -6,7 +6,6 @@ import threading
 import time
 from typing import Callable, Iterable, Iterator, Optional
 
-from sundog._old_keywords import accepts_old_keywords
 from sundog.errors import SundogError
 from sundog.messages import join, msg
 from sundog.net.tcp import _path_health
@@ -25,7 +24,6 @@ def _is_timeout(error: ChannelBroken) -> bool:
 class PeerChannelPool:
     """Lends channels to the threads of the service. `list_peers` returns the peers' addresses that are in use."""
 
-    @accepts_old_keywords("_list_peers")
     def __init__(
         self, load_key: Callable[[], bytes], idle_timeout_s: float, list_peers: Callable[[], Iterable[str]] = tuple
     ) -> None:

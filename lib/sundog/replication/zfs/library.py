@@ -96,8 +96,6 @@ class CoreBinding(Protocol):
 
 
 class LibraryZfs(CommandZfs):
-    """Uses private members of its base class, which a running daemon of 0.5.0 may have loaded with those names."""
-
     def __init__(self, dialect: ZfsDialect, core: CoreBinding) -> None:
         super().__init__(dialect)
         self._core = core

@@ -1,13 +1,10 @@
-"""Selects the readiness checks for a new or changed resource, and keeps the released forms of their results."""
+"""Selects the readiness checks for a new or changed resource."""
 
-from typing import Mapping, NamedTuple, Sequence
+from typing import NamedTuple
 
 from sundog.config.model import Group, Resource
-from sundog.core.group import readiness
 from sundog.messages import msg
 from sundog.resource._callers.check_kinds import CheckKind
-from sundog.resource._callers.preflight import GroupCheck, run_check
-from sundog.solaris.host import Host
 
 
 class PlannedResource(NamedTuple):
@@ -37,32 +34,3 @@ def describe_adoption(group: str, text: str) -> str:
         group=group,
         text=text,
     )
-
-
-class PrecheckProblem(NamedTuple):  # only for old programs
-    group: str
-    text: str
-    is_conflict: bool
-    is_adoptable: bool = False
-    stop_command: str = ""
-    is_missing_data: bool = False
-
-
-# only for old programs
-def check_planned_resources(
-    host: Host, plans: Sequence[PlannedResource], files: Mapping[str, str]
-) -> list[PrecheckProblem]:
-    return [
-        PrecheckProblem(plan.group.name, str(finding._replace(remedy="")), False, True, finding.remedy)
-        if finding.code == readiness.ADOPTABLE
-        else PrecheckProblem(
-            plan.group.name,
-            str(finding),
-            finding.code == readiness.CONFLICT,
-            False,
-            "",
-            finding.code == readiness.DATA_MISSING,
-        )
-        for plan in plans
-        for finding in run_check(host, GroupCheck(plan.group, plan.select_hooks(), only=[plan.resource]), files)
-    ]

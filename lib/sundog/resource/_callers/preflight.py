@@ -343,11 +343,3 @@ def tidy_standby(host: Host, groups: Sequence[Group], known: Mapping[str, Mappin
                     resource_type.prepare_standby(host, config.params, known.get(group.name, {}))
             except Exception as error:  # noqa: BLE001 (as above)
                 log(f"sundog: cannot clean up after {group.name}.{config.name} on this host: {error}")
-
-
-# only for old programs
-def find_standby_warnings(host: Host, group: Group, known: Mapping[str, str]) -> dict[str, list[Problem]]:
-    warnings: dict[str, list[Problem]] = {}
-    for finding in run_check(host, GroupCheck(group, ADVISORY, known)):
-        warnings.setdefault(finding.resource, []).append(Problem(finding.text, finding.remedy))
-    return warnings

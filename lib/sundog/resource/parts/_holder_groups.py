@@ -33,7 +33,7 @@ Holder = TypeVar("Holder")
 
 def select_staying(host: Host, groups: Mapping[Holder, str]) -> dict[Holder, str]:
     """Leave out the holders whose group stops."""
-    stopping = getattr(host, "stopping_groups", None)  # a running daemon of 0.5.0 passes a Host without it
+    stopping = host.stopping_groups
     return {
         holder: group for holder, group in groups.items() if not group or stopping is not None and group not in stopping
     }

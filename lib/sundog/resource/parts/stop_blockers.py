@@ -11,16 +11,12 @@ from sundog.errors import SundogError
 from sundog.messages import join, msg
 from sundog.resource.parts import _holder_groups as search
 from sundog.resource.parts._holder_groups import POOL_INSTANCES as POOL_INSTANCES
-from sundog.resource.parts._holder_groups import RESOURCE_INSTANCES as RESOURCE_INSTANCES
-from sundog.resource.parts._holder_groups import SERVICE_INSTANCES as SERVICE_INSTANCES
-from sundog.resource.parts._holder_groups import SUNDOG_PREFIX as SUNDOG_PREFIX
 from sundog.resource.parts._holder_groups import ZONE_INSTANCES as ZONE_INSTANCES
 from sundog.resource.parts._holder_groups import configured_values as configured_values
 from sundog.resource.parts.iscsi import coverage
 from sundog.solaris.host import Host
 from sundog.solaris.storage import comstar, fuser, mnttab
 from sundog.solaris.storage.path_sets import PathSet
-from sundog.solaris.storage.pool_disk_cache import is_below
 from sundog.system.run import Run
 from sundog.system.shared_queries import ask_together
 
@@ -118,11 +114,3 @@ def format_blocking_processes(host: Host, mountpoints: Sequence[str]) -> str:
         # Do not let this error hide the more important one, that the file system is busy.
         return msg(" (cannot list the blocking processes: {what})", what=error.what)
     return msg(" ({blockers})", blockers=join(", ", descriptions)) if descriptions else ""
-
-
-# only for old programs
-def zfs_mountpoints_below(host: Host, path: str) -> list[str]:
-    """Return the ZFS mount points at or below a path. Raises SundogError."""
-    return [
-        mount.place for mount in mnttab.list_mounts(host.run) if mount.kind == "zfs" and is_below(mount.place, path)
-    ]

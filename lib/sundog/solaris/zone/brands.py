@@ -29,8 +29,6 @@ class Brand(NamedTuple):
     force_options: AttachOptions = ()  # used instead after a crash, when the last owner can no longer write
     stale_path: str = ""  # a path below the zone's root that is removed before an attach
     mark_args: AttachOptions = ("-F", "configured")  # arguments of `zoneadm mark` for a zone that is not detached
-    # A running coordinator of release 0.1.0 shares its own class with newer code (pkg/forward.py), so `roots`, `files`
-    # and `packaged` must keep their names.
     roots: bool = False  # one root file system for each boot environment (solaris/zone/root_datasets.py)
     files: bool = True  # the zone is installed at its zonepath
     packaged: bool = False  # the zone's packages must not be newer than the host's

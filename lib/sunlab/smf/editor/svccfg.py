@@ -11,7 +11,6 @@ from sunlab.smf.command_line import UsageError, options_by_letter, parse_options
 from sunlab.smf.configd.repository import Instance
 from sunlab.smf.editor import entities, syntax
 from sunlab.smf.editor.session import Subcommand, SvccfgSession
-from sunlab.smf.editor.session import parse_operands as parse_operands
 from sunlab.smf.editor.syntax import SvccfgError, SvccfgSyntaxError, TokenTooLong, Word
 from sunlab.smf.restarter import instance_spec
 from sunlab.smf.restarter.messages import ActionRequested

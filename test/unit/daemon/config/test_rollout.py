@@ -19,6 +19,7 @@ from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config_changes.plan import make_plan, submit
 from sundog.errors import ConfigProblem, SundogError
 from sundog.platforms.service_manager import UnitSetupFailed
+from unit.components import ignore
 from virtual import threads
 from virtual.process import run_in_virtual_time
 
@@ -71,9 +72,15 @@ class RolloutFixture:
             self,
             Ledger,
             self.ask,
-            lambda cluster: does(),  # type: ignore[arg-type]
+            lambda cluster: does(),
             self.happened.append,
             lambda code, severity, text: self.told.append((code, text)),
+            link_states=lambda peer: {},
+            list_forwarders=lambda peer: [],
+            list_added_endpoints=list,
+            on_failures_changed=ignore,
+            on_groups_changed=ignore,
+            serve_request=None,
         )
         self.new = Bundle(NEW, {"a.sh": "exit 0"})
         self.shelf.put(self.new)

@@ -85,7 +85,7 @@ def test_durations_come_from_cluster_history():
 
 
 def test_only_the_last_configurations_are_kept(tmp_path):
-    history = ConfigHistory(str(tmp_path))
+    history = ConfigHistory(str(tmp_path), superseded_by=lambda: 0)
     for version in (1, 2, MAX_VERSIONS + 1):
         history.save(version, cluster(OLD))
     assert [one["version"] for one in history.versions(MAX_VERSIONS + 1)] == [2, MAX_VERSIONS + 1]

@@ -26,6 +26,7 @@ from sundog.resource.parts._zone import host_config
 from sundog.solaris.host import Host
 from sundog.system.run import CommandFailed, CommandNotRun, CommandResult
 from unit import scripted
+from unit.readiness_checks import find_groups_without_network, find_unready_groups
 
 APP = "svc:/system/sundog/resource/exec:web,server"
 
@@ -50,7 +51,7 @@ def test_preflight_with_a_read_error_makes_the_node_not_ready(tmp_path: Path, mo
     monkeypatch.setattr(host_config, "CARRIED", str(tmp_path))
     (tmp_path / "z.cfg").mkdir()
     host, cluster = host_with(Resource("z", "zone", (), zone.Params(zone="z", config="z.cfg")))
-    assert host.find_unready_groups(cluster, "n1", ()) == {"web": f"z: {tmp_path}/z.cfg: Is a directory"}
+    assert find_unready_groups(host, cluster, "n1", ()) == {"web": f"z: {tmp_path}/z.cfg: Is a directory"}
 
 
 @pytest.fixture
@@ -153,7 +154,7 @@ def test_cancelled_preflight_kills_its_command_and_starts_no_other(monkeypatch: 
     host, cluster = host_with(Resource("one", "exec", (), exec_type.Params(start="true")))
     cluster.groups["db"] = replace(cluster.groups["web"], name="db")
     with ThreadPoolExecutor(1) as pool:
-        found = pool.submit(host.find_unready_groups, cluster, "n1", ())
+        found = pool.submit(find_unready_groups, host, cluster, "n1", ())
         began.wait(10)
         host.cancel_checks()
         assert list(found.result(10)) == ["db"]
@@ -168,9 +169,9 @@ def test_failed_pool_listing_is_no_proof_that_the_disks_are_fenced(monkeypatch) 
     host._check_host, _ = scripted.host(
         zpool_list=(1, "", "no such pool\n"), zpool_import=(-9, "", ""), hostid=(0, "0abc\n", "")
     )
-    assert host.find_unready_groups(cluster, "n1", ()) == {}
+    assert find_unready_groups(host, cluster, "n1", ()) == {}
     fenced = replace(cluster, fence={"n1": (FenceLevel("scsi", Scsi(("/dev/rdsk/c0t1d0s2",), "shop")),)})
-    assert "cannot determine the disks of pool tank" in host.find_unready_groups(fenced, "n1", ())["web"]
+    assert "cannot determine the disks of pool tank" in find_unready_groups(host, fenced, "n1", ())["web"]
     address = Resource("ip", "floating-ip", (), floating_ip.Params(Cidr("10.0.0.9/24")))  # has no interface
     checks = [GroupCheck(Group("db", ("n1",), (address,)))]
     assert not list(host_operations._find_unfenced_disks(host._check_host, fenced, "n1", checks))
@@ -190,9 +191,9 @@ def test_missing_datalink_is_reported_without_reading_the_disks() -> None:
         }
     )
     host._check_host = Host(script)
-    assert host.find_groups_without_network(cluster, "n1", ("db",)) == {
+    assert find_groups_without_network(host, cluster, "n1", ("db",)) == {
         "web": "ip: interface net1 is failed, so 10.0.0.9/24 cannot be used; dladm show-link net1"
     }
     assert not any(line.startswith("zpool") for line in script.asked)
     script.answers["ipadm show-if"] = (0, "net1:ok\n", "")
-    assert host.find_groups_without_network(cluster, "n1", ()) == {}
+    assert find_groups_without_network(host, cluster, "n1", ()) == {}

@@ -58,7 +58,7 @@ def disks(tmp_path, monkeypatch):
 def test_start_with_half_a_mirror_finishes_only_when_the_ledger_has_the_devices():
     async def scenario():
         owner = Owner(ONLY_A)
-        owner.track.phase = ACTIVATING
+        owner.track._rest(ACTIVATING)
         method = asyncio.ensure_future(owner.watch.record_now("db", FMRI))
         event = await asyncio.wait_for(owner.events.get(), 60)
         assert (event.epoch, event.devices.current) == (3, (join_tags([A]),)) and event.devices.stale_since
@@ -80,7 +80,7 @@ def test_pools_share_a_check_when_they_start_but_not_when_they_stop(phase, pools
 
     async def scenario():
         owner = Owner((0, "", ""), resources=(DATA, logs))
-        owner.track.phase = phase
+        owner.track._rest(phase)
         await asyncio.gather(*(owner.watch.record_now("db", one.unit("db")) for one in (DATA, logs)))
         assert owner.script.asked == [f"zpool status {pools}" for pools in pools_of_commands]
         await owner.watch.record_now("db", FMRI)

@@ -12,6 +12,7 @@ from sundog.daemon.strays.cluster_scan import StraySurvey
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.strays.probe_commands import StandbyProbes
 from sundog.resource import parameters
+from unit.components import ignore
 
 SOURCE = """
 cluster: shop
@@ -46,6 +47,7 @@ async def note(folder, pool_answers, probe_answer):
         host,
         StandbyProbes(daemon, host, peers, f"{folder}/trust", lambda group, resource: False),
         f"{folder}/strays",
+        changed=ignore,
     )
     return await StraySurvey(daemon, scanner, peers).check_all()
 

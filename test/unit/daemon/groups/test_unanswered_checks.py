@@ -13,6 +13,7 @@ from sundog.errors import NotPermitted
 from sundog.resource import exec as exec_type
 from sundog.resource import zpool
 from unit import scripted
+from unit.components import ignore
 
 POOL = Resource("data", "zpool", (), zpool.Params("tank"))
 APP = Resource("app", "exec", (), exec_type.Params(start="/opt/app", probe="/opt/ask"))
@@ -31,7 +32,7 @@ class SilentHost:
         daemon.node.ledger.list_released.return_value = ()
         daemon.group_runner.snapshots.latest = {}
         probes = Mock(run=AsyncMock(return_value=None), evaluate_after_stop=Mock(return_value=False))
-        self.scanner = StrayScanner(daemon, Mock(), probes, str(tmp_path / "strays"))
+        self.scanner = StrayScanner(daemon, Mock(), probes, str(tmp_path / "strays"), changed=ignore)
         self.scanner._check_batch = AsyncMock(return_value=())
         self.confirmer = StopConfirmer(daemon, self.scanner)
 

@@ -3,8 +3,7 @@
 import asyncio
 from types import SimpleNamespace
 
-from sundog._compat.coordinator import find_damage
-from sundog.daemon.health_reports.pool_data_errors import CHECK_INTERVAL_S, DataErrorMonitor
+from sundog.daemon.health_reports.pool_data_errors import CHECK_INTERVAL_S, DataErrorMonitor, examine_pools
 from unit.scripted import host
 from virtual.process import run_in_virtual_time
 
@@ -62,6 +61,6 @@ def test_a_pool_is_read_once_for_all_its_replicas():
         "zfs get -H -o value sundog:accept-damage tank/b.sundog": "on",
     }
     here, script = host(**{line: (0, output, "") for line, output in answers.items()})
-    found = find_damage(here.run, {name: f"tank/{name}" for name in "abc"})
+    found, _ = examine_pools(here.run, {name: f"tank/{name}" for name in "abc"}, {})
     assert [line for line in script.asked if line.startswith("zpool")] == ["zpool status -x", "zpool status -v tank"]
     assert found == {"tank": {"a": False, "b": True}}

@@ -96,7 +96,16 @@ class World:
         self.ledger = Ledger(groups={"web": GroupEntry(epoch=4)})
         loop: Any = self.loop
         execution: Any = self.execution
-        self.watched = HealthTracker(loop, "n1", execution, lambda: self.ledger, self.happened.append, self.tell)
+        self.watched = HealthTracker(
+            loop,
+            "n1",
+            execution,
+            lambda: self.ledger,
+            self.happened.append,
+            self.tell,
+            look_if_older=lambda at, then: False,
+            find_silence_s=lambda key: 0.0,
+        )
         self.track = self.execution.tracks["web"]
 
     def tell(self, code: str, severity: str, text: str, group: str = "", more: Any = None, fields: Any = None) -> None:
@@ -104,7 +113,7 @@ class World:
         self.journal.append((code, text))
 
     def phase(self, phase: str, event: Any = None) -> None:
-        self.track.phase = phase
+        self.track._rest(phase)
         self.watched.handle_event(event or Tick())
 
     def found(self, resource: str, state: str, said: str = "", **more: Any) -> None:

@@ -15,6 +15,7 @@ from sundog.daemon.protection.host_health import HostHealth, HostProblem
 from sundog.daemon.protection.host_probes import ProbeThread, check_disk_write, check_memory, check_process_start
 from sundog.solaris.ipmitool import missing_prerequisites
 from sundog.terminal._legacy_status import host_problem_lines
+from unit.components import ignore
 from virtual import threads
 from virtual.process import run_in_virtual_time
 
@@ -88,6 +89,7 @@ class Host:
             lambda: active,
             self.end,
             self.change,
+            arm_reset=ignore,
         )
 
     def time(self):

@@ -12,6 +12,7 @@ from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.protection.reset_reason import FILE, ResetReasonRecorder
 from sundog.failfast.server import FailfastState
 from sundog.journal.writer import JournalWriter, read_last_entries
+from unit.components import ignore
 
 pytestmark = pytest.mark.timeout(60)
 
@@ -111,7 +112,14 @@ def test_an_evicted_node_does_not_wait_for_its_disk(host):
 def test_a_probe_saves_its_reason_first_unless_the_disk_has_failed(host, probe, is_saved):
     seen = []
     health = HostHealth(
-        host.loop, Protection, "", host.journal.add, lambda: True, lambda: seen.append(host.has_reason()), lambda: None
+        host.loop,
+        Protection,
+        "",
+        host.journal.add,
+        lambda: True,
+        lambda: seen.append(host.has_reason()),
+        lambda: None,
+        arm_reset=ignore,
     )
     health._handle_result(probe, host.loop.time() - 1000, "broken")
     health.close()

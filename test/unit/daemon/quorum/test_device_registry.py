@@ -31,9 +31,9 @@ class FakeWorker:
 
 def test_removed_device_stays_registered_while_needed(tmp_path) -> None:
     path = str(tmp_path / "holders")
-    assert QuorumDeviceRegistry(path).with_retired(cluster(d1="/dev/a")).retired == {}
-    retired = QuorumDeviceRegistry(path).with_retired(cluster()).retired
-    assert retired == {"d1": DiskHolder("d1", "/dev/a")}
+    QuorumDeviceRegistry(path).update(cluster(d1="/dev/a"), ())
+    QuorumDeviceRegistry(path).update(cluster(), ["d1"])
+    assert QuorumDeviceRegistry(path).devices == {"d1": DiskHolder("d1", "/dev/a")}
     racks = QuorumDeviceRegistry(path)
     racks.update(cluster(), ())
     assert QuorumDeviceRegistry(path).devices == {}
@@ -47,7 +47,7 @@ def test_worker_is_created_on_demand_replaced_with_its_device_and_closed_when_un
         return made[-1]
 
     racks = QuorumDeviceRegistry(str(tmp_path / "holders"))
-    racks.with_retired(cluster(d1="/dev/a"))
+    racks.update(cluster(d1="/dev/a"), ())
     workers = QuorumDevices(racks, make)
     order = WriteDisk("d1", 1, Block("n1"))
     workers.write(order)
@@ -69,5 +69,5 @@ def test_every_kind_of_device_is_restored_from_file(tmp_path) -> None:
         "zk": ZooKeeperHolder("zk", ("10.0.0.5:2181", "10.0.0.6:2181"), "/shop", "sundog", "/etc/sundog/zk"),
     }
     path = str(tmp_path / "holders")
-    QuorumDeviceRegistry(path).with_retired(replace(cluster(), holders=every))
+    QuorumDeviceRegistry(path).update(replace(cluster(), holders=every), ())
     assert QuorumDeviceRegistry(path).devices == every

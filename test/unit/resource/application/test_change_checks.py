@@ -5,7 +5,8 @@ import pytest
 from sundog.config.load import parse
 from sundog.kinds import CARRIED
 from sundog.resource import parameters
-from sundog.resource._callers.config_change_checks import PlannedResource, check_planned_resources
+from sundog.resource._callers.config_change_checks import PlannedResource
+from sundog.resource._callers.preflight import GroupCheck, run_check
 from sundog.solaris.host import Host
 from unit.two_nodes import WITNESS
 
@@ -14,7 +15,8 @@ def find_problems(keys, has_storage=True, files=None):
     text = f"{WITNESS}groups: {{db: {{nodes: [n1, n2], resources: {{server: {{{keys}}}}}}}}}\n"
     group = parse(text, name="c.yaml", types=parameters(), files={}).groups["db"]
     plan = PlannedResource(group, group.resources[0], has_preflight=False, is_supported=has_storage, is_unclaimed=False)
-    return [problem.text for problem in check_planned_resources(Host(), [plan], files or {})]
+    check = GroupCheck(group, plan.select_hooks(), only=[plan.resource])
+    return [str(finding) for finding in run_check(Host(), check, files or {})]
 
 
 @pytest.mark.parametrize(

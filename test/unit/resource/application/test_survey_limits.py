@@ -4,7 +4,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from sundog._compat.applications import survey_if_due
 from sundog.resource.parts.application.facts import PathRole, ServerFacts, ServerPath
 from sundog.resource.parts.application.shell import ServerShell
 from sundog.resource.parts.application.survey import findings, schedule
@@ -51,7 +50,7 @@ def survey(data, zone="", is_slow=False):
     here.surroundings = {"has_standbys": True, "storage": ["tank/shop"], "may_record": True}
     server = ScriptedServer(ServerShell(here, zone), SimpleNamespace(data=data, is_slow=is_slow))
     setup = SimpleNamespace(user=SimpleNamespace(uid=0))
-    return survey_if_due(here, server, setup, 7, 15.0), schedule.latest_record(server)
+    return schedule.update_survey(here, server, setup, 7, 15.0).warning, schedule.latest_record(server)
 
 
 @pytest.mark.parametrize("data", ["/shop/pg", "/export/pg"])

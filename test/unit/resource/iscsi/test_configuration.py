@@ -7,7 +7,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from sundog._compat.smf import cluster_batch
 from sundog.cli import secret
 from sundog.config.diff import diff, resources_to_stop
 from sundog.config.smf_values import MAX_VALUE_BYTES, split_long_list
@@ -21,6 +20,7 @@ from sundog.resource._callers.smf_instances import method_line
 from sundog.secret.credential_files import check_value
 from unit.config.test_smf_values import parse
 from unit.resource.iscsi.comstar_host import ANN, IQN
+from unit.smf_batches import cluster_batch
 
 CHAP = {"initiators": [ANN], "chap_secret_file": "/etc/sundog/chap"}
 

@@ -225,12 +225,6 @@ class MonitorConverter:
             monitor_recovery.convert_recovery(job._replace(path=path), group, cycle_s)
         self.checks += [ImportedCheck(job._replace(path=path), group, polling) for path, group in zip(paths, groups)]
 
-    # only for old programs
-    def convert_timing(self, job: MonitorJob, interval_s: int, timeout_s: int, retries: int) -> int:
-        """Convert only a monitor's timing. Return the longest time to find a failure."""
-        polling = monitor_timing.read_polling(job, interval_s, timeout_s, retries)
-        return monitor_timing.convert_polling(job, polling) + monitor_timing.convert_start_wait(job, polling)
-
     def find_watched_resource(self, element: Element, resource_type: str) -> str:
         """Return the resource whose health check the monitor becomes, or "" if there is none."""
         candidates = [element.child(tag).text for tag in ("target", "parameters/object", "relation/name")]

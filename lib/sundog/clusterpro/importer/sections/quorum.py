@@ -15,7 +15,7 @@ from sundog.clusterpro.importer.sections.networks import NetworkPlan
 from sundog.messages import msg
 
 PING_MONITOR = "ping-targets"
-ADD_TIE_BREAKER = msg("import with '--vote-disk DEVICE', or add a witness: docs/choose-votes.md")
+ADD_TIE_BREAKER = msg("import with '--vote-disk DEVICE', or add a witness: docs/quorum.md")
 
 
 def convert_quorum(draft: Draft, servers: dict[str, Element], plan: NetworkPlan, host_monitors: Namespace) -> None:
@@ -26,7 +26,7 @@ def convert_quorum(draft: Draft, servers: dict[str, Element], plan: NetworkPlan,
             continue
         for element in (resolver, *find_devices(draft, servers, resolver).values()):
             element.mark_unsupported(
-                msg("Sundog resolves a partition by a majority of votes"), msg("see docs/choose-votes.md")
+                msg("Sundog resolves a partition by a majority of votes"), msg("see docs/quorum.md")
             )
     targets = list(dict.fromkeys(ip.text for ping in pings for ip in ping.all("grp/list/ip") if ip.text))
     disks = [name for name, link in draft.get(("links",)).items() if link["type"] == "disk"]

@@ -34,7 +34,7 @@ _UNSUPPORTED = {
         msg("Sundog does not spare the last node a final action"),
         msg("check each 'final: reset-host'"),
     ),
-    "server/survive": (msg("Sundog does not spare one node after a partition"), msg("see docs/choose-votes.md")),
+    "server/survive": (msg("Sundog does not spare one node after a partition"), msg("see docs/quorum.md")),
     "cluster/syslog": (msg("Sundog's syslog format is fixed"), msg("adapt the rules that match CLUSTERPRO's messages")),
     "cluster/sysinfo": (msg("Sundog collects no system statistics"), msg("see docs/reference/host-monitors.md")),
     "cluster/cialert": (msg("Sundog does not drive the chassis lamp"), msg("use an alert of type command")),

@@ -16,7 +16,6 @@ serving until then.
 from typing import Collection, NamedTuple, Optional, Union
 
 from sundog._interfaces.resource_type import load_type_or_defaults
-from sundog._old_keywords import accepts_old_keywords
 from sundog.daemon.groups._stop.stop_ladder import StopLadder
 from sundog.daemon.groups._stop.stop_ladder import StopResult as StopResult
 from sundog.daemon.groups.external_stops import active_dependents
@@ -47,7 +46,6 @@ class Leftovers(NamedTuple):
 class LayeredStop:
     """The state of one stop order. `scope` lists the units to stop, including all their dependents."""
 
-    @accepts_old_keywords("_ladder")
     def __init__(
         self,
         units: GroupUnits,

@@ -37,7 +37,7 @@ MAX_MESSAGE_LENGTH = 1000
 class DriverWorker:
     """`send` passes a message to the parent ahead of a reply."""
 
-    def __init__(self, send: Callable[[dict[str, Any]], None] = lambda message: None) -> None:
+    def __init__(self, send: Callable[[dict[str, Any]], None]) -> None:
         self._send = send
         self._driver: Any = None
         self._connection: Any = None

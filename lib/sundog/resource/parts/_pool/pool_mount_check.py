@@ -34,8 +34,7 @@ class ExpectedMounts(NamedTuple):
     """The names of the file systems that should be mounted, and the shares that should exist."""
 
     mounts: list[str]
-    # Quoted: during an upgrade, a daemon of the previous release may load this module beside its own `zfs` module.
-    shares: "list[zfs.ConfiguredShare]"
+    shares: list[zfs.ConfiguredShare]
     #: The modification time of sharetab before `shares` was read. A start leaves it 0.
     sharetab_ns: int = 0
     locked: tuple[str, ...] = ()  # these should be mounted too, but have not been since they were found locked

@@ -29,7 +29,7 @@ class MountpointNotEmpty(ConfigProblem):
 def mount_and_share(run: Run, pool: str, replicas: Sequence[str] = ()) -> None:
     """Mount and share the pool's file systems, except `replicas`. A failed share is only logged: the data is there."""
     pool_mount_check.delete_expected(pool)
-    mounted, locked = _mount_missing(run, pool, replicas)
+    mounted, locked = mount_missing(run, pool, replicas)
     try:
         wanted = [share for share in zfs.list_configured_shares(run, pool) if not is_in_copy(share.name, replicas)]
         pool_mount_check.save_expected(pool, pool_mount_check.ExpectedMounts(mounted, wanted, locked=locked))
@@ -40,15 +40,7 @@ def mount_and_share(run: Run, pool: str, replicas: Sequence[str] = ()) -> None:
         log(f"sundog: {describe_tree(pool)} is mounted, but not all of its file systems are shared: {text}")
 
 
-def mount_missing(run: Run, pool: str, replicas: Sequence[str] = ()) -> list[str]:  # only for old programs
-    """Mount the file systems that the import should have mounted. Return the sorted names of all that are mounted.
-
-    Raises MountpointNotEmpty, CommandFailed.
-    """
-    return _mount_missing(run, pool, replicas)[0]
-
-
-def _mount_missing(run: Run, pool: str, replicas: Sequence[str]) -> tuple[list[str], tuple[str, ...]]:
+def mount_missing(run: Run, pool: str, replicas: Sequence[str]) -> tuple[list[str], tuple[str, ...]]:
     """Return the sorted names of the file systems that are mounted afterwards, and of those that lack their key."""
     file_systems = [entry for entry in zfs.list_file_systems(run, pool) if not is_in_copy(entry.name, replicas)]
     file_systems = blocked_mounts.set_aside(run, file_systems)

@@ -18,7 +18,7 @@ from sundog.solaris.zone.brands import BRANDS, get_brand
 from sundog.solaris.zone.zones import Zone
 from sundog.text import shorten
 
-#: The brands of OmniOS that run a virtual machine. A running daemon of 0.5.0 would not find this name in brands.py.
+#: The brands of OmniOS that run a virtual machine.
 VIRTUAL_MACHINE_BRANDS = ("bhyve", "kvm", "emu")
 #: Solaris replaces tokens such as %{id} in some properties, so the host has no object of the written name.
 _TOKEN = "%{"

@@ -27,8 +27,8 @@ _PATH_TIMEOUT_S = 10.0
 _AUTOBOOT = re.compile(r"""<zone\s[^>]*\bautoboot=["']true""")
 
 
-def find_problems(host: Host, zone: str, text: str, known: Mapping[str, str], manual_edit: str = "") -> list[Problem]:
-    """`text` is the zone's file. Only a daemon of 0.5.0 passes the warning `manual_edit`. Raises CommandFailed."""
+def find_problems(host: Host, zone: str, text: str, known: Mapping[str, str]) -> list[Problem]:
+    """`text` is the zone's file. Raises CommandFailed."""
     problems: list[Problem] = []
     for path in _list_missing_paths(host.run, text):
         what = msg("zone {zone} uses {path}, which does not exist", zone=zone, path=path)
@@ -50,8 +50,6 @@ def find_problems(host: Host, zone: str, text: str, known: Mapping[str, str], ma
                 NextStart.UNHARMED,
             )
         )
-    elif manual_edit:
-        problems.append(rate(CodedProblem("zone-edited", manual_edit), NextStart.UNHARMED))
     return problems
 
 

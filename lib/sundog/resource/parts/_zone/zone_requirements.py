@@ -4,7 +4,6 @@ import os
 from typing import Iterator, Mapping, Optional, Sequence
 
 from sundog._cautions import after_drain
-from sundog._old_keywords import accepts_old_keywords
 from sundog.errors import SundogError
 from sundog.kinds import Problem, accept
 from sundog.messages import msg
@@ -175,7 +174,6 @@ def parent_problem(host: Host, name: str, known: Mapping[str, str], text: str) -
     )
 
 
-@accepts_old_keywords("_known")
 def missing_link_problems(
     host: Host, name: str, wanted: Sequence[str], known: Mapping[str, str] = {}, is_shared_ip: bool = False
 ) -> Iterator[Problem]:

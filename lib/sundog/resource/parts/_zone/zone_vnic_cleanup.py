@@ -7,7 +7,6 @@ zones cannot reach the zone on its new owner.
 
 from typing import Iterator, Sequence
 
-from sundog._old_keywords import accepts_old_keywords
 from sundog.errors import SundogError
 from sundog.kinds import Problem
 from sundog.messages import msg
@@ -42,7 +41,6 @@ def delete_vnics(host: Host, zone: str, texts: Sequence[str]) -> None:
             log(f"sundog: cannot delete VNIC {name} of zone {zone}: {error}")
 
 
-@accepts_old_keywords("_freed")
 def leftover_problems(host: Host, zone: str, texts: Sequence[str], freed: Sequence[str] = ()) -> Iterator[Problem]:
     """Yield a problem for each VNIC that is left of a zone that is not up here. Raises CommandFailed.
 

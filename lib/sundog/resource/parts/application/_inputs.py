@@ -1,8 +1,4 @@
-"""Lists the paths that decide what a server does with its user's rights. No program is run to find them.
-
-The facts about the types are here instead of in their classes, because a daemon of an earlier release may load this
-module after an upgrade, and pass its own objects.
-"""
+"""Lists the paths that decide what a server does with its user's rights. No program is run to find them."""
 
 import posixpath
 import re

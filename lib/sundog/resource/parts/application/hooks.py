@@ -149,17 +149,3 @@ class ApplicationHooks:
         return supervisor.unit_properties(
             params.zone or "", self.get_start_limit_s(params), self.get_stop_limit_s(params)
         )
-
-    # only for old programs
-    activity = find_activity
-    can_die = is_restarted_on_exit
-    end = stop_directly
-    find_stopped = find_stopped_server
-    in_smf = get_smf_properties
-    is_other = has_other_identity
-    known = read_identities
-    newer_keys = list_format_3_keys
-    second_look = run_secondary_check
-    standby_warnings = list_standby_warnings
-    started_within_s = get_start_limit_s
-    stopped_within_s = get_stop_limit_s

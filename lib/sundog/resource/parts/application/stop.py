@@ -56,18 +56,15 @@ def _is_zone_running(server: Application) -> bool:
 
 def _is_running_or_restarting(server: Application) -> bool:
     """Return whether the server runs. While its tool runs, first wait briefly for a server that the tool may start."""
-    # A running daemon of an earlier release has servers without these methods.
-    may_be_restarting = getattr(server, "may_be_restarting", lambda everything: False)
-    end_idle_supervisors = getattr(server, "end_idle_supervisors", lambda setup: None)
     is_first = True
     for _ in polling.attempts(RESTART_WAIT_S * server.shell.host.stretch, FIRST_PAUSE_S):
         everything = list_processes(server.shell)
         if server.select_processes(everything):
             return True
-        if not may_be_restarting(everything):
+        if not server.may_be_restarting(everything):
             break
         if is_first:
-            end_idle_supervisors(discovery.load_setup(server))
+            server.end_idle_supervisors(discovery.load_setup(server))
         is_first = False
     return False
 
@@ -122,8 +119,6 @@ def _wait_for_exit(
     Once only foreign programs are left, such as a CGI script, no request to the server would end them.
     """
     stretch = server.shell.host.stretch
-    # The server is an object of an earlier release if a running daemon loads this module after an upgrade.
-    is_data_closed = getattr(server, "is_data_closed", lambda: False)
     limit = deadline
     pause_s = FIRST_PAUSE_S
     while True:
@@ -135,7 +130,7 @@ def _wait_for_exit(
             return running
         if main and {process.pid for process in main}.isdisjoint(process.pid for process in running):
             deadline = min(deadline, time.monotonic() + ORPHANS_TIMEOUT_S * stretch)
-        elif main and has_next_stage and pause_s >= LONGEST_PAUSE_S and is_data_closed():
+        elif main and has_next_stage and pause_s >= LONGEST_PAUSE_S and server.is_data_closed():
             # The next stage would interrupt a worker's command. On this signal, the archiver ends after its copy.
             parents = {process.parent for process in running} - {process.pid for process in main}
             busy = [process for process in server.select_processes(running) if process.pid in parents]

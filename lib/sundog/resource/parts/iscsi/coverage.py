@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Collection, Mapping, Sequence
+from typing import Collection, Mapping, Sequence
 
 from sundog.method_args import decode_value
 from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab
+from sundog.solaris.storage.comstar import LogicalUnit
 from sundog.solaris.storage.dataset_trees import is_in_tree
 from sundog.solaris.storage.path_sets import list_enclosing
 from sundog.system.run import CommandFailed
-
-if TYPE_CHECKING:  # a running daemon of an earlier release has a comstar module without it
-    from sundog.solaris.storage.comstar import LogicalUnit
 
 _INSTANCES = "svc:/system/sundog/resource/iscsi-target:*"
 

@@ -1,1 +1,0 @@
-../sundog/aliases.py
