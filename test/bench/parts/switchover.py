@@ -8,12 +8,10 @@ from pathlib import Path
 from typing import Any
 
 from bench.clusters import peers
-from bench.clusters.contestants import wait_for
 from bench.clusters.pool_contestants import SundogDatabase, SundogZone, lay_out
 from bench.clusters.writes import check_writes, wait_for_write, writing
 from bench.plan import Figures, Plan
 from bench.trees import Tree, running_lab
-from lab.chaos_site import pids
 from sundog.config.model import NEW_CLUSTER_TIMEOUT_S
 from sunlab.measure import poll_results
 
@@ -24,13 +22,8 @@ TURNS = 30
 PAUSE_S = (0.0, 1.0)
 
 
-def has_method_server(cluster: Any) -> bool:
-    return any(pids(cluster.lab, host, "sundog.method_server.main") for host in cluster.hosts)
-
-
 def move_group(cluster: Any, log: Path) -> dict[str, float]:
-    """Move the group once. As on a host that has been idle, no method server of a release runs before the move."""
-    wait_for("the exit of the method servers", lambda: not has_method_server(cluster))
+    """Move the group once."""
     owner = cluster.wait_for_owner(cluster.hosts[0])
     with writing(cluster, log):
         time.sleep(random.uniform(*PAUSE_S))

@@ -1,4 +1,4 @@
-"""The pages and anchors to which messages and the console refer, today or in the last release, are still in the manual."""
+"""The pages and anchors to which messages and the console refer, now or in the last release, are in the manual."""
 
 import ast
 import re

@@ -54,8 +54,8 @@ def test_failfast_that_cannot_log_still_enforces_its_deadline(tmp_path):
     uadmin.chmod(0o755)
     MappedDeadline(str(tmp_path / "kept")).set(now() + 0.5)
     with run_with_full_log(
-        f"from sundog.failfast import server, ending, main\n"
-        f"ending.UADMIN={str(uadmin)!r}\n"
+        f"from sundog.failfast import server, host_reset, main\n"
+        f"host_reset.UADMIN={str(uadmin)!r}\n"
         f"server.listen.__defaults__=({str(tmp_path / 'failfast')!r},)\n"
         f"server.FailfastState.__init__.__defaults__=({str(tmp_path / 'kept')!r},)\n"
         "server.log_line('a warning')\nmain.run_failfast()\n"
