@@ -34,7 +34,7 @@ def monitor(coordinator):  # noqa: F811
         "monitor": "page",
         "node": "n1",
         "frozen": False,
-        "warning": as_unverified(ProbeResult(BAD, "refused"), True).warning,
+        "warning": as_unverified(ProbeResult(BAD, "refused")).warning,
     }
     coordinator.status = status(web=group(monitors={"page": {"state": "off", "said": ""}}), db=group(owner="n2"))
     coordinator.answers = {

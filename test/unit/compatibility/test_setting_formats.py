@@ -146,12 +146,12 @@ def test_a_refusal_does_not_show_the_arguments_of_a_command():
 @pytest.mark.parametrize(
     "family, type_name, hook, value, needed",
     [
-        (RESOURCES, "zpool", "newer_keys", lambda params: ["pool"], 3),
-        (RESOURCES, "zpool", "format_4_keys", lambda params: ["pool"], 4),
-        (MONITORS, "tcp", "NEWER_KEYS", ("host: 10.0.0.1",), 3),
-        (MONITORS, "tcp", "NEWER_KEYS", ("host: 10.0.0.2",), 2),
+        (RESOURCES, "zpool", "list_format_3_keys", lambda params: ["pool"], 3),
+        (RESOURCES, "zpool", "list_format_4_keys", lambda params: ["pool"], 4),
+        (MONITORS, "tcp", "FORMAT_3_KEYS", ("host: 10.0.0.1",), 3),
+        (MONITORS, "tcp", "FORMAT_3_KEYS", ("host: 10.0.0.2",), 2),
         (MONITORS, "tcp", "FORMAT_4_KEYS", ("port",), 4),
-        (ALERTS, "command", "NEWER_KEYS", ("run",), 3),
+        (ALERTS, "command", "FORMAT_3_KEYS", ("run",), 3),
     ],
 )
 def test_a_type_may_still_use_the_released_hooks(family, type_name, hook, value, needed, monkeypatch):

@@ -12,7 +12,7 @@ sys.path.insert(0, sys.argv[1])
 members = {}
 for interface in map(resolve_name, json.load(sys.stdin)):
     for name, value in vars(interface).items():
-        if not name.startswith("_"):
+        if name in interface.list_names():
             parameters = list(inspect.signature(value).parameters) if inspect.isfunction(value) else None
             members[f"{interface.__name__}.{name}"] = parameters
 json.dump(members, sys.stdout)

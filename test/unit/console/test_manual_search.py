@@ -137,8 +137,8 @@ def test_japanese_pages_come_last_for_an_english_reader():
 
 def test_redirects_are_not_searched():
     manual = Manual()
-    assert "witness.html" in manual.names.values()
-    assert {"witness.html", "reference/witness.html"} & dict(manual.read_sources()).keys() == {"reference/witness.html"}
+    assert "choose-votes.html" in manual.names.values()
+    assert {"choose-votes.html", "quorum.html"} & dict(manual.read_sources()).keys() == {"quorum.html"}
 
 
 @pytest.mark.slow

@@ -14,6 +14,7 @@ from sundog.core.lead.fence_status import FenceTracker
 from sundog.core.lead.planning_types import LeaderView
 from sundog.core.ledger import incarnation as runs
 from sundog.core.ledger import lease
+from sundog.core.ledger._node_readiness import decode_by_node
 from sundog.core.ledger.ledger import (
     OFFLINE,
     ONLINE,
@@ -56,7 +57,7 @@ def ledger(entry: GroupEntry) -> Ledger:
 @st.composite
 def situations(draw: st.DrawFn) -> tuple[group_placement.NodeConditions, GroupEntry]:
     down = dict.fromkeys(draw(st.sets(names)), "down")
-    unfit = {node: {"web": "no pool"} for node in draw(st.sets(names))}
+    unfit = decode_by_node({node: {"web": "no pool"} for node in draw(st.sets(names))})
     failures = tuple(Failure(node, 1, "died") for node in draw(st.sets(names)))
     target = draw(st.none() | names)
     return group_placement.NodeConditions(down, unfit, draw(st.booleans())), GroupEntry(
@@ -76,7 +77,7 @@ def test_group_is_placed_only_on_a_node_without_objection(
 
 def test_group_without_a_ready_standby_is_reported_with_a_reason_for_each_node() -> None:
     runs = ledger(GroupEntry(state=ONLINE, owner="n1", epoch=1))
-    unfit = {"n3": {"web": "no pool tank"}}
+    unfit = decode_by_node({"n3": {"web": "no pool tank"}})
     assert standby_forecast.groups_without_standby(
         [WEB], group_placement.NodeConditions({"n2": "it is away"}, unfit), runs
     ) == {"web": "n2 (it is away); n3 (no pool tank)"}
@@ -172,7 +173,7 @@ def test_a_failure_that_the_preflight_confirms_is_explained_once() -> None:
     def verdict(objection: str) -> str:
         book = ledger(replace(entry, failures=tuple(replace(one, count=9) for one in entry.failures)))
         unfit = {"n2": {"web": objection}}
-        nodes = group_placement.NodeConditions({"n1": "down", "n3": "down"}, group_placement.decode_by_node(unfit))
+        nodes = group_placement.NodeConditions({"n1": "down", "n3": "down"}, decode_by_node(unfit))
         return group_placement.place_group(WEB, nodes, book).candidates[1].verdict
 
     assert verdict(f"ip: {reason}") == f"failed here 9 times; ip: {reason}"

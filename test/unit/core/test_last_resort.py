@@ -7,7 +7,7 @@ import pytest
 
 from simulation.group_rules import with_rules
 from sundog.core.cause.codes import RESOURCE_FAILED, Cause
-from sundog.core.ledger._node_readiness import encode_shutdown
+from sundog.core.ledger._node_readiness import decode_by_node, encode_shutdown
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.placement.constraints import NodeConditions, objection
 from sundog.core.placement.ranking import choose_node
@@ -44,8 +44,10 @@ def test_a_failover_that_cannot_start_returns_the_group_but_never_in_a_loop(fail
 def test_last_resort_overrides_only_failures_and_checks(readiness, awaited_sites, is_chosen):
     entry = add_failure(GroupEntry(), "n1", Cause(RESOURCE_FAILED, resource="ip"), UNHEALTHY)
     ledger = Ledger().with_group("web", replace(entry, awaited_sites=awaited_sites))
-    assert bool(choose_node(WEB, NodeConditions(not_ready={"n1": readiness}), ledger)) == is_chosen
+    assert bool(choose_node(WEB, NodeConditions(not_ready=decode_by_node({"n1": readiness})), ledger)) == is_chosen
 
 
 def test_node_that_shuts_down_gets_no_group_even_if_it_does_not_name_that_group():
-    assert objection(WEB, "n1", NodeConditions(not_ready={"n1": encode_shutdown([], "it stops")}), Ledger())
+    assert objection(
+        WEB, "n1", NodeConditions(not_ready=decode_by_node({"n1": encode_shutdown([], "it stops")})), Ledger()
+    )

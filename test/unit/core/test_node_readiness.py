@@ -8,7 +8,6 @@ from sundog.core.ledger._node_readiness import (
     encode_unchecked,
     encode_version,
 )
-from sundog.core.placement.constraints import NodeConditions
 
 #: As 0.4.0 sends them.
 RELEASED = {
@@ -68,9 +67,3 @@ def test_a_changed_record_agrees_with_its_entries():
     assert changed.objections == {"mail": "no address"}
     assert changed.switchover_reasons == {"web": "no spare path", "nfs": "lags"}
     assert vars(decode_readiness(changed.entries)) == vars(changed)
-
-
-def test_a_program_for_an_earlier_release_still_passes_and_reads_mappings():
-    readiness = NodeConditions(not_ready={"n1": RELEASED}).not_ready["n1"]
-    assert readiness.is_leaving
-    assert readiness == RELEASED == dict(readiness) and readiness.get("db") == "no reply"

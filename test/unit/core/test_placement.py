@@ -9,6 +9,7 @@ from simulation.checks import placement_rules
 from simulation.group_rules import with_rules
 from sundog.config.model import Cluster, NodeSpec
 from sundog.core.cause.codes import NODE_SILENT, Cause
+from sundog.core.ledger._node_readiness import decode_by_node
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOPPING, Ledger
 from sundog.core.placement import balance, forecast, scheduler, standby_forecast, state_transitions
 from sundog.core.placement.constraints import NodeConditions
@@ -159,7 +160,11 @@ def test_ready_avoids_a_node_with_faults_where_spread_takes_the_emptiest():
     for place, node in (("spread", "n2"), ("ready", "n3")):
         cluster = with_rules(BARE, {"a": {}, "b": {"place": place}}, {})
         assert (
-            hosts(forecast.run_forecast(cluster, NodeConditions({}, {"n2": {"a": "no disks"}}), Ledger())[0])["b"]
+            hosts(
+                forecast.run_forecast(cluster, NodeConditions({}, decode_by_node({"n2": {"a": "no disks"}})), Ledger())[
+                    0
+                ]
+            )["b"]
             == node
         )
 

@@ -8,6 +8,7 @@ from sundog.core.group import exclusive_resources, pool_device_records, stale_po
 from sundog.core.group.stale_pool_devices import DeviceLabel, DeviceState, Vdev
 from sundog.core.lead import data_loss_consent, forced_quorum
 from sundog.core.ledger import device_tags, formats, pool_devices
+from sundog.core.ledger._node_readiness import decode_by_node
 from sundog.core.ledger.device_tags import join_tags
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
@@ -238,7 +239,7 @@ def test_consent_to_a_missing_log_needs_format_5_and_leaves_no_record():
     group = next(iter(large_cluster.cluster().groups.values()))
     ledger = Ledger(groups={group.name: replace(ENTRY, state="offline", devices={})}, format=5)
     ask = AcceptDataLoss(group.name, "n2", 3, {}, without_logs=("pool tank",))
-    nodes = NodeConditions(not_ready={"n2": {group.name: "no log"}})
+    nodes = NodeConditions(not_ready=decode_by_node({"n2": {group.name: "no log"}}))
     assert not data_loss_consent.accept_data_loss(ask, replace(ledger, format=4), group, nodes).ok
     entry = data_loss_consent.accept_data_loss(ask, ledger, group, nodes).ledger.groups[group.name]
     assert pool_devices.to_identities(entry.devices) == {"without log pool tank": "yes"}

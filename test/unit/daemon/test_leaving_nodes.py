@@ -9,6 +9,7 @@ import pytest
 from sundog.config.model import LanLink, NodeSpec, ReplicaSpec
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
+from sundog.core.ledger._node_readiness import decode_by_node
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, GroupEntry, Stray
 from sundog.core.ledger.maintenance import record_key
 from sundog.core.ledger.replicas import ReplicaRecord
@@ -168,7 +169,7 @@ def test_blocked_groups_come_first(ledger):
         "unready": here,
     }
     cluster = replace(CLUSTER, groups={name: replace(CLUSTER.groups["web"], name=name) for name in entries})
-    nodes = NodeConditions({"n3": "it is down"}, {"n2": {"unready": "no pool"}})
+    nodes = NodeConditions({"n3": "it is down"}, decode_by_node({"n2": {"unready": "no pool"}}))
     rows = drain_progress.list_groups(cluster, replace(ledger, groups=entries), nodes, "n1", {})
     assert [(row["group"], row["step"], row["code"]) for row in rows] == [
         ("used", "blocked", "in-use"),

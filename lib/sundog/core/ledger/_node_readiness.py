@@ -8,7 +8,7 @@ The same entries travel in `Findings.unfit` and in the report for a site's takeo
 """
 
 from dataclasses import replace
-from typing import Collection, Container, Iterable, Iterator, Mapping, Optional
+from typing import Collection, Container, Iterable, Mapping, Optional
 
 from sundog.core.cause.truncation import MAX_REASON_LENGTH, truncate_with_remedy
 from sundog.core.ledger._start_facts import StartFacts
@@ -37,8 +37,8 @@ NO_FACTS = StartFacts()
 
 
 @dataclass(frozen=True, eq=False)
-class NodeReadiness(Entries):
-    """A node's decoded entries. Read the fields; only callers of earlier releases use it as a mapping."""
+class NodeReadiness:
+    """A node's decoded entries."""
 
     entries: Entries  # as they were sent, in their order and with any keys of a later release
     objections: Mapping[str, str]  # group -> why the node cannot start it
@@ -78,16 +78,7 @@ class NodeReadiness(Entries):
         return {key: text for key, text in self.entries.items() if key.rpartition("/")[2] in groups}
 
     def __eq__(self, other: object) -> bool:
-        return self.entries == (other.entries if type(other) is NodeReadiness else other)
-
-    def __getitem__(self, key: str) -> str:
-        return self.entries[key]
-
-    def __iter__(self) -> Iterator[str]:
-        return iter(self.entries)
-
-    def __len__(self) -> int:
-        return len(self.entries)
+        return type(other) is NodeReadiness and self.entries == other.entries
 
 
 def decode_readiness(entries: Entries, previous: Optional[NodeReadiness] = None) -> NodeReadiness:
@@ -95,8 +86,6 @@ def decode_readiness(entries: Entries, previous: Optional[NodeReadiness] = None)
 
     Other records are not kept, because equal entries may differ in their order and in the IDs of their messages.
     """
-    if type(entries) is NodeReadiness:
-        return entries
     if previous is not None and previous.entries == entries and entries.keys() <= _LASTING_KEYS:
         return previous
     reasons = {}

@@ -10,7 +10,7 @@ from sundog.core.cause.message_splicing import one_line, parenthesise_first_clau
 from sundog.core.cause.truncation import join_reasons
 from sundog.core.ledger._node_readiness import (
     NO_OBJECTIONS,
-    decode_by_node,
+    NodeReadiness,
 )
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_failover_block
@@ -108,9 +108,7 @@ def with_current_owner(candidates: Iterable[Candidate], entry: GroupEntry) -> li
     return list(map(adjust, candidates))
 
 
-def conditions_from_ledger(
-    cluster: Cluster, ledger: Ledger, not_ready: Mapping[str, Mapping[str, str]]
-) -> NodeConditions:
+def conditions_from_ledger(cluster: Cluster, ledger: Ledger, not_ready: Mapping[str, NodeReadiness]) -> NodeConditions:
     """Return the node conditions as a non-leader sees them.
 
     It knows only the members, and its own preflight results.
@@ -118,7 +116,7 @@ def conditions_from_ledger(
     joined = {name for name, member in ledger.members.items() if member.joined}
     return NodeConditions(
         {name: msg("it is down") for name in cluster.nodes if name not in joined},
-        decode_by_node(not_ready),
+        not_ready,
         load=LoadIndex(cluster),
     )
 

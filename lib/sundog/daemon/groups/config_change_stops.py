@@ -54,7 +54,7 @@ def _is_replaced_oneshot(resource: Resource, new: Group) -> bool:
 
 
 class ResourcePauser:
-    def __init__(self, execution: GroupRunner, maintenance: Callable[[], MaintenanceRecords] = dict) -> None:
+    def __init__(self, execution: GroupRunner, maintenance: Callable[[], MaintenanceRecords]) -> None:
         self._group_runner = execution
         self._maintenance = maintenance
         self._failed: Optional[_FailedAttempt] = None

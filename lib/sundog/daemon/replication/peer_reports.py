@@ -43,7 +43,7 @@ class ReplicaReportExchange:
         daemon: Coordinator,
         bridge: ReplicationBridge,
         peers: PeerClient,
-        damaged: Callable[[], tuple[str, ...]] = tuple,
+        damaged: Callable[[], tuple[str, ...]],
     ) -> None:
         self._daemon = daemon
         self._bridge = bridge

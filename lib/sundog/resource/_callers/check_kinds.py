@@ -1,19 +1,19 @@
 """The readiness checks that a caller of preflight.py can select."""
 
-from enum import Enum, auto
+from enum import Enum
 
 
-class CheckKind(Enum):
+class CheckKind(str, Enum):
     """Most members stand for one operation of `ResourceType`."""
 
-    PREFLIGHT = auto()
-    STATIC_PREREQUISITES = auto()
-    HOST_PREREQUISITES = auto()
-    START = auto()
-    NEXT_START = auto()
-    OUTSIDE_USES = auto()
-    MISSING_DATA = auto()
-    DOWN_LINKS = auto()
-    STANDBY_WARNINGS = auto()
-    ADOPTABLE = auto()  # finds a copy that was started by hand, and that the start would take over
-    MONITORS = auto()  # the prerequisites of the group's monitors
+    PREFLIGHT = "preflight"
+    STATIC_PREREQUISITES = "lacks"
+    HOST_PREREQUISITES = "prerequisites"
+    START = "check_start"
+    NEXT_START = "next_start"
+    OUTSIDE_USES = "conflicts"
+    MISSING_DATA = "missing_data"
+    DOWN_LINKS = "links_down"
+    STANDBY_WARNINGS = "standby_warnings"
+    ADOPTABLE = "activity"  # finds a copy that was started by hand, and that the start would take over
+    MONITORS = "monitors"  # the prerequisites of the group's monitors

@@ -36,8 +36,8 @@ def limited(limit, call):
 
 def test_lack_of_processes_or_memory_is_reported():
     limit = "resource.setrlimit(resource.RLIMIT_AS, (512 << 20, 512 << 20))"
-    assert limited(limit, "can_have(16 << 20)") == ""
-    assert "1024 MiB of memory cannot be allocated" in limited(limit, "can_have(1 << 30)")
+    assert limited(limit, "check_memory(16 << 20)") == ""
+    assert "1024 MiB of memory cannot be allocated" in limited(limit, "check_memory(1 << 30)")
     assert check_process_start("/nowhere/true") == "no process can be started: No such file or directory"
 
 
