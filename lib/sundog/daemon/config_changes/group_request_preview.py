@@ -12,6 +12,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.lead import maintenance
 from sundog.core.lead._dry_run import forecast_request
 from sundog.core.ledger._features import Feature, supports
+from sundog.core.ledger._node_readiness import decode_by_node
 from sundog.core.ledger.ledger import STOP_FAILED, Ledger
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.messages.replicas import LocalCopy
@@ -121,7 +122,7 @@ async def _read_legacy_conditions(daemon: PreviewContext, group: str) -> NodeCon
         for candidate in candidates
         if not is_ready_verdict(candidate["verdict"])
     }
-    return conditions_from_ledger(daemon.rollout.cluster, daemon.node.ledger, not_ready)
+    return conditions_from_ledger(daemon.rollout.cluster, daemon.node.ledger, decode_by_node(not_ready))
 
 
 def _read_legacy_copies(daemon: PreviewContext, group: Group) -> dict[str, LocalCopy]:
