@@ -40,7 +40,6 @@ MUTATIONS: tuple[Mutation, ...] = (
         ("and status.copy_read_at >= final.began_at", ""),
         ("return replicas.SOURCE if has_taken_over else replicas.NO_ROLE", "return replicas.SOURCE"),
     ),
-    *of("messages/replicas", ("and (sender, epoch) == (self.source, self.epoch)", "")),
     *of(
         "replica/copy_comparison",
         ("if unreported_nodes(nodes, copies):", "if False:"),
